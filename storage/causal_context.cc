@@ -100,7 +100,7 @@ uint64_t CausalContext::HighestCounter(const Actor& actor) const {
   return Contiguous(actor);
 }
 
-void CausalContext::AddRun(const DotRun& run) {
+[[gnu::noinline]] void CausalContext::AddRun(const DotRun& run) {
   CHECK(run.first > 0 && run.first <= run.last);
   const auto entry = LowerBound(run.actor);
   const bool known = entry != vector_.end() && entry->actor == run.actor;
@@ -130,7 +130,7 @@ void CausalContext::AddRun(const DotRun& run) {
   if (!cloud_.empty()) Compact();
 }
 
-void CausalContext::Join(const CausalContext& other) {
+[[gnu::noinline]] void CausalContext::Join(const CausalContext& other) {
   if (this == &other || other.empty()) return;
   // Append the entries of new actors, and sort them in once. This stays linear for many actors.
   const size_t before = vector_.size();
@@ -157,7 +157,7 @@ void CausalContext::Join(const CausalContext& other) {
   if (!cloud_.empty()) Compact();
 }
 
-void CausalContext::Subtract(const CausalContext& other) {
+[[gnu::noinline]] void CausalContext::Subtract(const CausalContext& other) {
   if (empty() || other.empty()) return;
   if (other.Covers(*this)) return Clear();
   absl::InlinedVector<DotRun, 8> runs(cloud_.begin(), cloud_.end());

@@ -80,7 +80,18 @@ class CausalContext {
     vector_.clear();
     cloud_.clear();
   }
-  void Add(const Dot& dot) { AddRun({dot.actor, dot.counter, dot.counter}); }
+  void Add(const Dot& dot) {
+    // A minter adds the next dot of its only actor, to an object and to a delta.
+    if (cloud_.empty() && vector_.size() == 1 && vector_[0].actor == dot.actor &&
+        vector_[0].counter + 1 == dot.counter) {
+      ++vector_[0].counter;
+    } else if (vector_.empty() && cloud_.size() == 1 && cloud_[0].actor == dot.actor &&
+               cloud_[0].last + 1 == dot.counter) {
+      ++cloud_[0].last;
+    } else {
+      AddRun({dot.actor, dot.counter, dot.counter});
+    }
+  }
   void AddRun(const DotRun& run);
   void Join(const CausalContext& other);
   // Removes the dots that `other` has seen.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "storage/cell.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/paged_record.h"
 #include "storage/object_outline.h"
@@ -52,7 +53,7 @@ void DueTimes::Lower(const DueTimes& other) {
   for (const DueKind kind : kDueKinds) (*this)[kind] = std::min((*this)[kind], other[kind]);
 }
 
-DueTimes DueOf(const Object& object) {
+[[gnu::noinline]] DueTimes DueOf(const Object& object) {
   DueTimes times;
   if (LacksTombstone(object)) NoteEnd(kAtOnceMs, &times);
   if (object.elements) {
@@ -70,8 +71,19 @@ DueTimes DueOf(const Object& object) {
   return times;
 }
 
-// Every write passes here, so the usual objects are not decoded.
-[[gnu::flatten]] DueTimes DueOf(std::string_view image) {
+DueTimes DueOf(const Cell& cell) {
+  static_assert(Cell::kMostActors < kLongContext);
+  DueTimes times;
+  if (cell.has_value()) {
+    NoteEnd(cell.expires_at_ms(), &times);
+  } else {
+    times[DueKind::kReaping] = LastEventOf(cell.hybrid_time(), cell.expires_at_ms());
+  }
+  return times;
+}
+
+// The usual objects are not decoded.
+[[gnu::flatten, gnu::noinline]] DueTimes DueOf(std::string_view image) {
   if (image.empty()) return {};
   if (IsPaged(image)) [[unlikely]] {
     DueTimes times;

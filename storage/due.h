@@ -13,6 +13,8 @@
 
 namespace cartwheel {
 
+class Cell;
+
 enum class DueKind : uint8_t {
   kExpiry,   // a value or a collection ends, or the key lacks a tombstone
   kReaping,  // the last write or expiry of a record with a tombstone or a long context
@@ -53,6 +55,7 @@ struct Due {
 };
 
 DueTimes DueOf(const Object& object);
+DueTimes DueOf(const Cell& cell);
 // The same for a record. An empty or damaged image is not due.
 DueTimes DueOf(std::string_view image);
 

@@ -51,6 +51,10 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
   // Replaces the record at the position, and returns the write's sequence. The image must be a
   // record of exactly this position. Put and Drop never fail: Flush reports a fatal error instead.
   virtual uint64_t Put(const Position& position, std::string_view image) = 0;
+  // The same for a caller that knows DueOf(image).
+  virtual uint64_t PutWithDue(const Position& position, std::string_view image, const DueTimes&) {
+    return Put(position, image);
+  }
   virtual uint64_t Drop(const Position& position) = 0;
   // Ends a loop turn: hands the writes since the last Flush to the disk in one write(2). A failure
   // is final for the process: the caller says why and exits.
@@ -81,6 +85,15 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
   virtual const OpenRecord* FindOpen(const Position&) { return nullptr; }
   // Like Put, for a record that is open. If it returns nothing, the caller must Put the image.
   virtual std::optional<uint64_t> PutOpen(const Position&, OpenRecord&&) { return std::nullopt; }
+  // Lends an open record that holds a value. Its borrower may change the elements in place, under a
+  // journal. One of the next two calls must follow before the turn ends, unless nothing changed.
+  virtual Loan Lend(const Position&) { return {}; }
+  // Like Put. If it returns nothing, the borrower must take the changes back.
+  virtual std::optional<uint64_t> Commit(const Position&, const Loan&, const Edited&) {
+    return std::nullopt;
+  }
+  // The changes were taken back. The record's blocks may be other ones now.
+  virtual void TakeBack(const Position&, const Loan&) {}
   // nullptr if the engine has no pages.
   virtual PageCache* page_cache() { return nullptr; }
   // Whether it may store collections as pages from now on. Earlier releases cannot read those.

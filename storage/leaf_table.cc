@@ -78,8 +78,7 @@ void LeafTable::CountRecord(uint16_t slot, bool added) {
   }
 }
 
-void LeafTable::Refine(const LeafSums& engine) {
-  if (!outgrown_) return;
+[[gnu::noinline]] void LeafTable::RefineOutgrown(const LeafSums& engine) {
   const uint16_t slot = *std::exchange(outgrown_, std::nullopt);
   Zeroed sums = Allocate(kFineLeavesPerSlot);
   std::vector<uint32_t> values(kFineLeavesPerSlot);

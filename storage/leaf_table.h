@@ -44,7 +44,9 @@ class LeafTable {
   void Replace(const Position& position, const RecordHead& before, const RecordHead& after);
   // Call it after each Replace. If a slot has just come to hold many records, computes its fine
   // leaves from them. An unreadable slot gets none.
-  void Refine(const LeafSums& engine);
+  void Refine(const LeafSums& engine) {
+    if (outgrown_) RefineOutgrown(engine);
+  }
   // LeafSums::Recount.
   Result<void> Recount(const LeafSums& engine, const Position& at);
   // Prefetches the sum that a Replace will need. It is usually in no cache.
@@ -78,6 +80,7 @@ class LeafTable {
   void SetRecords(uint16_t slot, uint64_t count);
 
  private:
+  void RefineOutgrown(const LeafSums& engine);
   struct Free {
     void operator()(uint64_t* block) const { std::free(block); }
   };

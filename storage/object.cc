@@ -298,7 +298,8 @@ Object WithoutBytes(const Object& object) {
   return copy;
 }
 
-uint64_t VersionHash(const Position& position, const Object& object) {
+[[gnu::flatten, gnu::noinline]] uint64_t VersionHash(const Position& position,
+                                                     const Object& object) {
   // The stack has room for one actor and a few siblings, the common object.
   absl::FixedArray<uint64_t, 48> words(6 + 4 * object.context.size() + 8 * object.siblings.size());
   uint64_t* end = words.data();
@@ -324,7 +325,7 @@ uint64_t VersionHash(const Position& position, const Object& object) {
   return hash == 0 ? 1 : hash;
 }
 
-size_t ByteSize(const Object& object) {
+[[gnu::flatten, gnu::noinline]] size_t ByteSize(const Object& object) {
   size_t size = sizeof(Object) + object.context.size() * sizeof(Dot);
   for (const Sibling& sibling : object.siblings) {
     size += sizeof(Sibling) + sibling.bytes.size();

@@ -76,7 +76,8 @@ void WriteReplaces(const std::vector<Replaced>& replaces, Writer* out) {
 }
 
 // With a rope, `text` is its tail.
-void WriteObject(const Object& object, std::string* text, Rope* rope) {
+[[gnu::flatten, gnu::noinline]] void WriteObject(const Object& object, std::string* text,
+                                                 Rope* rope) {
   Writer out(text);
   ActorList room;
   const Actors actors = ActorsOf(object.context, &room);
@@ -221,7 +222,7 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
 
 }  // namespace
 
-void EncodeContext(const CausalContext& context, std::string* out) {
+[[gnu::noinline]] void EncodeContext(const CausalContext& context, std::string* out) {
   Writer writer(out);
   ActorList room;
   WriteContext(context, ActorsOf(context, &room), &writer);

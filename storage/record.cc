@@ -109,7 +109,8 @@ void RecordDraft::FillThrough(std::string_view part) {
   while (!done() && record_.Piece(next_piece_).data() < part.data() + part.size()) Fill(1);
 }
 
-void BeginRecord(const RecordView& head, uint8_t form, std::string* image) {
+[[gnu::flatten, gnu::noinline]] void BeginRecord(const RecordView& head, uint8_t form,
+                                                 std::string* image) {
   Writer out(image);
   out.Byte(kRecordVersion);
   out.Fixed64(head.version_hash);

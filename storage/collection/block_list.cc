@@ -8,6 +8,8 @@
 
 #include "base/allocated.h"
 #include "base/check.h"
+#include "base/prefetch.h"
+#include "storage/collection/page_cache.h"
 
 namespace cartwheel {
 namespace {
@@ -23,6 +25,22 @@ bool BeginsInTime(const Held& held, std::span<const Held> shelf, const ElementKe
   const BlockNode* first = &PageReader::Open(held, shelf);
   while (!first->shelf.empty()) first = &PageReader::Open(first->shelf.front(), first->shelf);
   return first->first_rest().bytes <= key.rest;
+}
+
+// The last node whose first order is not greater, or else the first. No branch depends on the
+// orders.
+const Held* LastNotBehind(std::span<const Held> shelf, uint64_t order) {
+  const Held* held = shelf.data();
+  for (size_t left = shelf.size(); left > 1; left -= left / 2)
+    held += held[left / 2].first_order <= order ? left / 2 : 0;
+  return held;
+}
+
+// The last node of the shelf that begins in time. `last` is the last one that may.
+[[gnu::noinline]] const Held* SearchEqualOrders(std::span<const Held> shelf, const Held* last,
+                                                const ElementKey& key) {
+  const auto begins_in_time = [&](const Held& below) { return BeginsInTime(below, shelf, key); };
+  return std::partition_point(shelf.data() + 1, last + 1, begins_in_time) - 1;
 }
 
 void VisitCovered(const Held& held, absl::FunctionRef<void(ElementBlock)> visit) {
@@ -72,7 +90,7 @@ BlockList::Path<const Held> BlockList::PathTo(Spot spot) const {
   return path;
 }
 
-BlockList::Spot BlockList::After(Spot spot) const {
+[[gnu::noinline]] BlockList::Spot BlockList::After(Spot spot) const {
   const Path<const Held> path = PathTo(spot);
   for (size_t level = 0; level < height_; ++level) {
     if (++spot.on_shelf[level] < path[level + 1]->node->shelf.size()) return spot;
@@ -90,7 +108,7 @@ BlockList::Spot BlockList::LastIn(const Held* held, Spot spot, size_t level) {
   return spot;
 }
 
-BlockList::Spot BlockList::Before(Spot spot) const {
+[[gnu::noinline]] BlockList::Spot BlockList::Before(Spot spot) const {
   CHECK(spot != Spot());
   if (spot == end()) return LastIn(&root_, {}, height_);
   size_t level = 0;
@@ -105,11 +123,39 @@ std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
   const Held* held = &root_;
   for (size_t level = height_; level-- > 0;) {
     const std::vector<Held>& shelf = ShelfOf(*held);
-    const auto begins_in_time = [&](const Held& below) { return BeginsInTime(below, shelf, key); };
-    held = &*std::prev(std::partition_point(shelf.begin() + 1, shelf.end(), begins_in_time));
+    held = LastNotBehind(shelf, key.order);
+    if (held->first_order == key.order) held = SearchEqualOrders(shelf, held, key);
     spot.on_shelf[level] = static_cast<uint8_t>(held - shelf.data());
   }
   return spot;
+}
+
+// One pass for each place in memory that a look-up visits, so that the cache misses overlap.
+[[gnu::flatten]] void BlockList::LookAhead(std::span<const uint64_t> orders) const {
+  std::array<const Held*, kMostLookedAhead> found;
+  found.fill(&root_);
+  const auto for_each = [&](const auto& visit) {
+    for (size_t i = 0; i < orders.size(); ++i) {
+      if (!found[i]->node->is_absent) visit(&found[i], orders[i]);
+    }
+  };
+  for (size_t level = 0; level < height_; ++level) {
+    for_each([](const Held** held, uint64_t order) {
+      *held = LastNotBehind((*held)->node->shelf, order);
+      PrefetchWhole((*held)->node.get());
+    });
+  }
+  for_each([](const Held** held, uint64_t) {
+    const char* const block = (*held)->node->block.data();
+    PrefetchRange(block, block + ElementBlock::HeadBytes((*held)->elements));
+  });
+  for_each([](const Held** held, uint64_t order) {
+    const ElementBlock block((*held)->node->block);
+    const std::string_view bytes =
+        block.BytesAt(std::min(block.FirstOfOrder(order), block.count() - 1));
+    PrefetchLine(bytes.data());
+    PrefetchLine(&bytes.back());
+  });
 }
 
 template <typename NumberOf>
@@ -138,7 +184,7 @@ void BlockList::ForEachCovered(absl::FunctionRef<void(ElementBlock)> visit) cons
   if (!empty()) VisitCovered(root_, visit);
 }
 
-BlockList::Spot BlockList::Skip(Spot spot, size_t* count) const {
+[[gnu::noinline]] BlockList::Spot BlockList::Skip(Spot spot, size_t* count) const {
   if (spot == end() || *count < PathTo(spot)[0]->elements) return spot;
   *count += ElementsBefore(spot);
   if (*count >= elements()) {
@@ -179,7 +225,7 @@ std::array<BlockList::Unshared, 2> BlockList::Compare(const BlockList& a, const 
   return unshared;
 }
 
-void BlockList::Append(std::string block) {
+[[gnu::noinline]] void BlockList::Append(std::string block) {
   if (empty()) {
     root_ = {std::make_shared<BlockNode>(std::move(block))};
     height_ = 0;
@@ -193,7 +239,7 @@ void BlockList::Append(std::string block) {
   Splice(path, last, std::move(fresh), true);
 }
 
-void BlockList::Replace(Spot spot, std::span<std::string> blocks) {
+[[gnu::noinline]] void BlockList::Replace(Spot spot, std::span<std::string> blocks) {
   Several fresh;
   for (std::string& block : blocks) {
     if (!block.empty()) fresh.push_back(HoldBlock(std::move(block)));
@@ -245,7 +291,7 @@ BlockNode* BlockList::Own(Held* held) {
   return held->node.get();
 }
 
-BlockList::Path<Held> BlockList::OwnShelves(Spot spot) {
+BlockList::Path<Held> BlockList::OwnShelves(Spot spot, PageFile* file) {
   Path<Held> path = {};
   path[height_] = &root_;
   bool has_copied = false;
@@ -254,6 +300,7 @@ BlockList::Path<Held> BlockList::OwnShelves(Spot spot) {
     BlockNode* const owned = Own(path[level + 1]);
     has_copied = has_copied || owned != before;
     path[level] = &owned->shelf[spot.on_shelf[level]];
+    if (file != nullptr) file->NoteReplaced(*path[level]);
   }
   // A copy may take less memory than its original.
   for (size_t level = 1; has_copied && level <= height_; ++level) Summarize(path[level]);
@@ -261,19 +308,18 @@ BlockList::Path<Held> BlockList::OwnShelves(Spot spot) {
 }
 
 // More elements often follow. But a string that doubles would leave a third of the memory unused.
-std::string* BlockList::OwnBlock(Held* held, size_t most_bytes) {
+bool BlockList::OwnBlock(Held* held, size_t most_bytes) {
   constexpr size_t kUsualGrowth = 256;
   const BlockNode& node = PageReader::Open(*held);
   const std::string& block = node.block;
-  if (held->node.use_count() > 1 || node.file != nullptr || block.capacity() < most_bytes) {
-    auto copy = std::make_shared<BlockNode>();
-    copy->block.reserve(
-        std::max({most_bytes, block.size(),
-                  std::min(block.size() + kUsualGrowth, ElementBlock::kMostBytes)}));
-    copy->block.append(block);
-    held->node = std::move(copy);
-  }
-  return &held->node->block;
+  if (held->node.use_count() == 1 && node.file == nullptr && block.capacity() >= most_bytes)
+    return false;
+  auto copy = std::make_shared<BlockNode>();
+  copy->block.reserve(std::max(
+      {most_bytes, block.size(), std::min(block.size() + kUsualGrowth, ElementBlock::kMostBytes)}));
+  copy->block.append(block);
+  held->node = std::move(copy);
+  return true;
 }
 
 Held BlockList::HoldBlock(std::string block) {
@@ -289,22 +335,27 @@ Held BlockList::HoldShelf(std::vector<Held> shelf) {
   return held;
 }
 
-void BlockList::SummarizeEdit(const Path<Held>& path, const ElementSums& change) {
-  Held* const block = path[0];
-  const Held old{nullptr, block->first_order, block->elements, block->bytes, block->allocated};
-  block->sums += change;
-  Summarize(block);
-  for (size_t level = 1; level <= height_; ++level) {
+void BlockList::SummarizeEdit(const Path<Held>& path, const ElementSums& change, bool is_new,
+                              PageFile* file) {
+  const Held& block = *path[0];
+  const ElementBlock now(block.node->block);
+  const size_t elements = now.count() - block.elements;
+  const size_t bytes = now.bytes().size() - block.bytes;
+  const size_t allocated = is_new ? AllocatedForShared(sizeof(BlockNode)) +
+                                        AllocatedBy(block.node->block) - block.allocated
+                                  : 0;
+  for (size_t level = 0; level <= height_; ++level) {
     Held* const held = path[level];
-    held->first_order = held->node->shelf.front().first_order;
-    held->elements += block->elements - old.elements;
-    held->bytes += block->bytes - old.bytes;
-    held->allocated += block->allocated - old.allocated;
+    held->first_order = level == 0 ? now.OrderAt(0) : held->node->shelf.front().first_order;
+    held->elements += elements;
+    held->bytes += bytes;
+    held->allocated += allocated;
     held->sums += change;
+    if (file != nullptr && level < height_) file->NoteAdded(held->node.get());
   }
 }
 
-void BlockList::Summarize(Held* held) {
+[[gnu::noinline]] void BlockList::Summarize(Held* held) {
   const BlockNode& node = *held->node;
   held->allocated = AllocatedForShared(sizeof(BlockNode));
   if (node.shelf.empty()) {

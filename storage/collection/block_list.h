@@ -67,6 +67,9 @@ class BlockList {
   Spot Before(Spot spot) const;
   // The last block that does not begin behind the key.
   std::optional<Spot> Search(const ElementKey& key) const;
+  // Prefetches the elements with these orders, at most kMostLookedAhead. Reads no page.
+  static constexpr size_t kMostLookedAhead = 16;
+  void LookAhead(std::span<const uint64_t> orders) const;
   size_t ElementsBefore(Spot spot) const;
   // The print of those (ElementSums).
   uint64_t PrintBefore(Spot spot) const;
@@ -89,12 +92,15 @@ class BlockList {
   // Replaces one block by any number of them. Leaves out the empty ones.
   void Replace(Spot spot, std::span<std::string> blocks);
   // Calls edit(std::string*), which must leave an element in the block, and at most `most_bytes`.
-  // If the list has shelves, `change` says how its sums change.
+  // If the list has shelves, `change` says how its sums change. With a `file`, the list is the
+  // newest version in that file, and keeps its accounts.
   template <typename Edit>
-  void EditInPlace(Spot spot, size_t most_bytes, const ElementSums& change, const Edit& edit) {
-    const Path<Held> path = OwnShelves(spot);
-    edit(OwnBlock(path[0], most_bytes));
-    SummarizeEdit(path, change);
+  void EditInPlace(Spot spot, size_t most_bytes, const ElementSums& change, const Edit& edit,
+                   PageFile* file = nullptr) {
+    const Path<Held> path = OwnShelves(spot, file);
+    const bool is_new = OwnBlock(path[0], most_bytes);
+    edit(&path[0]->node->block);
+    SummarizeEdit(path, change, is_new, file);
   }
 
   // --- pages (block_list_pages.cc)
@@ -121,15 +127,17 @@ class BlockList {
   // Leaves the sums of a block as they are.
   static void Summarize(Held* held);
   // The block of the path has changed. Passes the differences up, and visits no other node.
-  void SummarizeEdit(const Path<Held>& path, const ElementSums& change);
+  void SummarizeEdit(const Path<Held>& path, const ElementSums& change, bool is_new,
+                     PageFile* file);
   // Makes the node one that no other list shares, and that is no page.
   static BlockNode* Own(Held* held);
-  // The same for a block, with room for `most_bytes`.
-  static std::string* OwnBlock(Held* held, size_t most_bytes);
+  // The same for a block, with room for `most_bytes`. Returns whether that took a new node.
+  static bool OwnBlock(Held* held, size_t most_bytes);
 
   Path<const Held> PathTo(Spot spot) const;
-  // Like PathTo. No other list shares the shelves on the path.
-  Path<Held> OwnShelves(Spot spot);
+  // Like PathTo. No other list shares the shelves on the path. The nodes of the path leave the
+  // file's accounts, and SummarizeEdit enters them again.
+  Path<Held> OwnShelves(Spot spot, PageFile* file = nullptr);
   // The last block of all that `held` holds. `spot` leads to `held`, which is at that level.
   static Spot LastIn(const Held* held, Spot spot, size_t level);
   // The sum of number_of(const Held&) over the blocks before the spot.

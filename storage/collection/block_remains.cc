@@ -5,7 +5,7 @@
 
 namespace cartwheel {
 
-void BlockRemains::Add(const Elements& elements) {
+[[gnu::noinline]] void BlockRemains::Add(const Elements& elements) {
   constexpr size_t kLargeBytes = 8 << 20;
   if (elements.ByteSize() < kLargeBytes) return;
   elements.AllBlocks([this](const BlockList& blocks) {

@@ -1,6 +1,9 @@
 #include "storage/collection/collection.h"
 
+#include <absl/container/fixed_array.h>
+
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/check.h"
@@ -12,6 +15,21 @@
 #include "storage/shown.h"
 
 namespace cartwheel {
+
+namespace {
+
+// A name may be a view of the elements, which a write moves.
+class OwnName {
+ public:
+  explicit OwnName(std::string_view name) : bytes_(name.begin(), name.end()) {}
+  std::string_view view() const { return {bytes_.data(), bytes_.size()}; }
+
+ private:
+  static constexpr size_t kUsualBytes = 64;
+  absl::FixedArray<char, kUsualBytes> bytes_;
+};
+
+}  // namespace
 
 Collection::Collection(ElementKind kind, const View& view, Object* object, Events* events)
     : kind_(kind), view_(view), object_(object), events_(events) {
@@ -43,7 +61,7 @@ bool Collection::HoldsOnlyExpiredFields() const {
          object_->Newest(view_) == nullptr && LacksNothing(*object_, *object_);
 }
 
-void Collection::CountExpiredAgain() {
+[[gnu::noinline]] void Collection::CountExpiredAgain() {
   const bool has_fields = kind_ == ElementKind::kHash && object_->elements && !has_ended_;
   expired_ = has_fields ? object_->elements->CountExpired(view_.wall_ms) : 0;
 }
@@ -64,7 +82,19 @@ Elements::Located Collection::Locate(std::string_view name) const {
   const ElementKey key = KeyOf(kind_, name);
   if (!object_->elements || has_ended_) return {kind_, key};
   Work(kReadElementWork);
-  return object_->elements->Locate(kind_, key);
+  Elements::Located located = object_->elements->Locate(kind_, key, found_);
+  if (!located.data.empty()) found_ = located.place;
+  return located;
+}
+
+void Collection::LookAt(std::span<const std::string_view> names, size_t step) const {
+  const BlockList* const blocks = object_->elements ? object_->elements->FindScattered() : nullptr;
+  if (blocks == nullptr) return;
+  std::array<uint64_t, BlockList::kMostLookedAhead> orders;
+  size_t count = 0;
+  for (; count < orders.size() && count * step < names.size(); ++count)
+    orders[count] = KeyOf(kind_, names[count * step]).order;
+  blocks->LookAhead(std::span(orders).first(count));
 }
 
 Element Collection::ElementAt(ElementTable::Place place) const {
@@ -85,7 +115,8 @@ std::string_view Collection::Shown(const Element& element) {
   return room_;
 }
 
-std::optional<std::string_view> Collection::Get(std::string_view name) {
+[[gnu::flatten, gnu::noinline]] std::optional<std::string_view> Collection::Get(
+    std::string_view name) {
   const Element element = ElementOf(name);
   if (element.entries.empty()) return std::nullopt;
   return Shown(element);
@@ -98,11 +129,13 @@ std::optional<double> Collection::GetScore(std::string_view name) {
 }
 
 // Prepares the rest of the key for a program's first write.
-void Collection::Begin() {
-  if (begun_) return;
+[[gnu::noinline]] void Collection::BeginWriting() {
   begun_ = true;
   CHECK(events_ != nullptr);
-  if (std::exchange(has_ended_, false)) DeleteAll(ended_ms_, object_, events_);
+  if (std::exchange(has_ended_, false)) {
+    found_.reset();
+    DeleteAll(ended_ms_, object_, events_);
+  }
   removed_expired_ = removed_expired_ || ended_by_fields_;
   EndValues(object_, events_);
   EndOtherKinds(kind_, object_, events_);
@@ -115,6 +148,7 @@ void Collection::Begin() {
 void Collection::Write(const Elements::Located& old, std::optional<Entry> entry) {
   CHECK(begun_ && (!entry || IsEntryOf(kind_, *entry)));
   Work(kWriteElementWork + old.key.rest.size());
+  found_.reset();
   if (entry) entry->expires_at_ms = expires_at_ms();
   const bool counts = expired_ > 0 || (entry && entry->deadline_ms != 0);
   if (expired_ > 0 && HasExpired(old.element, view_.wall_ms)) {
@@ -138,10 +172,11 @@ bool Collection::WasJustPut(const Element& old, std::string_view value, int64_t 
          entry.written == 0 && events_->delta.context.Contains(entry.dot);
 }
 
-void Collection::Put(std::string_view name, std::string_view value, int64_t deadline_ms) {
-  const std::string own_name(name);
+[[gnu::flatten, gnu::noinline]] void Collection::Put(std::string_view name, std::string_view value,
+                                                     int64_t deadline_ms) {
+  const OwnName own_name(name);
   Begin();
-  const Elements::Located old = Locate(own_name);
+  const Elements::Located old = Locate(own_name.view());
   if (WasJustPut(old.element, value, deadline_ms)) return;
   Entry entry;
   entry.deadline_ms = deadline_ms;
@@ -153,11 +188,11 @@ void Collection::PutScore(std::string_view name, double score) { Put(name, Bytes
 
 void Collection::PutNumber(std::string_view name, std::string_view value, std::string_view sum,
                            std::optional<Amount> amount) {
-  const std::string own_name(name);
+  const OwnName own_name(name);
   Begin();
   Entry entry;
   entry.value = value;
-  const Elements::Located located = Locate(own_name);
+  const Elements::Located located = Locate(own_name.view());
   const Element old = ShownOf(located.element);
   entry.deadline_ms = DeadlineOf(old);
   if (amount && InRange(*amount) && ParseAmount(sum)) {
@@ -181,12 +216,13 @@ void Collection::PutScoreSum(std::string_view name, double sum, std::optional<Am
   PutNumber(name, BytesOfScore(sum), TextOfScore(sum), amount);
 }
 
-bool Collection::Remove(std::string_view name) {
-  const std::string own_name(name);
-  const Elements::Located old = Locate(own_name);
+[[gnu::flatten, gnu::noinline]] bool Collection::Remove(std::string_view name) {
+  const OwnName own_name(name);
+  const Elements::Located old = Locate(own_name.view());
   if (ShownOf(old.element).entries.empty()) return false;
   Begin();  // the key has not ended, so this changes only the tables of other kinds
   if (Count() == 1) {
+    found_.reset();
     RemoveLast(kind_, old.key, object_, events_);
     const size_t expired = expired_;
     CountExpiredAgain();
@@ -207,9 +243,9 @@ std::optional<int64_t> Collection::GetDeadline(std::string_view name) const {
 
 // The entry keeps the number's base and parts, so that concurrent increments still add up.
 void Collection::SetDeadline(std::string_view name, int64_t deadline_ms) {
-  const std::string own_name(name);
+  const OwnName own_name(name);
   Begin();
-  const Elements::Located located = Locate(own_name);
+  const Elements::Located located = Locate(own_name.view());
   const Element old = ShownOf(located.element);
   CHECK(!old.entries.empty());
   const Entry& newest = old.entries.front();
@@ -241,6 +277,7 @@ void Collection::RemoveExpired(size_t most) {
     return;
   }
   if (expired_ == 0) return;
+  found_.reset();
   for (; most > 0 && expired_ > 0; --most, --expired_) {
     const std::string name(object_->elements->FindDeadlines()->At({}).key.rest);
     Work(kWriteElementWork + name.size());
@@ -254,14 +291,14 @@ void Collection::RemoveExpired(size_t most) {
 
 void Collection::PushBack(std::string_view value) {
   Begin();
-  const std::string last(Count() > 0 ? AtRank(Count() - 1).name() : std::string_view());
-  Put(PlaceBehind(last, events_->time, events_->next), value);
+  Cursor last = AtRank(std::max<size_t>(Count(), 1) - 1);
+  Put(PlaceBehind(last.AtEnd() ? "" : last.name(), events_->time, events_->next), value);
 }
 
 void Collection::PushFront(std::string_view value) {
   Begin();
-  const std::string first(Count() > 0 ? First().name() : std::string_view());
-  Put(PlaceBefore(first, events_->time, events_->next), value);
+  Cursor first = First();
+  Put(PlaceBefore(first.AtEnd() ? "" : first.name(), events_->time, events_->next), value);
 }
 
 void Collection::InsertBefore(const Cursor& next, std::string_view value) {
@@ -298,7 +335,7 @@ bool Collection::RanksAreThoseOf(const ElementTable& table) const {
   return table.size() == Count();
 }
 
-Collection::Cursor Collection::AtRank(size_t rank, Order order) {
+[[gnu::flatten, gnu::noinline]] Collection::Cursor Collection::AtRank(size_t rank, Order order) {
   Cursor cursor = AtPlace(order, Table(order), {});
   cursor.Skip(rank);
   return cursor;
@@ -373,10 +410,12 @@ bool Collection::Cursor::Back() {
 
 std::string_view Collection::Cursor::name() {
   const ElementKey key = table_->At(place_).key;
-  return order_ == Order::kScore ? key.rest : NameOf(collection_->kind_, key, &name_);
+  if (order_ == Order::kScore) return key.rest;
+  collection_->found_ = place_;
+  return NameOf(collection_->kind_, key, &name_);
 }
 
-std::string_view Collection::Cursor::value() {
+[[gnu::flatten, gnu::noinline]] std::string_view Collection::Cursor::value() {
   if (order_ == Order::kScore) return *collection_->Get(name());
   return collection_->Shown(collection_->ElementAt(place_));
 }

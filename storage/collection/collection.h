@@ -53,6 +53,13 @@ class Collection {
   // Removes an element, and the key with its last element. Returns false if it is not there.
   bool Remove(std::string_view name);
 
+  // For a command on many elements, before it handles words[index]. Every `step`th word is a name.
+  // Lets their searches wait for memory together.
+  void LookAhead(std::span<const std::string_view> words, size_t index, size_t step = 1) const {
+    if (index + step < words.size() && index / step % BlockList::kMostLookedAhead == 0)
+      LookAt(words.subspan(index), step);
+  }
+
   // --- the deadlines of a hash's fields
   // 0 if the field has no deadline, and nothing if it is not there.
   std::optional<int64_t> GetDeadline(std::string_view name) const;
@@ -152,6 +159,7 @@ class Collection {
 
  private:
   void Work(uint64_t work) const;
+  void LookAt(std::span<const std::string_view> names, size_t step) const;
   // The name must outlive the result.
   Elements::Located Locate(std::string_view name) const;
   Element ElementOf(std::string_view name) const { return ShownOf(Locate(name).element); }
@@ -167,7 +175,10 @@ class Collection {
   bool RanksAreThoseOf(const ElementTable& table) const;
   size_t RankOf(const Cursor& cursor);
   bool WasJustPut(const Element& old, std::string_view value, int64_t deadline_ms) const;
-  void Begin();
+  void Begin() {
+    if (!begun_) BeginWriting();
+  }
+  void BeginWriting();
   void Write(const Elements::Located& old, std::optional<Entry> entry);
   void PutNumber(std::string_view name, std::string_view value, std::string_view sum,
                  std::optional<Amount> amount);
@@ -184,6 +195,9 @@ class Collection {
   size_t expired_ = 0;      // hidden fields
   bool ended_by_fields_ = false;  // the key has ended, because its last field has expired
   bool removed_expired_ = false;
+  // The place of the element that was found last, until the collection changes. A command often
+  // reads an element, and then writes it.
+  mutable std::optional<ElementTable::Place> found_;
   std::string room_;  // for a value that several entries add up to
   const ElementTable nothing_ = {};
 };

@@ -30,7 +30,7 @@ int64_t DeadlineOf(const Element& field) {
   return last_ms;
 }
 
-void KeepShownEntries(int64_t wall_ms, Element* field) {
+[[gnu::noinline]] void KeepShownEntries(int64_t wall_ms, Element* field) {
   auto& entries = field->entries;
   if (entries.size() < 2) {
     if (HasExpired(*field, wall_ms)) entries.clear();

@@ -169,13 +169,14 @@ bool IsChunk(const ElementKey& key, const Element& element) {
 
 std::string_view NameOf(ElementKind kind, const ElementKey& key, std::string* room) {
   if (!HasIdentifiers(kind)) return key.rest;
-  room->clear();
-  PutFixed64(room, __builtin_bswap64(key.order));
-  room->append(key.rest);
+  const uint64_t order = __builtin_bswap64(key.order);
+  room->resize(sizeof(order) + key.rest.size());
+  std::memcpy(room->data(), &order, sizeof(order));
+  key.rest.copy(room->data() + sizeof(order), key.rest.size());
   return *room;
 }
 
-uint64_t ContextHash(const CausalContext& context, uint64_t seed) {
+[[gnu::noinline]] uint64_t ContextHash(const CausalContext& context, uint64_t seed) {
   uint64_t sum = 0;
   const auto add = [&](const DotRun& run) {
     sum += HashWords<4>({run.actor.node, run.actor.birth, run.first, run.last}, seed);
@@ -195,13 +196,15 @@ uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& ele
          ContextHash(element.cover, Hash64(key.rest, key.order + static_cast<uint64_t>(kind)));
 }
 
-void EncodeRuns(const CausalContext& context, ActorIndex* actors, std::string* out) {
+[[gnu::noinline]] void EncodeRuns(const CausalContext& context, ActorIndex* actors,
+                                  std::string* out) {
   PutVarint(out, context.size());
   for (const auto& entry : context.vector()) PutRun({entry.actor, 1, entry.counter}, actors, out);
   for (const DotRun& run : context.cloud()) PutRun(run, actors, out);
 }
 
-bool DecodeRuns(Reader* reader, const ActorIndex& actors, CausalContext* context) {
+[[gnu::noinline]] bool DecodeRuns(Reader* reader, const ActorIndex& actors,
+                                  CausalContext* context) {
   const auto count = ReadCount(reader, kLeastCoverRunBytes);
   if (!count) return false;
   if (*count == 0) {
@@ -231,7 +234,8 @@ bool DecodeRuns(Reader* reader, const ActorIndex& actors, CausalContext* context
   return true;
 }
 
-void EncodeElement(const Element& element, ActorIndex* actors, std::string* out) {
+[[gnu::flatten, gnu::noinline]] void EncodeElement(const Element& element, ActorIndex* actors,
+                                                   std::string* out) {
   Writer writer(out);
   writer.Varint(element.entries.size() * 2 + (element.cover.empty() ? 0 : 1));
   for (const Entry& entry : element.entries) {
@@ -256,7 +260,8 @@ void EncodeElement(const Element& element, ActorIndex* actors, std::string* out)
   if (!element.cover.empty()) EncodeRuns(element.cover, actors, out);
 }
 
-bool DecodeElement(std::string_view bytes, const ActorIndex& actors, Element* element) {
+[[gnu::flatten, gnu::noinline]] bool DecodeElement(std::string_view bytes, const ActorIndex& actors,
+                                                   Element* element) {
   Reader reader(bytes);
   const uint64_t count = reader.Varint();
   element->entries.clear();

@@ -89,6 +89,8 @@ class ActorIndex {
   const Actor& operator[](size_t index) const { return actors_[index]; }
   // Returns the number of an actor. Adds the actor if it is new.
   size_t Note(const Actor& actor);
+  // Forgets the actors from that number on.
+  void Shorten(size_t size) { actors_.resize(size); }
 
   void Encode(std::string* out) const;
   bool Decode(Reader* reader);

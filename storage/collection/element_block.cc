@@ -17,6 +17,25 @@ void SetFixed16(char* bytes, size_t value) {
   std::memcpy(bytes, &narrow, sizeof(narrow));
 }
 
+// Adds `bytes`, modulo 2^16, to that many ends.
+void MoveEnds(char* ends, size_t count, size_t bytes) {
+  using Several = uint16_t __attribute__((vector_size(16)));
+  const char* const last = ends + count * kEndBytes;
+  for (Several several; ends + sizeof(several) <= last; ends += sizeof(several)) {
+    std::memcpy(&several, ends, sizeof(several));
+    several += static_cast<uint16_t>(bytes);
+    std::memcpy(ends, &several, sizeof(several));
+  }
+  for (; ends < last; ends += kEndBytes) SetFixed16(ends, ElementBlock::GetFixed16(ends) + bytes);
+}
+
+ElementSums SumsOfData(uint64_t of_key, std::string_view data) {
+  constexpr size_t kActorAt = 2;
+  if (data.size() <= kActorAt) return {of_key, 0};
+  const uint16_t first = ElementBlock::GetFixed16(data.data());
+  return {Hash64(data.substr(kActorAt + 1), of_key + first), first & 1U};
+}
+
 size_t DataBytes(const PackedElement& element) {
   return ElementBlock::BytesFor(element) - kOrderBytes - kEndBytes;
 }
@@ -24,12 +43,12 @@ size_t DataBytes(const PackedElement& element) {
 }  // namespace
 
 ElementSums SumsOf(const PackedElement& element) {
-  constexpr size_t kActorAt = 2;
-  const std::string_view data = element.data;
+  return SumsOfData(Hash64(element.key.rest, element.key.order), element.data);
+}
+
+ElementSums SumsOfChange(const PackedElement& element, std::string_view old) {
   const uint64_t of_key = Hash64(element.key.rest, element.key.order);
-  if (data.size() <= kActorAt) return {of_key, 0};
-  const uint16_t first = ElementBlock::GetFixed16(data.data());
-  return {Hash64(data.substr(kActorAt + 1), of_key + first), first & 1U};
+  return SumsOfData(of_key, element.data) - SumsOfData(of_key, old);
 }
 
 ElementSums ElementBlock::SumsBefore(size_t index) const {
@@ -39,15 +58,14 @@ ElementSums ElementBlock::SumsBefore(size_t index) const {
 }
 
 size_t ElementBlock::LowerBound(const ElementKey& key) const {
-  size_t from = 0;
   size_t to = count();
+  size_t from = FirstOfOrder(key.order);
+  if (from == to || OrderAt(from) != key.order || key.rest <= At(from).key.rest) return from;
   // Queues change at their ends, where many elements have one order.
-  if (OrderAt(to - 1) <= key.order && At(to - 1).key < key) return to;
-  if (key.order <= OrderAt(0) && key <= At(0).key) return 0;
+  if (OrderAt(to - 1) == key.order && At(to - 1).key.rest < key.rest) return to;
   while (from < to) {
     const size_t middle = (from + to) / 2;
-    const uint64_t order = OrderAt(middle);
-    const bool before = order != key.order ? order < key.order : At(middle).key.rest < key.rest;
+    const bool before = OrderAt(middle) == key.order && At(middle).key.rest < key.rest;
     (before ? from : to) = before ? middle + 1 : middle;
   }
   return from;
@@ -111,7 +129,7 @@ std::string BlockOf(std::initializer_list<BlockSlice> slices) {
   return block;
 }
 
-std::string BlockOf(std::span<const PackedElement> elements) {
+[[gnu::noinline]] std::string BlockOf(std::span<const PackedElement> elements) {
   size_t bytes = ElementBlock::HeadBytes(elements.size());
   for (const PackedElement& element : elements) bytes += DataBytes(element);
   std::string block(kCountBytes, '\0');
@@ -150,12 +168,10 @@ void InsertInto(std::string* block, size_t index, const PackedElement& element) 
                (count - index) * kOrderBytes + (count - 1) * kEndBytes);
   std::memcpy(orders + index * kOrderBytes, &element.key.order, kOrderBytes);
   // The element before the new one keeps its end. All later elements end later.
-  for (size_t i = count; i-- > index;) {
-    const size_t old_end =
-        i == index ? begin : ElementBlock::GetFixed16(ends + (i - 1) * kEndBytes);
-    SetFixed16(ends + i * kEndBytes, old_end + DataBytes(element));
-  }
-  if (index == count) SetFixed16(ends + (count - 1) * kEndBytes, begin);
+  char* const own_end = ends + std::min(index, count - 1) * kEndBytes;
+  if (index < count) std::memmove(own_end + kEndBytes, own_end, (count - 1 - index) * kEndBytes);
+  SetFixed16(own_end, begin);
+  if (index < count) MoveEnds(own_end, count - index, DataBytes(element));
   SetFixed16(block->data(), count + 1);
   char* const rest = WriteVarint(element.key.rest.size(), data + begin);
   std::ranges::copy(element.data, std::ranges::copy(element.key.rest, rest).out);
@@ -165,11 +181,13 @@ void ReplaceIn(std::string* block, size_t index, std::string_view data) {
   const ElementBlock old(*block);
   const std::string_view old_data = old.At(index).data;
   char* const ends = block->data() + kCountBytes + old.count() * kOrderBytes;
-  for (size_t i = index; data.size() != old_data.size() && i + 1 < old.count(); ++i) {
-    char* const end = ends + i * kEndBytes;
-    SetFixed16(end, ElementBlock::GetFixed16(end) + data.size() - old_data.size());
+  const auto at = static_cast<size_t>(old_data.data() - block->data());
+  if (data.size() == old_data.size()) {
+    data.copy(block->data() + at, data.size());
+    return;
   }
-  block->replace(static_cast<size_t>(old_data.data() - block->data()), old_data.size(), data);
+  MoveEnds(ends + index * kEndBytes, old.count() - 1 - index, data.size() - old_data.size());
+  block->replace(at, old_data.size(), data);
 }
 
 void EraseFrom(std::string* block, size_t index) {
@@ -182,9 +200,10 @@ void EraseFrom(std::string* block, size_t index) {
   std::memmove(orders + index * kOrderBytes, orders + (index + 1) * kOrderBytes,
                (count - index) * kOrderBytes + count * kEndBytes);
   char* const ends = orders + count * kOrderBytes;
-  for (size_t i = index; i + 1 < count; ++i) {
-    SetFixed16(ends + i * kEndBytes,
-               ElementBlock::GetFixed16(ends + (i + 1) * kEndBytes) - dropped);
+  if (index + 1 < count) {
+    char* const own_end = ends + index * kEndBytes;
+    std::memmove(own_end, own_end + kEndBytes, (count - 1 - index) * kEndBytes);
+    MoveEnds(own_end, count - 1 - index, 0 - dropped);
   }
   SetFixed16(block->data(), count);
   char* const data = block->data() + ElementBlock::HeadBytes(count);

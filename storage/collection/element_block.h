@@ -51,6 +51,8 @@ struct ElementSums {
   }
 };
 ElementSums SumsOf(const PackedElement& element);
+// How the sums change if the element replaces one with that data.
+ElementSums SumsOfChange(const PackedElement& element, std::string_view old);
 
 // A view of a block's bytes.
 class ElementBlock {
@@ -98,6 +100,13 @@ class ElementBlock {
     Reader reader(BytesAt(index));
     const std::string_view rest = reader.Bytes();
     return {{OrderAt(index), rest}, reader.rest()};
+  }
+  // The first element whose order is not less. No branch depends on the orders.
+  size_t FirstOfOrder(uint64_t order) const {
+    size_t from = 0;
+    for (size_t left = count(); left > 1; left -= left / 2)
+      from += OrderAt(from + left / 2 - 1) < order ? left / 2 : 0;
+    return from + (OrderAt(from) < order ? 1 : 0);
   }
   // The first element at or behind the key.
   size_t LowerBound(const ElementKey& key) const;

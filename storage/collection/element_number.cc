@@ -16,7 +16,7 @@ bool MayAddUp(const Element& element) {
                      [](const Entry& entry) { return bool(entry.counter); });
 }
 
-Sibling NumberOf(ElementKind kind, const Element& element) {
+[[gnu::noinline]] Sibling NumberOf(ElementKind kind, const Element& element) {
   Object versions;
   for (const Entry& entry : element.entries) {
     Sibling sibling;
@@ -32,7 +32,7 @@ Sibling NumberOf(ElementKind kind, const Element& element) {
   return std::move(versions.siblings.front());
 }
 
-double ShownScore(const Element& element) {
+[[gnu::noinline]] double ShownScore(const Element& element) {
   if (!MayAddUp(element)) return ScoreOf(element.entries.front().value);
   const Bytes text = NumberOf(ElementKind::kSortedSet, element).bytes;
   double score = 0;

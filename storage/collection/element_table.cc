@@ -65,7 +65,8 @@ ElementTable ElementTable::Reshaped(BlockShape shape) const {
   return ElementTable(elements, shape);
 }
 
-ElementTable::ElementTable(std::span<const Element> elements, BlockShape shape) : blocks_(shape) {
+[[gnu::noinline]] ElementTable::ElementTable(std::span<const Element> elements, BlockShape shape)
+    : blocks_(shape) {
   while (!elements.empty()) {
     size_t count = 1;
     size_t bytes = ElementBlock::BytesFor(elements[0]);
@@ -78,7 +79,8 @@ ElementTable::ElementTable(std::span<const Element> elements, BlockShape shape) 
   }
 }
 
-ElementTable::Place ElementTable::LowerBound(const ElementKey& key) const {
+[[gnu::flatten, gnu::noinline]] ElementTable::Place ElementTable::LowerBound(
+    const ElementKey& key) const {
   const auto spot = blocks_.Search(key);
   if (!spot) return {};
   const ElementBlock block = blocks_[*spot];
@@ -99,6 +101,7 @@ ElementTable::Place ElementTable::Before(Place place) const {
 }
 
 ElementTable::Place ElementTable::Skip(Place place, size_t count) const {
+  if (count == 0) return place;
   place.index += std::min(count, size());
   place.block = blocks_.Skip(place.block, &place.index);
   return place.block == blocks_.end() ? end() : place;
@@ -114,33 +117,54 @@ bool ElementTable::IsAt(Place place, const ElementKey& key) const {
   return place != end() && At(place).key == key;
 }
 
-void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view data) {
+[[gnu::noinline]] void ElementTable::Restructure(PageFile* file, absl::FunctionRef<void()> change) {
+  if (file == nullptr) return change();
+  const BlockList old = blocks_;
+  change();
+  blocks_.Succeed(old, file);
+}
+
+[[gnu::flatten, gnu::noinline]] void ElementTable::PutAt(Place place, const ElementKey& key,
+                                                         std::string_view data, PageFile* file) {
   const Element element{key, data};
   if (empty()) return blocks_.Append(BlockOf({&element, 1}));
-  const bool exists = IsAt(place, key);
   const bool is_first = place == Place();
   const bool is_last = place == end();
+  ElementBlock block = is_last ? ElementBlock({}) : blocks_[place.block];
+  const Element old = is_last ? Element() : block.At(place.index);
+  const bool exists = !is_last && old.key == key;
   // Between two blocks, a new element goes to the end of the first.
   if (!exists && place.index == 0 && !is_first) {
-    place = Before(place);
-    ++place.index;
+    place.block = blocks_.Before(place.block);
+    block = blocks_[place.block];
+    place.index = block.count();
   }
-  const ElementBlock block = blocks_[place.block];
-  const size_t old_bytes = exists ? ElementBlock::BytesFor(block.At(place.index)) : 0;
+  const size_t old_bytes = exists ? ElementBlock::BytesFor(old) : 0;
   const size_t new_size = block.bytes().size() - old_bytes + ElementBlock::BytesFor(element);
-  const bool fits = new_size <= most_block_bytes();
-  if (fits && !block.Contains(data) && (exists || !block.Contains(key.rest))) {
-    ElementSums change;
-    if (blocks_.has_shelves()) {
-      change = SumsOf(element) - (exists ? SumsOf(block.At(place.index)) : ElementSums());
-    }
-    return blocks_.EditInPlace(place.block, new_size, change, [&](std::string* bytes) {
-      exists ? ReplaceIn(bytes, place.index, data) : InsertInto(bytes, place.index, element);
+  if (new_size > most_block_bytes() || block.Contains(data) ||
+      (!exists && block.Contains(key.rest))) {
+    const bool appends = is_last && new_size > most_block_bytes();
+    return Restructure(file, [&] {
+      // If elements arrive in order, the earlier blocks stay full.
+      if (appends) return blocks_.Append(BlockOf({&element, 1}));
+      PutAnew(place, element, exists, new_size <= most_block_bytes());
     });
   }
+  ElementSums change;
+  if (blocks_.has_shelves()) change = exists ? SumsOfChange(element, old.data) : SumsOf(element);
+  const auto edit = [&](std::string* bytes) {
+    exists ? ReplaceIn(bytes, place.index, data) : InsertInto(bytes, place.index, element);
+  };
+  // A queue fills the block at its end, so that gets all its room at once.
+  const bool is_queued = blocks_.has_shelves() && !exists && (is_first || is_last);
+  blocks_.EditInPlace(place.block, is_queued ? most_block_bytes() : new_size, change, edit, file);
+}
+
+[[gnu::noinline]] void ElementTable::PutAnew(Place place, const Element& element, bool exists,
+                                             bool fits) {
+  const ElementBlock block = blocks_[place.block];
+  const bool is_first = place == Place();
   const std::string fresh = BlockOf({&element, 1});
-  // If elements arrive in order, the earlier blocks stay full.
-  if (is_last && !fits) return blocks_.Append(fresh);
   const BlockSlice added{ElementBlock(fresh), 0, 1};
   const size_t count = block.count();
   const BlockSlice before{block, 0, place.index};
@@ -159,36 +183,50 @@ void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view da
   Put(copy.key, copy.data);
 }
 
-bool ElementTable::Erase(const ElementKey& key) {
+[[gnu::noinline]] bool ElementTable::Erase(const ElementKey& key, PageFile* file) {
   const Place place = LowerBound(key);
   const bool exists = IsAt(place, key);
-  if (exists) EraseAt(place);
+  if (exists) EraseAt(place, file);
   return exists;
 }
 
-void ElementTable::EraseAt(Place place) {
+[[gnu::flatten, gnu::noinline]] void ElementTable::EraseAt(Place place, PageFile* file) {
   const ElementBlock block = blocks_[place.block];
-  if (block.count() == 1) return blocks_.Replace(place.block, {});
+  if (block.count() == 1) return EraseBlock(place.block, file);
+  const Element old = block.At(place.index);
+  const size_t left_bytes = block.bytes().size() - ElementBlock::BytesFor(old);
   ElementSums change;
-  if (blocks_.has_shelves()) change = change - SumsOf(block.At(place.index));
-  blocks_.EditInPlace(place.block, block.bytes().size(), change,
-                      [&](std::string* bytes) { EraseFrom(bytes, place.index); });
-  JoinSmall(place.block);
+  if (blocks_.has_shelves()) change = change - SumsOf(old);
+  const auto edit = [&](std::string* bytes) { EraseFrom(bytes, place.index); };
+  blocks_.EditInPlace(place.block, block.bytes().size(), change, edit, file);
+  if (left_bytes <= most_block_bytes() / 4) JoinSmall(place.block, file);
 }
 
-void ElementTable::JoinSmall(BlockList::Spot spot) {
-  if (blocks_[spot].bytes().size() > most_block_bytes() / 4) return;
+[[gnu::noinline]] void ElementTable::EraseBlock(BlockList::Spot spot, PageFile* file) {
+  // The neighbour may become the root. Its page must not interrupt that half-way.
+  if (size() > 1)
+    (void)blocks_[spot == BlockList::Spot() ? blocks_.After(spot) : blocks_.Before(spot)];
+  Restructure(file, [&] { blocks_.Replace(spot, {}); });
+}
+
+[[gnu::noinline]] void ElementTable::JoinSmall(BlockList::Spot spot, PageFile* file) {
   const BlockList::Spot first = spot == BlockList::Spot() ? spot : blocks_.Before(spot);
   const BlockList::Spot second = blocks_.After(first);
   if (second == blocks_.end()) return;
   const ElementBlock left = blocks_[first];
   const ElementBlock right = blocks_[second];
   if (left.bytes().size() + right.bytes().size() > most_block_bytes() / 4 * 3) return;
-  Exchange(first, BlockOf({{left, 0, left.count()}, {right, 0, right.count()}}));
-  blocks_.Replace(second, {});
+  Restructure(file, [&] {
+    Exchange(first, BlockOf({{left, 0, left.count()}, {right, 0, right.count()}}));
+    blocks_.Replace(second, {});
+  });
 }
 
-void ElementTable::Encode(std::string* out) const {
+[[gnu::flatten, gnu::noinline]] void ElementTable::Encode(std::string* out) const {
+  if (!empty() && !blocks_.has_shelves()) {
+    PutVarint(out, 1);
+    return PutBytes(out, blocks_[{}].bytes());
+  }
   PutVarint(out, blocks_.CountBlocks());
   for (BlockList::Spot spot; spot != blocks_.end(); spot = blocks_.After(spot)) {
     PutBytes(out, blocks_[spot].bytes());
@@ -254,6 +292,21 @@ bool ElementTable::ApplyChanges(Reader* reader, const Observer& observe) {
     change != kErase ? PutAt(place, key, data) : EraseAt(place);
   }
   return reader->ok();
+}
+
+void WriteChange(const PackedElement& element, Writer* out) {
+  out->Byte(element.data.empty() ? kErase : kPut);
+  out->Fixed64(element.key.order);
+  out->Bytes(element.key.rest);
+  if (!element.data.empty()) out->Bytes(element.data);
+}
+
+PackedElement ReadChange(Reader* in) {
+  const uint8_t change = in->Byte();
+  const PackedElement element{{in->Fixed64(), in->Bytes()},
+                              change == kPut ? in->Bytes() : std::string_view()};
+  if (change != kErase && element.data.empty()) in->Fail();
+  return element;
 }
 
 }  // namespace cartwheel

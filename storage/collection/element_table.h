@@ -7,6 +7,7 @@
 //                | splice:byte(3) key offset:varint bytes }* end:byte(0)
 //   key     := order:fixed64 rest:bytes
 //
+// An interruption leaves a table sound: a change has then been made whole, or not at all.
 // A splice overwrites a part of an element's data. It exists from level 1 on.
 #pragma once
 
@@ -63,12 +64,15 @@ class ElementTable {
   // Whether the element stands at the place, which may be the end.
   bool IsAt(Place place, const ElementKey& key) const;
 
-  void Put(const ElementKey& key, std::string_view data) { PutAt(LowerBound(key), key, data); }
+  // With a `file`, the table is the newest version in that file, and keeps its accounts.
+  void Put(const ElementKey& key, std::string_view data, PageFile* file = nullptr) {
+    PutAt(LowerBound(key), key, data, file);
+  }
   // `place` is the key's LowerBound.
-  void PutAt(Place place, const ElementKey& key, std::string_view data);
+  void PutAt(Place place, const ElementKey& key, std::string_view data, PageFile* file = nullptr);
   // False if the element is not there.
-  bool Erase(const ElementKey& key);
-  void EraseAt(Place place);
+  bool Erase(const ElementKey& key, PageFile* file = nullptr);
+  void EraseAt(Place place, PageFile* file = nullptr);
 
   void Encode(std::string* out) const;
   // Decodes into an empty table. Accepts only Encode's form, and checks all but `data`.
@@ -94,9 +98,18 @@ class ElementTable {
   size_t most_block_bytes() const { return blocks_.shape().block_bytes; }
   bool Read(Reader* reader, bool checks);
   void Exchange(BlockList::Spot spot, std::string fresh) { blocks_.Replace(spot, {&fresh, 1}); }
-  void JoinSmall(BlockList::Spot spot);
+  // Calls change(), which may add and remove nodes.
+  void Restructure(PageFile* file, absl::FunctionRef<void()> change);
+  // The element does not fit into its block as that is.
+  void PutAnew(Place place, const Element& element, bool exists, bool fits);
+  void EraseBlock(BlockList::Spot spot, PageFile* file);
+  void JoinSmall(BlockList::Spot spot, PageFile* file);
 
   BlockList blocks_;
 };
+
+// One put, or an erase if the data is empty. After any other change, the reader has failed.
+void WriteChange(const PackedElement& element, Writer* out);
+PackedElement ReadChange(Reader* in);
 
 }  // namespace cartwheel

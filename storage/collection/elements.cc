@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "storage/collection/deadlines.h"
 #include "storage/collection/element_number.h"
+#include "storage/collection/journal.h"
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 
@@ -59,14 +60,23 @@ Element Elements::At(ElementKind kind, ElementTable::Place place) const {
   return element;
 }
 
-Elements::Located Elements::Locate(ElementKind kind, const ElementKey& key) const {
+[[gnu::flatten, gnu::noinline]] Elements::Located Elements::Locate(
+    ElementKind kind, const ElementKey& key,
+    const std::optional<ElementTable::Place>& likely) const {
   Located located{kind, key};
   const ElementTable* table = Find(kind);
   if (table == nullptr) return located;
-  located.place = table->LowerBound(key);
-  if (located.place == table->end()) return located;
-  const ElementTable::Element found = table->At(located.place);
-  if (found.key == key) Read(found.data, &located.element);
+  ElementTable::Element found = likely ? table->At(*likely) : ElementTable::Element();
+  if (likely && found.key == key) {
+    located.place = *likely;
+  } else {
+    located.place = table->LowerBound(key);
+    if (located.place == table->end()) return located;
+    found = table->At(located.place);
+  }
+  if (found.key != key) return located;
+  located.data = found.data;
+  Read(found.data, &located.element);
   return located;
 }
 
@@ -99,7 +109,7 @@ void Elements::VisitBlock(ElementKind kind, ElementBlock block, Visitor visit) c
   }
 }
 
-void Elements::ForEach(Visitor visit) const {
+[[gnu::noinline]] void Elements::ForEach(Visitor visit) const {
   for (const Group& group : groups_) {
     const BlockList& blocks = group.table.blocks();
     for (BlockList::Spot spot; spot != blocks.end(); spot = blocks.After(spot)) {
@@ -139,7 +149,7 @@ void Elements::OrderEarly() const {
   if (Count(ElementKind::kSortedSet) == kMembers) OrderByScore(nullptr);
 }
 
-const ElementTable& Elements::OrderByScore(WorkMeter* meter) const {
+[[gnu::noinline]] const ElementTable& Elements::OrderByScore(WorkMeter* meter) const {
   if (const ElementTable* const scores = FindScores()) return *scores;
   std::vector<ElementTable::Element> places;
   places.reserve(Count(ElementKind::kSortedSet));
@@ -157,21 +167,65 @@ const ElementTable& Elements::OrderByScore(WorkMeter* meter) const {
   return **scores_;
 }
 
-void Elements::MoveScore(std::string_view name, const Element& old, const Element& next) {
+[[gnu::noinline]] void Elements::MoveScore(std::string_view name, const Element& old,
+                                           const Element& next, PageFile* file) {
   if (scores_.use_count() != 1) scores_ = std::make_shared<Scores>(scores_ ? *scores_ : Scores());
   Scores& scores = *scores_;
   if (!scores) return;
-  if (!old.entries.empty()) scores->Erase({OrderOfScore(ShownScore(old)), name});
-  if (!next.entries.empty()) scores->Put({OrderOfScore(ShownScore(next)), name}, {});
+  const auto order_of = [](const Element& element) {
+    return element.entries.empty() ? std::nullopt
+                                   : std::optional(OrderOfScore(ShownScore(element)));
+  };
+  const std::optional<uint64_t> from = order_of(old);
+  const std::optional<uint64_t> to = order_of(next);
+  if (from == to) return;
+  if (from) scores->Erase({*from, name}, file);
+  if (to) scores->Put({*to, name}, {}, file);
 }
 
 void Elements::AddGroup(Group&& group) {
+  groups_.reserve(groups_.size() + 1);
   if (group.kind == ElementKind::kSortedSet) scores_ = std::make_shared<Scores>();
   groups_.push_back(std::move(group));
 }
 
-void Elements::Set(const Located& old, const Element& element) {
-  const auto& [kind, key, place, before] = old;
+[[gnu::flatten, gnu::noinline]] void Elements::Set(const Located& old, const Element& element,
+                                                   Journal* journal) {
+  if (element.empty() && old.element.empty()) return;
+  std::string own;
+  std::string* const data = journal != nullptr ? journal->room() : &own;
+  data->clear();
+  if (!element.empty()) {
+    if (journal == nullptr) own.reserve(kUsualElementBytes);
+    EncodeElement(element, &actors_, data);
+  }
+  if (journal == nullptr) return Store(old, element, *data, nullptr);
+  journal->Note(old.kind, old.key, old.data, *data);
+  Store(old, element, *data, journal->file());
+}
+
+[[gnu::noinline]] void Elements::Restore(ElementKind kind, const ElementKey& key,
+                                         std::string_view data, PageFile* file) {
+  Element element;
+  if (!data.empty()) Read(data, &element);
+  const Located now = Locate(kind, key);
+  // An interruption may have left the element without its place in a derived order.
+  if (now.data == data && kind == ElementKind::kSortedSet) MoveScore(key.rest, {}, element, file);
+  if (now.data == data && kind == ElementKind::kHash) MoveDeadline(key.rest, {}, element, file);
+  Store(now, element, data, file);
+}
+
+void Elements::Restore(const Summary& summary) {
+  sum_ = summary.sum;
+  earliest_ = summary.earliest;
+  latest_ = summary.latest;
+  actors_.Shorten(summary.actors);
+  expires_ = summary.expires;
+}
+
+void Elements::Store(const Located& old, const Element& element, std::string_view data,
+                     PageFile* file) {
+  const auto& [kind, key, place, before, old_data] = old;
   Group* group = FindGroup(kind);
   if (group == nullptr) {
     if (element.empty()) return;
@@ -181,21 +235,20 @@ void Elements::Set(const Located& old, const Element& element) {
   }
   const bool exists = !before.empty();
   if (exists) Forget(group, key, before);
-  if (kind == ElementKind::kSortedSet) MoveScore(key.rest, before, element);
-  if (kind == ElementKind::kHash) MoveDeadline(key.rest, before, element);
+  if (kind == ElementKind::kSortedSet) MoveScore(key.rest, before, element, file);
+  if (kind == ElementKind::kHash && (deadlines_ || DeadlineOf(element) != 0))
+    MoveDeadline(key.rest, before, element, file);
   if (element.empty()) {
-    if (exists) group->table.EraseAt(place);
+    if (exists) group->table.EraseAt(place, file);
     if (group->table.empty()) groups_.erase(groups_.begin() + (group - groups_.data()));
     return;
   }
   Note(group, key, element);
-  std::string data;
-  data.reserve(kUsualElementBytes);
-  EncodeElement(element, &actors_, &data);
-  group->table.PutAt(place, key, data);
+  group->table.PutAt(place, key, data, file);
 }
 
 uint64_t Elements::Hash() const {
+  if (cover.empty() && sibling_cover.empty()) return sum_;
   return sum_ + ContextHash(cover, kCoverSeed) + ContextHash(sibling_cover, kSiblingCoverSeed);
 }
 
@@ -223,24 +276,30 @@ size_t Elements::Allocated() const {
   return bytes;
 }
 
-void Elements::EncodeHead(std::string* out) const {
-  // The covers may have actors that the entries lack.
-  ActorIndex actors = actors_;
-  std::string covers;
-  EncodeRuns(cover, &actors, &covers);
-  EncodeRuns(sibling_cover, &actors, &covers);
-  actors.Encode(out);
-  PutFixed64(out, sum_);
-  PutFixed64(out, latest_);
-  PutVarint(out, latest_ - std::min(earliest_, latest_));
-  out->push_back(static_cast<char>((strays_ ? kMayHaveStrays : 0) | (expires_ ? kMayExpire : 0) |
-                                   (deadlines_ ? kHasDeadlines : 0)));
-  if (deadlines_) PutVarint(out, static_cast<uint64_t>(FirstDeadline()));
-  PutVarint(out, covered_);
-  out->append(covers);
+[[gnu::flatten, gnu::noinline]] void Elements::EncodeHead(std::string* out) const {
+  std::string covers(2, '\0');
+  if (cover.empty() && sibling_cover.empty()) {
+    actors_.Encode(out);
+  } else {
+    // The covers may have actors that the entries lack.
+    ActorIndex actors = actors_;
+    covers.clear();
+    EncodeRuns(cover, &actors, &covers);
+    EncodeRuns(sibling_cover, &actors, &covers);
+    actors.Encode(out);
+  }
+  Writer writer(out);
+  writer.Fixed64(sum_);
+  writer.Fixed64(latest_);
+  writer.Varint(latest_ - std::min(earliest_, latest_));
+  writer.Byte((strays_ ? kMayHaveStrays : 0) | (expires_ ? kMayExpire : 0) |
+              (deadlines_ ? kHasDeadlines : 0));
+  if (deadlines_) writer.Varint(static_cast<uint64_t>(FirstDeadline()));
+  writer.Varint(covered_);
+  writer.Raw(covers);
 }
 
-void Elements::Encode(std::string* out) const {
+[[gnu::noinline]] void Elements::Encode(std::string* out) const {
   EncodeHead(out);
   for (const Group& group : groups_) {
     out->push_back(static_cast<char>(group.kind));
@@ -262,6 +321,19 @@ bool Elements::EncodeChanges(const Elements& old, size_t most, std::string* out)
     }
   }
   return out->size() <= most;
+}
+
+void Elements::EncodeChanges(const Journal& journal, std::string* out) const {
+  EncodeHead(out);
+  Writer writer(out);
+  for (const Group& group : groups_) {
+    writer.Byte(static_cast<uint8_t>(group.kind));
+    writer.Varint(group.bare);
+    for (size_t i = 0; i < journal.size(); ++i) {
+      if (journal[i].kind == group.kind) writer.Raw(journal[i].change);
+    }
+    writer.Byte(0);
+  }
 }
 
 bool Elements::DecodeChanges(Reader* reader, const Elements& old) {
@@ -305,7 +377,8 @@ bool Elements::DecodeWholeHead(Reader* reader, int64_t* first_deadline_ms) {
   return covers.has_value();
 }
 
-bool Elements::DecodeHead(Reader* reader, int64_t* first_deadline_ms) {
+[[gnu::flatten, gnu::noinline]] bool Elements::DecodeHead(Reader* reader,
+                                                          int64_t* first_deadline_ms) {
   if (!actors_.Decode(reader)) return false;
   sum_ = reader->Fixed64();
   latest_ = reader->Fixed64();

@@ -24,6 +24,8 @@
 
 namespace cartwheel {
 
+class Journal;
+
 struct ElementName {
   ElementKind kind;
   uint64_t order;
@@ -41,9 +43,23 @@ class Elements {
 
   // All elements of a kind, including those that have only a cover; nullptr for none.
   const ElementTable* Find(ElementKind kind) const;
+  // The table in which a search by name waits for memory, and gains from BlockList::LookAhead.
+  // nullptr if there is none.
+  const BlockList* FindScattered() const {
+    constexpr size_t kCachedBytes = 256 << 10;
+    if (groups_.empty() || groups_.back().kind > ElementKind::kSortedSet) return nullptr;
+    const BlockList& blocks = groups_.back().table.blocks();
+    return blocks.bytes() > kCachedBytes ? &blocks : nullptr;
+  }
   // How many elements of the kind have entries.
   size_t Count(ElementKind kind) const;
   bool HasEntries() const;
+  // The kind of a collection that has just one, with some entries and no deadline.
+  std::optional<ElementKind> OnlyKind() const {
+    if (groups_.size() != 1 || deadlines_ || groups_[0].table.size() == groups_[0].bare)
+      return std::nullopt;
+    return groups_[0].kind;
+  }
   bool empty() const { return groups_.empty() && cover.empty() && sibling_cover.empty(); }
 
   // The views in the result last until the elements change.
@@ -59,9 +75,27 @@ class Elements {
     ElementKey key;
     ElementTable::Place place = {};  // the key's LowerBound
     Element element = {};            // empty if it is not there
+    std::string_view data = {};      // its bytes
   };
-  Located Locate(ElementKind kind, const ElementKey& key) const;
-  void Set(const Located& old, const Element& element);
+  // `likely` is the place of some element of that kind, which spares the search if it is this one.
+  Located Locate(ElementKind kind, const ElementKey& key,
+                 const std::optional<ElementTable::Place>& likely = {}) const;
+  // An open journal notes the change.
+  void Set(const Located& old, const Element& element, Journal* journal = nullptr);
+
+  // --- for a Journal's rollback
+  // What the elements do not show by themselves.
+  struct Summary {
+    uint64_t sum = 0;
+    uint64_t earliest = UINT64_MAX;
+    uint64_t latest = 0;
+    size_t actors = 0;
+    bool expires = false;
+  };
+  Summary summary() const { return {sum_, earliest_, latest_, actors_.size(), expires_}; }
+  // Gives an element its old bytes again. Empty ones remove it.
+  void Restore(ElementKind kind, const ElementKey& key, std::string_view data, PageFile* file);
+  void Restore(const Summary& summary);
 
   // The members of a sorted set by score and name. This order is derived: it is never sent or
   // hashed, and only pages store it. Once a reader has built it, all unchanged copies have it, and
@@ -152,6 +186,8 @@ class Elements {
   // Like Encode, with the changes since `old` in place of each table. Gives up and returns false
   // once `out` has more than `most` bytes.
   bool EncodeChanges(const Elements& old, size_t most, std::string* out) const;
+  // The same bytes, if the journal has all those changes.
+  void EncodeChanges(const Journal& journal, std::string* out) const;
   // Like DecodeIntact, for those bytes.
   bool DecodeChanges(Reader* reader, const Elements& old);
 
@@ -209,8 +245,12 @@ class Elements {
   void Note(Group* group, const ElementKey& key, const Element& element);
   void Forget(Group* group, const ElementKey& key, const Element& element);
   void AddGroup(Group&& group);
-  void MoveScore(std::string_view name, const Element& old, const Element& next);
-  void MoveDeadline(std::string_view name, const Element& old, const Element& next);
+  // `data` is the encoded element. With a `file`, these keep its accounts.
+  void Store(const Located& old, const Element& element, std::string_view data, PageFile* file);
+  void MoveScore(std::string_view name, const Element& old, const Element& next,
+                 PageFile* file = nullptr);
+  void MoveDeadline(std::string_view name, const Element& old, const Element& next,
+                    PageFile* file = nullptr);
   void OrderByDeadline();
 
   using Scores = std::optional<ElementTable>;

@@ -11,18 +11,19 @@ int64_t Elements::FirstDeadline() const {
   return deadlines_ ? static_cast<int64_t>(deadlines_->blocks().first_order()) : 0;
 }
 
-size_t Elements::CountExpired(int64_t wall_ms) const {
+[[gnu::noinline]] size_t Elements::CountExpired(int64_t wall_ms) const {
   if (!deadlines_ || FirstDeadline() > wall_ms) return 0;
   return deadlines_->RankOf(deadlines_->LowerBound({static_cast<uint64_t>(wall_ms) + 1, {}}));
 }
 
-void Elements::MoveDeadline(std::string_view name, const Element& old, const Element& next) {
+[[gnu::noinline]] void Elements::MoveDeadline(std::string_view name, const Element& old,
+                                              const Element& next, PageFile* file) {
   const auto from = static_cast<uint64_t>(DeadlineOf(old));
   const auto to = static_cast<uint64_t>(DeadlineOf(next));
   if (from == to) return;
   if (!deadlines_) deadlines_ = ElementTable({}, shape_);
-  if (from != 0) deadlines_->Erase({from, name});
-  if (to != 0) deadlines_->Put({to, name}, {});
+  if (from != 0) deadlines_->Erase({from, name}, file);
+  if (to != 0) deadlines_->Put({to, name}, {}, file);
   if (deadlines_->empty()) deadlines_ = {};
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/feature.h"
+#include "storage/collection/edit.h"
 #include "storage/collection/merge.h"
 
 namespace cartwheel {
@@ -18,27 +19,14 @@ void DropIfEmpty(Object* object) {
   if (object->elements && object->elements->empty()) object->elements = {};
 }
 
-}  // namespace
-
-void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry> entry,
-                   Object* object, Events* events) {
-  ChangeElement(ElementsOf(object)->Locate(kind, key), std::move(entry), object, events);
-}
-
-void ChangeElement(const Elements::Located& located, std::optional<Entry> entry, Object* object,
-                   Events* events) {
-  Elements* elements = ElementsOf(object);
-  const ElementKind kind = located.kind;
-  const Element& old = located.element;
+// The event without a journal: it writes the element into the object, and into the delta.
+[[gnu::noinline]] void ChangeAndSend(const Elements::Located& located, Element&& changed,
+                                     Object* object, Events* events) {
+  events->EndJournal(*object);
   const Dot dot = events->Mint();
-  Element changed;
-  if (entry) {
-    entry->dot = dot;
-    entry->time = events->time;
-    if (kind == ElementKind::kHash && Has(events->level, Feature::kFieldOrder))
-      entry->inserted = old.Inserted();
-    changed.entries.push_back(*std::move(entry));
-  }
+  Elements* const elements = &*object->elements;
+  const Element& old = located.element;
+
   // The minter's context must not join the delta's: it also names events of other elements. A
   // receiver that lacks these would take them for dead, and would delete their entries everywhere.
   Object* delta = &events->delta;
@@ -50,7 +38,7 @@ void ChangeElement(const Elements::Located& located, std::optional<Entry> entry,
   for (const Entry& seen : old.entries) changed.cover.Add(seen.dot);
   changed.cover.Subtract(delta->context);
   changed.cover.Subtract(sent->cover);
-  sent->Set(kind, located.key, changed);
+  sent->Set(located.kind, located.key, changed);
   sent->NoteTime(events->time);
   DropIfEmpty(delta);
 
@@ -61,6 +49,59 @@ void ChangeElement(const Elements::Located& located, std::optional<Entry> entry,
   DropIfEmpty(object);
 }
 
+}  // namespace
+
+void Events::EndJournal(const Object& object) {
+  if (!Journals()) return;
+  if (journal->is_sent() && !empty()) {
+    std::string bytes;
+    Edit::Encode({.time = time, .dots = {next.actor, journal->first().counter, next.counter - 1}},
+                 *journal, &bytes);
+    Edit edit;
+    CHECK(edit.Decode(bytes));
+    delta = edit.Delta();
+  }
+  journal->End(object);
+}
+
+void Events::Rollback(const Journal::Mark& mark, Object* object) {
+  journal->Rollback(mark, object);
+  next.counter = mark.next;
+  delta = {};
+  string = {};
+  const uint64_t first = journal->first().counter;
+  if (mark.next > first) delta.context.AddRun({next.actor, first, mark.next - 1});
+}
+
+[[gnu::noinline]] void ChangeElement(ElementKind kind, const ElementKey& key,
+                                     std::optional<Entry> entry, Object* object, Events* events) {
+  ChangeElement(ElementsOf(object)->Locate(kind, key), std::move(entry), object, events);
+}
+
+void ChangeElement(const Elements::Located& located, std::optional<Entry> entry, Object* object,
+                   Events* events) {
+  Elements* elements = ElementsOf(object);
+  const ElementKind kind = located.kind;
+  const Element& old = located.element;
+  const Dot dot = events->next;
+  Element changed;
+  if (entry) {
+    entry->dot = dot;
+    entry->time = events->time;
+    if (kind == ElementKind::kHash && Has(events->level, Feature::kFieldOrder))
+      entry->inserted = old.Inserted();
+    changed.entries.push_back(*std::move(entry));
+  }
+  if (events->Journals() && events->journal->Takes(*object, located, changed)) {
+    elements->Set(located, changed, events->journal);
+    elements->NoteTime(events->time);
+    object->context.Add(events->Mint());
+    events->delta.context.Add(dot);
+    return DropIfEmpty(object);
+  }
+  ChangeAndSend(located, std::move(changed), object, events);
+}
+
 void CoverReplaced(CausalContext seen, uint64_t time, Object* next) {
   seen.Subtract(next->context);
   if (seen.empty()) return;
@@ -68,7 +109,8 @@ void CoverReplaced(CausalContext seen, uint64_t time, Object* next) {
   ElementsOf(next)->NoteTime(time);
 }
 
-void ReplaceAll(Sibling&& sibling, Object* object, Events* events) {
+[[gnu::noinline]] void ReplaceAll(Sibling&& sibling, Object* object, Events* events) {
+  if (events->Journals()) events->journal->End(*object);
   sibling.dot = events->Mint();
   sibling.time = events->time;
   sibling.operation = events->operation++;
@@ -91,12 +133,13 @@ void DeleteAll(int64_t ended_ms, Object* object, Events* events) {
   ReplaceAll(std::move(tombstone), object, events);
 }
 
-void RemoveLast(ElementKind kind, const ElementKey& key, Object* object, Events* events) {
+[[gnu::noinline]] void RemoveLast(ElementKind kind, const ElementKey& key, Object* object,
+                                  Events* events) {
   if (!LacksNothing(*object, *object)) ChangeElement(kind, key, std::nullopt, object, events);
   DeleteEmpty(object, events);
 }
 
-void DeleteEmpty(Object* object, Events* events) {
+[[gnu::noinline]] void DeleteEmpty(Object* object, Events* events) {
   // If the replica lacks nothing, it leaves just a tombstone, which is smaller.
   if (LacksNothing(*object, *object)) return DeleteAll(0, object, events);
   if (object->elements && object->elements->Count(ElementKind::kExpiry) != 0) {
@@ -104,6 +147,7 @@ void DeleteEmpty(Object* object, Events* events) {
   }
   if (!object->siblings.empty()) return;
   // Without a tombstone the replicas would never forget the key.
+  events->EndJournal(*object);
   Sibling tombstone;
   tombstone.dot = events->Mint();
   tombstone.time = events->time;

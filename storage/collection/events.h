@@ -11,6 +11,7 @@
 #include <string>
 
 #include "storage/collection/element.h"
+#include "storage/collection/journal.h"
 #include "storage/object.h"
 
 namespace cartwheel {
@@ -31,7 +32,17 @@ struct Events {
   uint32_t level = 0;               // the ring's feature level, which decides the form of entries
   Boxed<StringEvents> string = {};  // if the delta is chunked, it has no chunks
 
+  // While it is open, it has the changes, and the delta has only their dots.
+  Journal* journal = nullptr;
+
   bool empty() const { return delta.context.empty(); }
+  bool Journals() const { return journal != nullptr && journal->is_open(); }
+  // About the bytes that the other replicas need.
+  size_t SentBytes() const { return Journals() ? journal->bytes() : ByteSize(delta); }
+  // Call this before an event that an open journal cannot note.
+  void EndJournal(const Object& object);
+  // Takes back the events since the journal's mark.
+  void Rollback(const Journal::Mark& mark, Object* object);
   Dot Mint() {
     const Dot dot = next;
     ++next.counter;

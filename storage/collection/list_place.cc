@@ -1,6 +1,7 @@
 #include "storage/collection/list_place.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/coding.h"
 #include "base/hash.h"
@@ -19,10 +20,9 @@ uint64_t OrderAt(std::string_view place) { return __builtin_bswap64(GetFixed64(p
 std::string MakePlace(uint64_t order, const Actor& who, uint64_t number) {
   const uint64_t folded =
       Hash64(std::string_view(reinterpret_cast<const char*>(&who), sizeof(who)));
-  std::string place;
-  AppendNumber(&place, order);
-  AppendNumber(&place, folded << 32 | (number & UINT32_MAX));
-  return place;
+  const std::array<uint64_t, 2> place{__builtin_bswap64(order),
+                                      __builtin_bswap64(folded << 32 | (number & UINT32_MAX))};
+  return {reinterpret_cast<const char*>(place.data()), sizeof(place)};
 }
 
 // The 8 bytes from `begin` on, padded with zeros.

@@ -74,7 +74,7 @@ std::optional<int64_t> OwnExpiryOf(const Elements& elements) {
   return own.LeavesItToEntries() ? std::nullopt : std::optional(own.at_ms);
 }
 
-int64_t KeyExpiryOf(const Elements& elements) {
+[[gnu::noinline]] int64_t KeyExpiryOf(const Elements& elements) {
   if (!elements.MayExpire()) return 0;
   const OwnExpiry own(elements);
   if (!own.LeavesItToEntries()) return own.at_ms;
@@ -94,6 +94,10 @@ KeyType TypeOf(const Object& object, const View& view) {
   KeyType type = string != nullptr ? KeyType::kString : KeyType::kNone;
   if (!HasCollection(object)) return type;
   const Elements& elements = *object.elements;
+  if (string == nullptr && !elements.MayExpire() && elements.earliest() >= view.flushed_before) {
+    const std::optional<ElementKind> kind = elements.OnlyKind();
+    if (kind && *kind <= kLastCollectionKind) return static_cast<KeyType>(*kind);
+  }
   const int64_t expires_at_ms = KeyExpiryOf(elements);
   if (expires_at_ms != 0 && expires_at_ms <= view.wall_ms) return type;
   const Endings endings(view, elements);

@@ -44,6 +44,14 @@ bool EncodeChange(const OpenRecord& old, const OpenRecord& next, size_t most, st
   return next.object.elements->EncodeChanges(*old.object.elements, most, out);
 }
 
+void EncodeChange(const OpenRecord& record, const Edited& edited, std::string* out) {
+  PutFixed64(out, record.version_hash);
+  PutFixed64(out, edited.version_hash);
+  PutFixed64(out, edited.mark);
+  PutBytes(out, EncodeWithoutElements(record.object));
+  record.object.elements->EncodeChanges(*edited.journal, out);
+}
+
 uint64_t VersionAfter(std::string_view change) {
   Reader reader(change);
   reader.Fixed64();

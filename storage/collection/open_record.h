@@ -14,6 +14,8 @@
 #include <string>
 #include <string_view>
 
+#include "storage/collection/journal.h"
+#include "storage/due.h"
 #include "storage/leaf_table.h"
 #include "storage/object.h"
 
@@ -27,7 +29,10 @@ struct OpenRecord {
   Object object;          // it has elements
   uint64_t sequence = 0;  // as in Found (storage/engine.h)
 
-  RecordHead head() const { return {version_hash, db, HoldsValue(object), true}; }
+  // While the record is lent, it has no object. It holds a value then.
+  RecordHead head() const {
+    return {version_hash, db, !object.elements || HoldsValue(object), true};
+  }
   bool HasLostPage() const {
     return object.elements->file() != nullptr && object.elements->file()->has_lost_page();
   }
@@ -35,6 +40,21 @@ struct OpenRecord {
   std::string Encode() const;
   // The bytes that the allocator holds for the key and the object.
   size_t Allocated() const;
+};
+
+// An engine's own open record, which its borrower changes in place. The other fields are what the
+// engine has counted of it.
+struct Loan {
+  OpenRecord* record = nullptr;
+  DueTimes due = {};
+  uint64_t bytes = 0;
+};
+
+// The new version of a lent record.
+struct Edited {
+  uint64_t version_hash = 0;
+  uint64_t mark = 0;
+  const Journal* journal = nullptr;  // has all its changes
 };
 
 std::string EncodeWithoutElements(const Object& object);
@@ -46,6 +66,8 @@ std::optional<OpenRecord> DecodeOpenRecord(std::string_view image);
 // Gives up and returns false once `out` has more than `most` bytes.
 bool EncodeChange(const OpenRecord& old, const OpenRecord& next, size_t most, std::string* out);
 
+// The same for a lent record, which has its new object and its old hash.
+void EncodeChange(const OpenRecord& record, const Edited& edited, std::string* out);
 // The version hash that the change leads to.
 uint64_t VersionAfter(std::string_view change);
 // Returns false, and changes nothing, unless the change was made from the record's version.

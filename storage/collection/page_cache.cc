@@ -31,7 +31,7 @@ void PageCache::Add(BlockNode* node) {
   bytes_ += node->Weight();
 }
 
-void PageCache::Remove(BlockNode* node) {
+[[gnu::noinline]] void PageCache::Remove(BlockNode* node) {
   if (!node->in_cache) return;
   nodes_.erase(*std::exchange(node->in_cache, std::nullopt));
   bytes_ -= node->Weight();
@@ -46,7 +46,14 @@ bool PageCache::Load(BlockNode* node) {
     file.NoteLostPage();
     return false;
   }
-  node->block = node->level == 0 ? std::string(*bytes) : std::string();
+  // The room spares a second copy if a write follows.
+  constexpr size_t kRoomBytes = 128;
+  std::string block;
+  if (node->level == 0) {
+    block.reserve(bytes->size() + kRoomBytes);
+    block.append(*bytes);
+  }
+  node->block.swap(block);
   node->is_absent = false;
   Add(node);
   ++loads_;
@@ -66,6 +73,7 @@ bool PageCache::Evict(BlockNode* node) {
   std::vector<Held>().swap(node->shelf);
   node->has_whole_rest = is_whole;
   node->is_absent = true;
+  node->file->NoteAbsent();
   return true;
 }
 
@@ -111,6 +119,10 @@ PageFile::~PageFile() {
 void PageFile::Begin(uint64_t first) {
   first_ = first;
   if (cache_->source_ != nullptr) cache_->source_->NoteFile(position_, first_, true);
+}
+
+bool PageFile::MayBeCold() const {
+  return may_lack_pages_ && cache_->source_ != nullptr && cache_->source_->disk().MayBeCold();
 }
 
 bool PageFile::IsCold(uint64_t page) const {
@@ -188,6 +200,7 @@ std::string PageFile::SaveShelf(std::span<const Held> shelf, size_t level) {
 std::vector<Held> PageFile::LoadShelf(std::string_view bytes, size_t level) {
   std::vector<Held> shelf;
   const std::shared_ptr<PageFile> self = shared_from_this();
+  NoteAbsent();
   Reader in(bytes);
   while (in.ok() && !in.done()) {
     Held& held = shelf.emplace_back();

@@ -133,6 +133,9 @@ class PageFile : public std::enable_shared_from_this<PageFile> {
   uint64_t CheckSome(uint64_t page);
   bool has_lost_page() const { return has_lost_page_; }
   void NoteLostPage();
+  // Whether a read of a page may have to wait for the disk.
+  bool MayBeCold() const;
+  void NoteAbsent() { may_lack_pages_ = true; }
 
   // --- writes
   // The weight of the nodes that the next checkpoint must write.
@@ -161,6 +164,7 @@ class PageFile : public std::enable_shared_from_this<PageFile> {
   uint64_t unsaved_bytes_ = 0;
   PageChanges changes_;
   bool has_lost_page_ = false;
+  bool may_lack_pages_ = false;
 };
 
 }  // namespace cartwheel

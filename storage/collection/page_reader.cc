@@ -43,7 +43,7 @@ void PageReader::Unpin() {
   is_pinned_.clear();
 }
 
-void PageReader::Visit(const Held& held, std::span<const Held> neighbours) {
+[[gnu::noinline]] void PageReader::Visit(const Held& held, std::span<const Held> neighbours) {
   BlockNode& node = *held.node;
   PageReader* const reader = node.cache->reader_;
   if (reader == nullptr) {

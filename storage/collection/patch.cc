@@ -33,6 +33,7 @@ void NoteEdits(std::span<const StringEdit> edits, uint64_t growth, StringEvents*
 }  // namespace
 
 void ChangeString(const StringChange& change, WorkMeter* meter, Object* object, Events* events) {
+  if (events->Journals()) events->journal->End(*object);
   if (!events->string) events->string = StringEvents();
   StringEvents& noted = *events->string;
   Boxed<Elements> chunks = std::exchange(object->elements, {});

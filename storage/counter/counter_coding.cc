@@ -17,6 +17,15 @@ int64_t ReadSigned(Reader* reader) {
   return static_cast<int64_t>(bits >> 1 ^ (0 - (bits & 1)));
 }
 
+// Dividing 128 bits is slow. Most sums are whole numbers, which a multiplication can divide.
+int64_t WholeOf(Amount sum) {
+  constexpr int kTwos = 17;                          // kAmountOfOne is 2^17 * 5^17
+  constexpr uint64_t kInverse = 0xc75429d9e5c5200d;  // of 5^17, modulo 2^64
+  static_assert(kInverse * static_cast<uint64_t>(kAmountOfOne >> kTwos) == 1);
+  const auto whole = static_cast<int64_t>(static_cast<uint64_t>(sum >> kTwos) * kInverse);
+  return AmountOf(whole) == sum ? whole : static_cast<int64_t>(sum / kAmountOfOne);
+}
+
 bool ReadActor(Reader* reader, Actors actors, Actor* actor) {
   const uint64_t index = reader->Varint();
   if (index < actors.size()) {
@@ -44,7 +53,7 @@ bool ReadPart(Reader* reader, Actors actors, CounterPart* part) {
 
 }  // namespace
 
-void WriteCounter(const Counter& counter, Actors actors, Writer* out) {
+[[gnu::noinline]] void WriteCounter(const Counter& counter, Actors actors, Writer* out) {
   out->Fixed64(counter.base);
   out->Varint(counter.parts.size());
   for (const CounterPart& part : counter.parts) {
@@ -56,7 +65,7 @@ void WriteCounter(const Counter& counter, Actors actors, Writer* out) {
     }
     out->Varint(part.first.counter);
     out->Varint(part.latest == 0 ? 0 : part.latest - part.first.counter + 1);
-    const auto whole = static_cast<int64_t>(part.sum / kAmountOfOne);
+    const int64_t whole = WholeOf(part.sum);
     PutSigned(out, whole);
     PutSigned(out, static_cast<int64_t>(part.sum - AmountOf(whole)));
   }

@@ -44,8 +44,8 @@ uint64_t Layers::SequenceOf(const Position& position) const {
 }
 
 // Every read and write passes here, so all but its rare ways are inlined.
-[[gnu::flatten]] Result<std::optional<Found>> Layers::Locate(const Position& position,
-                                                             Source source, bool peek) {
+[[gnu::flatten, gnu::noinline]] Result<std::optional<Found>> Layers::Locate(
+    const Position& position, Source source, bool peek) {
   const bool takes_copies = source == Source::kCopies;
   const ObjectBuffer* const settled = takes_copies ? settled_.get() : nullptr;
   leaves_.Prefetch(position);
@@ -160,12 +160,12 @@ bool Layers::CopySome(const Position& position, std::string_view image, size_t b
 }
 
 // Call this before the position gets its next record.
-void Layers::IndexNext(const Position& position, const DueTimes& next) {
+void Layers::IndexNext(const Position& position, const DueTimes& next, const Loan* loan) {
   DueTimes before;
   if (active_due_.empty()) {
     if (!next.any()) return;
   } else if (const OpenRecord* const open = FindAhead(position)) {
-    before = DueOf(open->object);
+    before = loan != nullptr ? loan->due : DueOf(open->object);
   } else if (const ObjectBuffer::Entry* const entry = active_->Find(position)) {
     before = DueOf(entry->image.view());
   }
@@ -180,15 +180,14 @@ void Layers::UncountExpiry(const Memo& old) {
   expiring_.Note(old.position, old.head, due, -1);
 }
 
-Result<bool> Layers::Set(const Position& position, std::string_view image, uint64_t sequence,
-                         Image adopted) {
-  const DueTimes due = DueOf(image);
+Result<bool> Layers::Set(const Position& position, std::string_view image, const DueTimes& due,
+                         uint64_t sequence, Image adopted) {
   IndexNext(position, due);
   if (const OpenRecord* const open = FindAhead(position)) memo_ = Memo{position, open->head()};
   const bool is_located = memo_.has_value() && memo_->position == position;
   if (is_located) UncountExpiry(*memo_);
   if (!reads_.empty()) reads_.Forget(position);
-  if (!open_.empty()) open_.Forget(position);
+  if (open_.Peek(position) != nullptr) open_.Forget(position);
   if (!is_located) {
     // A drop may be for a damaged record that a scan met in the tree, so it reads the tree's copy.
     const Source source = image.empty() ? Source::kTree : Source::kCopies;
@@ -230,6 +229,18 @@ void Layers::SetOpen(const Position& position, OpenRecord&& record) {
   expiring_.Note(position, record.head(), due, 1);
   leaves_.Replace(position, old.head(), record.head());
   open_.Set(position, std::move(record), true);
+  recent_.Forget(position);
+  memo_.reset();
+}
+
+void Layers::SetLent(const Position& position, const Loan& loan, const RecordHead& old) {
+  const RecordHead head = loan.record->head();
+  const DueTimes due = DueOf(loan.record->object);
+  IndexNext(position, due, &loan);
+  expiring_.Note(position, old, loan.due, -1);
+  expiring_.Note(position, head, due, 1);
+  leaves_.Replace(position, old, head);
+  open_.SetLent(position, loan);
   recent_.Forget(position);
   memo_.reset();
 }

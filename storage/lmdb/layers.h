@@ -58,8 +58,8 @@ class Layers {
 
   // Puts the image (empty: a drop) into the active buffer. The buffer copies `image`, unless
   // `adopted` holds it. Returns whether it replaces a damaged record, whose leaf needs a recount.
-  Result<bool> Set(const Position& position, std::string_view image, uint64_t sequence,
-                   Image adopted);
+  Result<bool> Set(const Position& position, std::string_view image, const DueTimes& due,
+                   uint64_t sequence, Image adopted);
   // The next Set does not trust the last Find, and a drop looks at the tree's own copy.
   void ForgetLastFind() { memo_.reset(); }
   // Invalidates the images that Find has returned.
@@ -76,6 +76,9 @@ class Layers {
   }
   // Replaces a record that is open.
   void SetOpen(const Position& position, OpenRecord&& record);
+  Loan Lend(const Position& position) { return open_.Lend(position); }
+  // The lent record has changed in place. `old` is the head that it had.
+  void SetLent(const Position& position, const Loan& loan, const RecordHead& old);
 
   // Whether a checkpoint would have nothing to write.
   bool AllFrozen() const { return active_->empty() && !open_.AnyAhead(); }
@@ -117,7 +120,7 @@ class Layers {
   const OpenRecord* FindAhead(const Position& position) const {
     return open_.AnyAhead() ? open_.FindAhead(position) : nullptr;
   }
-  void IndexNext(const Position& position, const DueTimes& next);
+  void IndexNext(const Position& position, const DueTimes& next, const Loan* loan = nullptr);
   void UncountExpiry(const Memo& old);
   // Scan over the buffers and the tree. A record that is ahead shows an older image there.
   template <typename Visit>

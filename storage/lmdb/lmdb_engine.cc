@@ -20,19 +20,10 @@ constexpr std::chrono::microseconds kLongestDelay{50'000};
 // During a checkpoint the next buffer takes this many bytes of large images. From half of that on,
 // their writers wait for the checkpoint. At the bound the whole loop waits.
 constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
-// A larger change of a paged record goes to the log as a whole image, in parts.
-constexpr size_t kMostChangeBytes = 16 << 20;
 // How often the log tries again on a full disk.
 constexpr std::chrono::milliseconds kLogRetry{250};
 // On a full disk, a checkpoint begins this soon after a write.
 constexpr std::chrono::milliseconds kFullCheckpointDelay{1000};
-
-// A full disk takes only deletions, and they make room only once they are in the tree. So they age
-// the buffer. Until one comes, its values wait: they may be deleted, and might not fit.
-void AgeOnFullDisk(const LmdbOptions& options, std::chrono::steady_clock::time_point* since) {
-  const auto due = std::chrono::steady_clock::now() + kFullCheckpointDelay;
-  *since = std::min(*since, due - options.checkpoint_interval);
-}
 
 // Returns how long a turn must still wait, after it has used that share of the remaining room. The
 // checkpoint has written the share `done` of its buffer.
@@ -102,10 +93,10 @@ uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose
   return stretches.empty() ? 0 : readers_->Begin(stretches, purpose);
 }
 
-void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_t sequence,
-                       Image adopted) {
+void LmdbEngine::Apply(const Position& position, std::string_view image, const DueTimes& due,
+                       uint64_t sequence, Image adopted) {
   if (layers_.AllFrozen()) active_since_ = Clock::now();
-  const auto was_damaged = layers_.Set(position, image, sequence, std::move(adopted));
+  const auto was_damaged = layers_.Set(position, image, due, sequence, std::move(adopted));
   if (!was_damaged) {
     // Without the old record the leaf sums would stay wrong, so Flush must fail.
     if (state_) state_ = tl::unexpected(was_damaged.error());
@@ -117,21 +108,31 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_
   if (auto done = Recount(position); !done && state_) state_ = done;
 }
 
-uint64_t LmdbEngine::Write(const Position& position, std::string_view image) {
+// A full disk takes only deletions, and they make room only once they are in the tree. So they age
+// the buffer. Until one comes, its values wait: they may be deleted, and might not fit.
+[[gnu::noinline]] void LmdbEngine::AgeOnFullDisk() {
+  active_since_ =
+      std::min(active_since_, Clock::now() + kFullCheckpointDelay - options_.checkpoint_interval);
+}
+
+[[gnu::flatten, gnu::noinline]] uint64_t LmdbEngine::Write(const Position& position,
+                                                           std::string_view image,
+                                                           const DueTimes& due) {
   if (image.size() > options_.part_bytes) return WriteLarge(position, RecordDraft(image));
   if (!large_->empty()) large_->Replaced(position);
   const bool was_full = Full();
   turn_bytes_ += kLogHeadBytes + image.size();
   const uint64_t sequence = large_->SequenceOf(log_->Append(position, image));
-  Apply(position, image, sequence);
-  if (was_full) AgeOnFullDisk(options_, &active_since_);
+  Apply(position, image, due, sequence);
+  if (was_full) AgeOnFullDisk();
   return sequence;
 }
 
-uint64_t LmdbEngine::WriteLarge(const Position& position, RecordDraft&& draft) {
+[[gnu::noinline]] uint64_t LmdbEngine::WriteLarge(const Position& position, RecordDraft&& draft) {
   if (!large_->empty()) large_->Replaced(position);
   const uint64_t sequence = large_->NextSequence();
-  Apply(position, draft.image(), sequence, Image::Adopt(draft.image()));
+  Apply(position, draft.image(), DueOf(draft.image().view()), sequence,
+        Image::Adopt(draft.image()));
   large_->Add(position, std::move(draft));
   return sequence;
 }
@@ -141,57 +142,17 @@ uint64_t LmdbEngine::PutLarge(const Position& position, RecordDraft&& draft) {
   return WriteLarge(position, std::move(draft));
 }
 
-uint64_t LmdbEngine::Put(const Position& position, std::string_view image) {
+uint64_t LmdbEngine::PutWithDue(const Position& position, std::string_view image,
+                                const DueTimes& due) {
   CHECK(!image.empty());
-  return Write(position, image);
-}
-
-bool LmdbEngine::MayPage(const Position& position, OpenRecord* record) {
-  if (!allows_pages_ || FileOf(*record) != nullptr) return true;
-  // On a full disk the new form would not fit beside the old one.
-  const size_t least_bytes = Full() ? SIZE_MAX : options_.pages_from_bytes;
-  return PageIfLarge(layers_.page_cache(), position, least_bytes, record);
-}
-
-void LmdbEngine::SetOpen(const Position& position, OpenRecord&& record) {
-  if (layers_.AllFrozen()) active_since_ = Clock::now();
-  const uint64_t before = layers_.unsaved_bytes();
-  layers_.SetOpen(position, std::move(record));
-  turn_bytes_ += std::max(layers_.unsaved_bytes(), before) - before;
-}
-
-// A record changes its form without a write in the log. After a crash it has its old form again.
-void LmdbEngine::KeepOpen(const Position& position, OpenRecord&& record) {
-  OpenRecord paged = record;
-  layers_.KeepOpen(position, std::move(record));
-  if (MayPage(position, &paged) && FileOf(paged) != nullptr) SetOpen(position, std::move(paged));
-}
-
-std::optional<uint64_t> LmdbEngine::PutOpen(const Position& position, OpenRecord&& record) {
-  const OpenRecord* const old = layers_.FindOpen(position);
-  if (old == nullptr || FileOf(*old) != FileOf(record)) return std::nullopt;
-  // The whole image of a paged record would need all its pages.
-  const size_t most = std::min(ByteSize(record.object),
-                               FileOf(record) != nullptr ? kMostChangeBytes : options_.part_bytes);
-  bool fits = false;
-  const auto encode = [&] { fits = EncodeLoggedChange(position, *old, record, most, &change_); };
-  if (!RunInterruptible(encode) || !fits || !MayPage(position, &record)) return std::nullopt;
-  const bool was_full = Full();
-  turn_bytes_ += kLogHeadBytes + change_.size();
-  auto sequence = large_->HoldChange(position, change_);
-  if (!sequence) sequence = large_->SequenceOf(log_->Append(kChangePosition, change_));
-  if (change_.capacity() > options_.part_bytes) std::string().swap(change_);
-  record.sequence = *sequence;
-  SetOpen(position, std::move(record));
-  if (was_full) AgeOnFullDisk(options_, &active_since_);
-  return sequence;
+  return Write(position, image, due);
 }
 
 uint64_t LmdbEngine::Drop(const Position& position) {
   const OpenRecord* const open = layers_.FindOpen(position);
   if (open != nullptr && open->HasLostPage()) run_notes_.NoteDroppedDamaged();
   layers_.ForgetLastFind();
-  return Write(position, {});
+  return Write(position, {}, {});
 }
 
 Result<void> LmdbEngine::Failure() {
@@ -236,7 +197,7 @@ Result<void> LmdbEngine::SetLevel(uint32_t level) {
 // Another node on the same disk may be full, and wait for this room.
 void LmdbEngine::NoteSweptFlushes(uint64_t hash) {
   if (std::exchange(swept_flushes_, hash) != hash && !IsRoomy(options_.dir)) {
-    AgeOnFullDisk(options_, &active_since_);
+    AgeOnFullDisk();
   }
 }
 
@@ -314,7 +275,7 @@ Result<void> LmdbEngine::MoveCheckpoint() {
   return {};
 }
 
-Result<void> LmdbEngine::Recount(const Position& at) {
+[[gnu::noinline]] Result<void> LmdbEngine::Recount(const Position& at) {
   auto done = layers_.leaves()->Recount(*this, at);
   if (done) recounted_.insert(at);
   return done;

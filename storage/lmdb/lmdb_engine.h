@@ -101,13 +101,21 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   Result<std::optional<Found>> Peek(const Position& position) override;
   Bytes Share(const Position& position) override { return layers_.Share(position); }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override;
-  uint64_t Put(const Position& position, std::string_view image) override;
+  uint64_t Put(const Position& position, std::string_view image) override {
+    return PutWithDue(position, image, DueOf(image));
+  }
+  uint64_t PutWithDue(const Position& position, std::string_view image,
+                      const DueTimes& due) override;
   bool KeepsOpen(size_t bytes) const override { return bytes >= options_.opens_from_bytes; }
   void KeepOpen(const Position& position, OpenRecord&& record) override;
   const OpenRecord* FindOpen(const Position& position) override {
     return layers_.FindOpen(position);
   }
   std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
+  Loan Lend(const Position& position) override { return layers_.Lend(position); }
+  std::optional<uint64_t> Commit(const Position& position, const Loan& loan,
+                                 const Edited& edited) override;
+  void TakeBack(const Position& position, const Loan& loan) override;
   PageCache* page_cache() override { return layers_.page_cache().get(); }
   void AllowPages(bool allows) override { allows_pages_ = allows; }
   uint64_t Drop(const Position& position) override;
@@ -174,6 +182,10 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   // Gives a large record its file, if that is allowed. Returns false if a page is lost.
   bool MayPage(const Position& position, OpenRecord* record);
   void SetOpen(const Position& position, OpenRecord&& record);
+  // `old` is the head that the lent record had.
+  void SetLent(const Position& position, const Loan& loan, const RecordHead& old);
+  // Appends `change_` to the log, and returns its sequence.
+  uint64_t LogChange(const Position& position);
   // The memory that the next checkpoint will free, without large images.
   uint64_t UnsavedBytes() const {
     return layers_.active().held_soon() - layers_.active().large_bytes() + layers_.unsaved_bytes();
@@ -192,11 +204,12 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   }
   // Puts the image (empty: a drop) under a sequence of the log.
   // The buffer copies `image`, unless `adopted` holds it.
-  void Apply(const Position& position, std::string_view image, uint64_t sequence,
-             Image adopted = {});
-  uint64_t Write(const Position& position, std::string_view image);
+  void Apply(const Position& position, std::string_view image, const DueTimes& due,
+             uint64_t sequence, Image adopted = {});
+  uint64_t Write(const Position& position, std::string_view image, const DueTimes& due);
   uint64_t WriteLarge(const Position& position, RecordDraft&& draft);
 
+  void AgeOnFullDisk();
   Result<void> Failure();
   bool MayWritePart() const;
   Result<void> WriteLog();

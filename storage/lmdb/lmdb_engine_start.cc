@@ -85,7 +85,7 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
   ChangeReplay changes(&layers_);
   const auto replace = [&](const Position& position, std::string_view image) {
     changes.NoteReplaced(position);
-    Apply(position, image, 0);
+    Apply(position, image, DueOf(image), 0);
   };
   auto log = Log::Open(std::move(log_options), mark, [&](const LogRecord& record) {
     if (record.position.slot == kChangeSlot) return changes.Apply(record.image);

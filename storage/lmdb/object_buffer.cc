@@ -50,7 +50,7 @@ const ObjectBuffer::Entry* ObjectBuffer::LikelyEntry(const Position& position) c
   }
 }
 
-void ObjectBuffer::Set(const Position& position, Image image, uint64_t sequence) {
+[[gnu::noinline]] void ObjectBuffer::Set(const Position& position, Image image, uint64_t sequence) {
   const size_t bytes = image.held();
   image_bytes_ += bytes;
   if (bytes >= kLargeImageBytes) large_bytes_ += bytes;

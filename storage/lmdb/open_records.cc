@@ -19,6 +19,7 @@ uint64_t UnsavedBytesOf(const OpenRecord& record) {
 }  // namespace
 
 const OpenRecord* OpenRecords::Find(const Position& position) {
+  if (!may_have_[position.slot % kEngineSlots]) return nullptr;
   const auto found = entries_.find(position);
   if (found == entries_.end()) return nullptr;
   found->second.used = ++uses_;
@@ -26,11 +27,13 @@ const OpenRecord* OpenRecords::Find(const Position& position) {
 }
 
 const OpenRecord* OpenRecords::Peek(const Position& position) const {
+  if (!may_have_[position.slot % kEngineSlots]) return nullptr;
   const auto found = entries_.find(position);
   return found != entries_.end() ? &found->second.record : nullptr;
 }
 
 const OpenRecord* OpenRecords::FindAhead(const Position& position) const {
+  if (!may_have_[position.slot % kEngineSlots]) return nullptr;
   const auto found = entries_.find(position);
   return found != entries_.end() && found->second.is_ahead ? &found->second.record : nullptr;
 }
@@ -46,6 +49,7 @@ std::string_view OpenRecords::ImageOf(const Position& position) {
 
 void OpenRecords::Set(const Position& position, OpenRecord&& record, bool is_ahead) {
   Entry& entry = entries_[position];
+  may_have_.set(position.slot % kEngineSlots);
   const Boxed<Elements>& old = entry.record.object.elements;
   const PageFile* const file = FileOf(record);
   unsaved_bytes_ -= UnsavedBytesOf(entry.record);
@@ -54,17 +58,32 @@ void OpenRecords::Set(const Position& position, OpenRecord&& record, bool is_ahe
     (void)RunInterruptible([&] { record.object.elements->Succeed(*old); });
   }
   unsaved_bytes_ += UnsavedBytesOf(record);
-  const size_t bytes =
-      record.key.size() + (file != nullptr ? kPagedRecordBytes : ByteSize(record.object));
-  if (bytes < entry.bytes && entry.bytes >= largest_bytes_) largest_bytes_ = 0;
-  bytes_ += bytes - std::exchange(entry.bytes, bytes);
-  ahead_ += size_t{is_ahead} - size_t{std::exchange(entry.is_ahead, is_ahead)};
   entry.record = std::move(record);
-  entry.used = ++uses_;
-  entry.image.clear();
+  Reweigh(&entry, is_ahead);
 }
 
-void OpenRecords::Forget(const Position& position) {
+void OpenRecords::Reweigh(Entry* entry, bool is_ahead) {
+  const OpenRecord& record = entry->record;
+  const size_t bytes =
+      record.key.size() + (FileOf(record) != nullptr ? kPagedRecordBytes : ByteSize(record.object));
+  if (bytes < entry->bytes && entry->bytes >= largest_bytes_) largest_bytes_ = 0;
+  bytes_ += bytes - std::exchange(entry->bytes, bytes);
+  ahead_ += size_t{is_ahead} - size_t{std::exchange(entry->is_ahead, is_ahead)};
+  entry->used = ++uses_;
+  entry->image.clear();
+}
+
+Loan OpenRecords::Lend(const Position& position) {
+  OpenRecord& record = entries_.at(position).record;
+  return {&record, DueOf(record.object), UnsavedBytesOf(record)};
+}
+
+void OpenRecords::SetLent(const Position& position, const Loan& loan) {
+  unsaved_bytes_ += UnsavedBytesOf(*loan.record) - loan.bytes;
+  Reweigh(&entries_.at(position), true);
+}
+
+[[gnu::noinline]] void OpenRecords::Forget(const Position& position) {
   const auto found = entries_.find(position);
   if (found == entries_.end()) return;
   if (found->second.bytes >= largest_bytes_) largest_bytes_ = 0;

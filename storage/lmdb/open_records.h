@@ -8,6 +8,7 @@
 #include <absl/container/node_hash_map.h>
 
 #include <algorithm>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -52,6 +53,9 @@ class OpenRecords {
   [[gnu::noinline]] std::string_view ImageOf(const Position& position);
 
   void Set(const Position& position, OpenRecord&& record, bool is_ahead);
+  Loan Lend(const Position& position);
+  // The lent record has changed in place, and is ahead now.
+  void SetLent(const Position& position, const Loan& loan);
   // Another record has replaced it.
   void Forget(const Position& position);
 
@@ -77,6 +81,8 @@ class OpenRecords {
 
   static void Put(const Position& position, const Entry& entry, std::string image,
                   ObjectBuffer* buffer);
+  // The entry has got a new version.
+  void Reweigh(Entry* entry, bool is_ahead);
   // A paged record may have to stay.
   void Close(const Position& position, ObjectBuffer* buffer);
   uint64_t Borrowed(uint64_t bytes) const { return std::min(bytes, most_bytes_ / 16 * 7); }
@@ -89,6 +95,7 @@ class OpenRecords {
   uint64_t most_bytes_;
   std::shared_ptr<PageCache> pages_;
   absl::node_hash_map<Position, Entry, HashPosition> entries_;
+  std::bitset<kEngineSlots> may_have_;  // most slots never have an open record
   BlockRemains remains_;
   std::vector<Position> imaged_;  // by ImageOf, in this turn
   uint64_t bytes_ = 0;

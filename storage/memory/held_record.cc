@@ -74,6 +74,8 @@ void HeldRecord::Free::operator()(char* block) const {
 
 const OpenRecord* HeldRecord::open() const { return OpenIn(block_.get()); }
 
+OpenRecord* HeldRecord::open() { return OpenIn(block_.get()); }
+
 std::string_view HeldRecord::bytes() const {
   if (Is(kOpen)) return {};
   const Bytes* const adopted = AdoptedBy(block_.get());
@@ -95,6 +97,10 @@ bool HeldRecord::Is(Flag flag) const { return (block_.get()[kFlagsAt] & flag) !=
 
 void HeldRecord::Set(Flag flag) {
   block_.get()[kFlagsAt] = static_cast<char>(block_.get()[kFlagsAt] | flag);
+}
+
+void HeldRecord::Clear(Flag flag) {
+  block_.get()[kFlagsAt] = static_cast<char>(block_.get()[kFlagsAt] & ~flag);
 }
 
 UseNote HeldRecord::use() const {

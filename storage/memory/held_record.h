@@ -47,6 +47,7 @@ class HeldRecord {
 
   // nullptr unless the record is open.
   const OpenRecord* open() const;
+  OpenRecord* open();
   // Empty if the record is open.
   std::string_view bytes() const;
   // The bytes that the allocator holds for the record.
@@ -54,6 +55,7 @@ class HeldRecord {
 
   bool Is(Flag flag) const;
   void Set(Flag flag);
+  void Clear(Flag flag);
   UseNote use() const;
   void set_use(UseNote use);
 

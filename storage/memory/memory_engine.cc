@@ -61,6 +61,41 @@ std::optional<uint64_t> MemoryEngine::PutOpen(const Position& position, OpenReco
   return Store(position, head, due, HeldRecord::Open(std::move(record)));
 }
 
+Loan MemoryEngine::Lend(const Position& position) {
+  HeldRecord* const held = Find(position);
+  return {held->open(), DueOf(held->open()->object), held->held()};
+}
+
+std::optional<uint64_t> MemoryEngine::Commit(const Position& position, const Loan& loan,
+                                             const Edited& edited) {
+  OpenRecord& record = *loan.record;
+  if (!KeepsOpen(2 * ByteSize(record.object))) return std::nullopt;
+  const RecordHead old = record.head();
+  record.version_hash = edited.version_hash;
+  record.mark = edited.mark;
+  const DueTimes due = DueOf(record.object);
+  new_due_.Lower(due);
+  due_.Replace(position, loan.due, due);
+  expiring_.Note(position, old, loan.due, -1);
+  expiring_.Note(position, record.head(), due, 1);
+  leaves_.Replace(position, old, record.head());
+  // As after a Put, the caller notes the expiry anew.
+  HeldRecord* const held = Find(position);
+  evictor_.Count(position.slot, *held, -1);
+  held->Clear(HeldRecord::kExpires);
+  evictor_.Count(position.slot, *held, 1);
+  TakeBack(position, loan);
+  return ++applied_;
+}
+
+void MemoryEngine::TakeBack(const Position& position, const Loan& loan) {
+  const size_t held = Find(position)->held();
+  held_bytes_ += held - loan.bytes;
+  encoded_.erase(position);
+  if (oversized_ == position) oversized_.reset();
+  if (options_.max_bytes != 0 && held >= options_.max_bytes) oversized_ = position;
+}
+
 Result<void> MemoryEngine::Flush() {
   remains_.FreeSome();
   encoded_.clear();

@@ -37,7 +37,11 @@ class MemoryEngine final : public StorageEngine, public Eviction {
 
   Result<std::optional<Found>> Get(const Position& position) override;
   uint64_t Put(const Position& position, std::string_view image) override {
-    return Store(position, HeadOf(image), DueOf(image), packer_.Pack(image));
+    return PutWithDue(position, image, DueOf(image));
+  }
+  uint64_t PutWithDue(const Position& position, std::string_view image,
+                      const DueTimes& due) override {
+    return Store(position, HeadOf(image), due, packer_.Pack(image));
   }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override {
     const Bytes& image = draft.Finish();
@@ -51,6 +55,10 @@ class MemoryEngine final : public StorageEngine, public Eviction {
     return record == nullptr ? nullptr : record->open();
   }
   std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
+  Loan Lend(const Position& position) override;
+  std::optional<uint64_t> Commit(const Position& position, const Loan& loan,
+                                 const Edited& edited) override;
+  void TakeBack(const Position& position, const Loan& loan) override;
   uint64_t Drop(const Position& position) override;
   Result<void> Flush() override;
   Sequences sequences() const override { return {applied_, applied_, applied_}; }

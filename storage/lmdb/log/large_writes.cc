@@ -32,7 +32,7 @@ std::optional<uint64_t> LargeWrites::HoldChange(const Position& position, std::s
   return std::nullopt;
 }
 
-void LargeWrites::Replaced(const Position& position) {
+[[gnu::noinline]] void LargeWrites::Replaced(const Position& position) {
   for (Waiting& waiting : waiting_) {
     if (waiting.position == position) waiting.draft.reset();
   }

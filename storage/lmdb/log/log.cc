@@ -88,7 +88,7 @@ Result<void> Log::Write() {
   return state_;
 }
 
-bool Log::WriteOut(std::string_view image) {
+[[gnu::noinline]] bool Log::WriteOut(std::string_view image) {
   if (!state_) return false;
   const uint64_t bytes = batch_.size() + image.size();
   full_ = false;
