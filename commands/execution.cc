@@ -9,9 +9,22 @@
 
 namespace cartwheel {
 
-Workspace::Entry* Execution::Find(const KeyName& key) {
+void ProgramOutcome::Clear() {
+  constexpr size_t kKeptBytes = 64 << 10;
+  const bool has_more = !events.empty() || !ends.empty() || !messages.empty() ||
+                        !published.empty() || !logged.empty() || waiting;
+  if (has_more || reply.capacity() > kKeptBytes) {
+    std::string().swap(reply);
+    *this = {};
+  }
+  reply.clear();
+  changed = false;
+  hits = misses = 0;
+}
+
+Workspace::Entry* Execution::FindLazily(const KeyName& key) {
   if (!refusal_.empty()) return nullptr;
-  Workspace::Entry* entry = workspace_->Find(key);
+  Workspace::Entry* entry = workspace_->FindLazily(key);
   if (entry != nullptr && (!entry->is_excerpt || ReadsAPart(row_))) return entry;
   if (key.bytes.size() > kMaxKeyBytes) {
     Refuse(kKeyTooLong);
@@ -50,8 +63,7 @@ void Execution::Finish() {
     const Workspace::Entry& entry = *opened.entry;
     if (entry.changed || entry.events->next.counter == opened.next) continue;
     outcome_->changed = true;
-    written_bytes_ +=
-        std::max(ByteSize(entry.events->delta), opened.sent_bytes) - opened.sent_bytes;
+    written_bytes_ += std::max(entry.events->SentBytes(), opened.sent_bytes) - opened.sent_bytes;
     const bool removed_expired = entry.collection && entry.collection->TakeRemovedExpired();
     if (!setting_.wants_events) continue;
     const bool exists = entry.type() != KeyType::kNone;
@@ -70,8 +82,9 @@ void Execution::Finish() {
 
 // --- for scripts
 
-void Execution::Run(const CommandRow& row, std::span<const std::string_view> words, uint32_t db,
-                    Resp resp, std::string* reply) {
+[[gnu::noinline]] void Execution::Run(const CommandRow& row,
+                                      std::span<const std::string_view> words, uint32_t db,
+                                      Resp resp, std::string* reply) {
   ProgramOutcome outcome;
   outcome.reply.swap(*reply);
   const Setting setting{setting_.settings, setting_.now_ms, resp, setting_.wants_events, true};
@@ -128,8 +141,8 @@ void Execution::CountRead(const KeyName& key, bool exists) {
   if (!exists) Note(kNotifyMiss, "keymiss", key);
 }
 
-KeyType Execution::TypeOf(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
+[[gnu::flatten, gnu::noinline]] KeyType Execution::TypeOf(const KeyName& key) {
+  const Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return KeyType::kNone;
   const KeyType type = entry->type();
   if (only_reads()) CountRead(key, type != KeyType::kNone);
@@ -137,7 +150,7 @@ KeyType Execution::TypeOf(const KeyName& key) {
 }
 
 KeyType Execution::Peek(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
+  const Workspace::Entry* entry = FindLazily(key);
   return entry == nullptr ? KeyType::kNone : entry->type();
 }
 
@@ -148,7 +161,7 @@ bool Execution::Finds(const KeyName& key, KeyType type) {
 }
 
 int64_t Execution::ExpiryOf(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
+  const Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return 0;
   switch (entry->type()) {
     case KeyType::kNone: return 0;
@@ -158,7 +171,7 @@ int64_t Execution::ExpiryOf(const KeyName& key) {
 }
 
 int64_t Execution::ExpiryClock(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
+  const Workspace::Entry* entry = FindLazily(key);
   return entry == nullptr ? now_ms() : entry->view.wall_ms;
 }
 
@@ -168,7 +181,7 @@ void Execution::SetExpiry(const KeyName& key, int64_t expires_at_ms) {
     Remove(key);
     return Note(kNotifyGeneric, "del", key);
   }
-  Workspace::Entry* entry = Find(key);
+  Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return;
   const KeyType type = entry->type();
   if (type == KeyType::kString) {
@@ -208,14 +221,15 @@ KeyUse Execution::UseOf(const KeyName& key) {
   return {.idle_s = static_cast<uint32_t>((now_ms() - written_ms) / 1000)};
 }
 
-void Execution::Note(uint32_t event_class, std::string_view name, const KeyName& key) {
-  if (!setting_.wants_events || !refusal_.empty()) return;
+[[gnu::noinline]] void Execution::AddEvent(uint32_t event_class, std::string_view name,
+                                           const KeyName& key) {
+  if (!refusal_.empty()) return;
   outcome_->events.push_back({key.Copy(), std::string(name), event_class});
 }
 
 // --- collections
 
-Collection& Execution::OpenNothing(ElementKind kind) {
+[[gnu::noinline]] Collection& Execution::OpenNothing(ElementKind kind) {
   return nothing_.emplace_back(std::make_unique<Nothing>(kind))->collection;
 }
 
@@ -229,7 +243,7 @@ Collection& Execution::Change(Workspace::Entry* entry, ElementKind kind) {
     if (opened.next == next) opened.event = event;
     return collection;
   }
-  opened_.push_back({entry, next, existed, event, ByteSize(entry->events->delta)});
+  opened_.push_back({entry, next, existed, event, entry->events->SentBytes()});
   return collection;
 }
 
@@ -243,7 +257,7 @@ Workspace::Entry* Execution::FindOfKind(const KeyName& key, ElementKind kind) {
   return nullptr;
 }
 
-Collection& Execution::Read(const KeyName& key, ElementKind kind) {
+[[gnu::noinline]] Collection& Execution::Read(const KeyName& key, ElementKind kind) {
   Workspace::Entry* entry = FindOfKind(key, kind);
   if (entry == nullptr) return OpenNothing(kind);
   CountRead(key, entry->type() != KeyType::kNone);
@@ -257,7 +271,7 @@ Collection& Execution::ReadAny(const KeyName& key, std::initializer_list<Element
   return Read(key, kind != kinds.end() ? *kind : *kinds.begin());
 }
 
-Collection& Execution::Open(const KeyName& key, ElementKind kind) {
+[[gnu::flatten, gnu::noinline]] Collection& Execution::Open(const KeyName& key, ElementKind kind) {
   if ((row_.flags & kWrite) == 0) return Read(key, kind);
   Workspace::Entry* entry = FindOfKind(key, kind);
   if (entry == nullptr) return OpenNothing(kind);

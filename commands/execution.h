@@ -147,6 +147,8 @@ struct ProgramOutcome {
   std::vector<std::pair<int, std::string>> logged;
   Boxed<Waiting> waiting = {};  // set: there is no reply yet
 
+  // Keeps the memory of a short reply.
+  void Clear();
   bool operator==(const ProgramOutcome&) const = default;
 };
 
@@ -265,7 +267,9 @@ class Execution {
   KeyUse UseOf(const KeyName& key);
   // Notes a keyspace event. The events for a new key, and for a key that goes with its last
   // element, need no call.
-  void Note(uint32_t event_class, std::string_view name, const KeyName& key);
+  void Note(uint32_t event_class, std::string_view name, const KeyName& key) {
+    if (setting_.wants_events) AddEvent(event_class, name, key);
+  }
 
   // --- collections ---
   // The key's hash, set or other collection. If the command writes, it may change the collection.
@@ -372,8 +376,15 @@ class Execution {
   };
 
   // nullptr: the program goes on as if the key had no value.
-  Workspace::Entry* Find(const KeyName& key);
+  Workspace::Entry* Find(const KeyName& key) {
+    Workspace::Entry* const entry = FindLazily(key);
+    if (entry != nullptr) entry->Inflate();
+    return entry;
+  }
+  // The same for a caller that can use a cell.
+  Workspace::Entry* FindLazily(const KeyName& key);
   bool only_reads() const { return (row_.flags & kReadonly) != 0; }
+  void AddEvent(uint32_t event_class, std::string_view name, const KeyName& key);
   void CountRead(const KeyName& key, bool exists);
   Workspace::Entry* FindOfKind(const KeyName& key, ElementKind kind);
   Collection& Change(Workspace::Entry* entry, ElementKind kind);

@@ -39,13 +39,17 @@ std::optional<Execution::String> Execution::NewestOf(const Workspace::Entry& ent
     }
     return std::nullopt;
   }
+  if (const Cell* const cell = entry.cell) {
+    if (!cell->LiveAt(entry.view)) return std::nullopt;
+    return String{cell->value().size(), cell->expires_at_ms(), cell->value()};
+  }
   const Sibling* const newest = entry.object.Newest(entry.view);
   if (newest == nullptr) return std::nullopt;
   return String{newest->size(), newest->expires_at_ms, newest->bytes,
                 newest->chunked_bytes != 0 ? &entry.object : nullptr, meter()};
 }
 
-const Bytes& Execution::Joined(Workspace::Entry* entry, const String& string) {
+[[gnu::noinline]] const Bytes& Execution::Joined(Workspace::Entry* entry, const String& string) {
   if (entry->joined.empty()) {
     std::string bytes;
     string.Read({0, string.size}, &bytes);
@@ -61,6 +65,11 @@ Versions Execution::KeptVersions(Workspace::Entry* entry) const {
     if (string) versions.push_back({string->expires_at_ms, Joined(entry, *string)});
     return versions;
   }
+  if (!entry->changed && entry->cell != nullptr) {
+    versions.reserve(1);
+    if (entry->cell->LiveAt(entry->view)) versions.push_back(entry->cell->Copy());
+    return versions;
+  }
   if (!entry->changed) return CopiesOf(entry->object, entry->view);
   versions = entry->versions;
   std::erase_if(versions,
@@ -69,7 +78,7 @@ Versions Execution::KeptVersions(Workspace::Entry* entry) const {
 }
 
 std::optional<Execution::String> Execution::GetString(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
+  const Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
   if (HoldsCollection(*entry)) {
     Refuse(kWrongType);
@@ -80,20 +89,21 @@ std::optional<Execution::String> Execution::GetString(const KeyName& key) {
   return string;
 }
 
-std::optional<Execution::Value> Execution::Get(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
+[[gnu::flatten, gnu::noinline]] std::optional<Execution::Value> Execution::Get(const KeyName& key) {
+  const Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
   if (HoldsCollection(*entry)) Refuse(kWrongType);
   return GetIfString(key);
 }
 
 std::optional<Execution::Value> Execution::GetIfString(const KeyName& key) {
-  Workspace::Entry* entry = Find(key);
+  Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
-  const std::optional<String> string = HoldsCollection(*entry) ? std::nullopt : NewestOf(*entry);
+  const bool is_collection = HoldsCollection(*entry);
+  const std::optional<String> string = is_collection ? std::nullopt : NewestOf(*entry);
   if (string) read_bytes_ += string->size;
   if (reads_too_much()) return std::nullopt;
-  if (only_reads()) CountRead(key, string.has_value());
+  if (only_reads()) CountRead(key, is_collection || string);
   if (!string) return std::nullopt;
   return Value{string->chunked != nullptr ? Joined(entry, *string).view() : string->plain,
                string->expires_at_ms};
@@ -130,7 +140,7 @@ std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
 // --- writing
 
 void Execution::PutVersions(const KeyName& key, Versions&& versions) {
-  Workspace::Entry* entry = Find(key);
+  Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return;
   if (setting_.wants_events && !versions.empty() && entry->type() == KeyType::kNone)
     Note(kNotifyNew, "new", key);
@@ -143,20 +153,26 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
   workspace_->Write(entry, std::move(versions));
 }
 
-void Execution::Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms) {
-  Versions versions;
-  versions.push_back({expires_at_ms, std::move(bytes)});
+[[gnu::flatten, gnu::noinline]] void Execution::Put(const KeyName& key, Bytes bytes,
+                                                    int64_t expires_at_ms) {
+  Versions versions(1);
+  versions[0].expires_at_ms = expires_at_ms;
+  versions[0].bytes = std::move(bytes);
   PutVersions(key, std::move(versions));
 }
 
-void Execution::PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount) {
-  Workspace::Entry* entry = Find(key);
+[[gnu::flatten, gnu::noinline]] void Execution::PutSum(const KeyName& key, std::string sum,
+                                                       std::optional<Amount> amount) {
+  Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return;
   Versions versions = KeptVersions(entry);
   const bool begins = versions.empty() && !entry->changed;
   versions.resize(1);
   SiblingCopy& number = versions.front();
-  if (begins) number.counter = NewCounter(entry->object, entry->view);
+  if (begins) {
+    number.counter = entry->cell != nullptr ? entry->cell->NewCounter(entry->view)
+                                            : NewCounter(entry->object, entry->view);
+  }
   if (number.counter) number.added += amount.value_or(0);
   if (!amount || !InRange(number.added) || !ParseAmount(sum)) {
     number.counter = {};

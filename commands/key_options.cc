@@ -99,6 +99,14 @@ Result<int64_t> ExpiryTime(const ExpiryWord& expiry, std::string_view command, i
   return ms;
 }
 
+std::optional<int64_t> ExpiryOfPlainSet(std::span<const std::string_view> words, int64_t wall_ms) {
+  if (words.size() == 3) return 0;
+  const auto options = ParseSetOptions(words.subspan(3));
+  if (!options || options->flags != 0) return std::nullopt;
+  const auto time = ExpiryTime(options->expiry, "set", wall_ms);
+  return time ? std::optional(*time) : std::nullopt;
+}
+
 Result<int64_t> ExpireCommandTime(const ExpiryWord& expiry, std::string_view command,
                                   int64_t wall_ms) {
   const auto number = ParseInteger(expiry.number);

@@ -40,8 +40,9 @@ std::string NeedsFeature(std::string_view what, Feature feature, uint32_t level)
       what, LevelOf(feature), level);
 }
 
-std::string WhyAboveLevel(const CommandRow& row, std::span<const std::string_view> words,
-                          uint32_t level) {
+[[gnu::noinline]] std::string WhyAboveLevel(const CommandRow& row,
+                                            std::span<const std::string_view> words,
+                                            uint32_t level) {
   if (Has(level, Feature::kRedis74Commands)) return {};
   const std::string_view option = OptionOfLevel1(row.name, words);
   if (option.empty() && (row.flags & kFromLevel1) == 0) return {};

@@ -27,7 +27,7 @@ constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
 constexpr std::string_view kReadsTooMuch = "ERR the values of this command are too large together";
 
-bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
+[[gnu::noinline]] bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
   const Workspace::Entry* entry = workspace->Find(watched.key);
   if (entry == nullptr) {
     workspace->NoteMissing(watched.key);
@@ -196,6 +196,12 @@ void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out) {
   last.AppendTo(out);
 }
 
+bool Peeks(const ProgramCall& call) {
+  return std::ranges::all_of(call.commands, [&](const ProgramCall::Command& command) {
+    return call.no_touch ? command.row->name != "touch" : (command.row->flags & kPeeks) != 0;
+  });
+}
+
 bool MayWait(std::string_view call) { return (Reader(call).Byte() & kMayWait) != 0; }
 
 std::string CallAfterWait(std::string_view call) {
@@ -306,8 +312,10 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
   return RunCall(call, settings, now_ms, reader, workspace, outcome);
 }
 
-bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
-             const PageReader& reader, Workspace* workspace, ProgramOutcome* outcome) {
+[[gnu::flatten, gnu::noinline]] bool RunCall(const ProgramCall& call,
+                                             const ProgramSettings& settings, int64_t now_ms,
+                                             const PageReader& reader, Workspace* workspace,
+                                             ProgramOutcome* outcome) {
   const Execution::Setting setting{.settings = &settings,
                                    .now_ms = now_ms,
                                    .resp = call.resp,

@@ -97,6 +97,8 @@ bool NeedsRoom(std::string_view call);
 uint64_t CountUpdates(std::string_view call);
 // Whether it has an XREADGROUP.
 bool MovesGroup(std::string_view call);
+// Whether it counts as no use of its keys.
+bool Peeks(const ProgramCall& call);
 // Whether its client may wait.
 bool MayWait(std::string_view call);
 // The reply to a client whose timeout has passed.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/record.h"
 
 namespace cartwheel {
 namespace {
@@ -28,10 +29,34 @@ bool MayInterrupt(const Object& object) {
 
 size_t Workspace::SentBytes(const Entry& entry) {
   if (!entry.events) return 0;
-  return ByteSize(entry.events->delta) + (entry.events->string ? entry.events->string->bytes : 0);
+  return entry.events->SentBytes() + (entry.events->string ? entry.events->string->bytes : 0);
+}
+
+[[gnu::noinline]] void Workspace::Entry::DecodeCell() {
+  const Cell& stored = *std::exchange(cell, nullptr);
+  if (!stored.empty() && !DecodeIntactObject(stored.encoded(), &object)) object = {};
+}
+
+void Workspace::Entry::Reset() {
+  constexpr size_t kKeptKeyBytes = 256;
+  collection.reset();
+  if (key.bytes.capacity() > kKeptKeyBytes) std::string().swap(key.bytes);
+  if (std::exchange(cell, nullptr) == nullptr) {
+    object.context.Clear();
+    object.siblings.clear();
+    if (object.elements) object.elements = {};
+  }
+  if (events) events = {};
+  had_value = changed = is_excerpt = false;
+  versions.clear();
+  program = 0;
+  undo = 0;
+  use = {};
+  joined.clear();
 }
 
 KeyType Workspace::Entry::type() const {
+  if (!changed && cell != nullptr) return cell->LiveAt(view) ? KeyType::kString : KeyType::kNone;
   if (!changed) return TypeOf(object, view);
   const bool lives =
       std::any_of(versions.begin(), versions.end(),
@@ -40,20 +65,25 @@ KeyType Workspace::Entry::type() const {
 }
 
 Workspace::Entry& Workspace::Add(const KeyName& key, const View& view) {
-  Entry& added = entries_.emplace_back();
+  Entry& added = entries_.Add();
   added.key.db = key.db;
   added.key.bytes = key.bytes;
   added.view = view;
   added.number = entries_.size() - 1;
-  if (added.number > kFew) by_name_.emplace(added.key, &added);
-  if (added.number != kFew) return added;
-  for (Entry& entry : entries_) by_name_.emplace(entry.key, &entry);
   return added;
 }
 
-void Workspace::Clear() {
-  entries_.clear();
+void Workspace::RemoveLast() {
   by_name_.clear();
+  named_ = 0;
+  entries_.RemoveLast();
+}
+
+[[gnu::flatten, gnu::noinline]] void Workspace::Clear() {
+  entries_.Clear();
+  expected_ = nullptr;
+  last_found_ = 0;
+  if (std::exchange(named_, 0) != 0) by_name_.clear();
   loaded_bytes_ = 0;
   undo_.clear();
   missing_.clear();
@@ -63,7 +93,7 @@ void Workspace::Detach() {
   for (Entry& entry : entries_) entry.collection.reset();
 }
 
-Workspace::Entry* Workspace::Find(const KeyName& key) {
+[[gnu::noinline]] Workspace::Entry* Workspace::FindByName(const KeyName& key) {
   if (last_found_ < entries_.size() && key == KeyName(entries_[last_found_].key))
     return &entries_[last_found_];
   Entry* const entry = Search(key);
@@ -72,7 +102,9 @@ Workspace::Entry* Workspace::Find(const KeyName& key) {
 }
 
 Workspace::Entry* Workspace::FindAdded(const KeyName& key) {
-  if (!by_name_.empty()) {
+  if (entries_.size() > kFew) {
+    for (; named_ < entries_.size(); ++named_)
+      by_name_.emplace(entries_[named_].key, &entries_[named_]);
     const auto found = by_name_.find(key);
     if (found != by_name_.end()) return found->second;
   } else {
@@ -83,18 +115,25 @@ Workspace::Entry* Workspace::FindAdded(const KeyName& key) {
   return nullptr;
 }
 
-Workspace::Entry* Workspace::Search(const KeyName& key) {
+[[gnu::noinline]] Workspace::Entry* Workspace::Search(const KeyName& key) {
   if (Entry* const entry = FindAdded(key)) return entry;
   if (!loader_ || loaded_bytes_ > kMostLoadedBytes || !loader_(key)) return nullptr;
-  loaded_bytes_ += ByteSize(entries_.back().object);
+  const Entry& added = entries_.back();
+  const size_t bytes =
+      ByteSize(added.object) + (added.cell != nullptr ? added.cell->encoded().size() : 0);
+  loaded_bytes_ += bytes;
   constexpr uint64_t kLoadWork = 2000;
-  meter_.Spend(kLoadWork + ByteSize(entries_.back().object) / 8);
+  // A larger collection is open, so loading it copies no element.
+  meter_.Spend(kLoadWork +
+               (added.object.elements ? std::min(bytes, kLargeObjectBytes) : bytes) / 8);
   return &entries_.back();
 }
 
-void Workspace::NoteMissing(const KeyName& key) { missing_.push_back(key.Copy()); }
+[[gnu::noinline]] void Workspace::NoteMissing(const KeyName& key) {
+  missing_.push_back(key.Copy());
+}
 
-std::vector<Key> Workspace::TakeMissing() {
+[[gnu::noinline]] std::vector<Key> Workspace::TakeMissing() {
   const std::vector<Key> named = std::exchange(missing_, {});
   absl::flat_hash_set<KeyName, HashName> seen;
   std::vector<Key> keys;
@@ -116,7 +155,7 @@ size_t Workspace::SetMark() {
   return undo_.size();
 }
 
-void Workspace::Rollback(size_t mark) {
+[[gnu::noinline]] void Workspace::Rollback(size_t mark) {
   for (; undo_.size() > mark; undo_.pop_back()) {
     Undo& undo = undo_.back();
     Entry* const entry = undo.entry;
@@ -125,14 +164,15 @@ void Workspace::Rollback(size_t mark) {
     entry->program = undo.program;
     entry->undo = undo.undo;
     entry->collection.reset();
-    if (!undo.object) continue;
+    if (undo.mark) entry->events->Rollback(*undo.mark, &entry->object);
     entry->joined.clear();
+    if (!undo.object) continue;
     entry->object = std::move(*undo.object);
     entry->events = std::move(undo.events);
   }
 }
 
-size_t Workspace::WrittenBytes() const {
+[[gnu::noinline]] size_t Workspace::WrittenBytes() const {
   size_t bytes = 0;
   for (const Undo& undo : undo_) {
     if (undo.program >= begun_) continue;  // noted again after a mark
@@ -142,14 +182,14 @@ size_t Workspace::WrittenBytes() const {
   return bytes;
 }
 
-size_t Workspace::CountValues() const {
+[[gnu::noinline]] size_t Workspace::CountValues() const {
   return static_cast<size_t>(std::ranges::count_if(undo_, [this](const Undo& undo) {
     return undo.program < begun_ && undo.entry->type() != KeyType::kNone;
   }));
 }
 
 // Saves the entry's state before this program's first write.
-Workspace::Undo* Workspace::Save(Entry* entry) {
+[[gnu::flatten, gnu::noinline]] Workspace::Undo* Workspace::Save(Entry* entry) {
   if (entry->program == program_) return &undo_[entry->undo];
   const uint64_t last = std::exchange(entry->program, program_);
   const size_t last_undo = std::exchange(entry->undo, undo_.size());
@@ -168,13 +208,20 @@ void Workspace::Write(Entry* entry, Versions&& versions) {
 
 Events* Workspace::BeginEvents(Entry* entry) {
   Undo* const undo = Save(entry);
-  if (!undo->object && (may_fail_ || MayInterrupt(entry->object))) {
+  const bool is_first = !entry->events;
+  if (is_first) entry->events = minter_ ? minter_(*entry) : EventsOfNobody(*entry);
+  Events* const events = &*entry->events;
+  if (undo->next == 0) undo->next = events->next.counter;
+  if (undo->object || undo->mark) return events;
+  if (events->Journals()) {
+    undo->mark = events->journal->SetMark(entry->object, events->next.counter);
+  } else if (may_fail_ || MayInterrupt(entry->object)) {
     undo->object = entry->object;
-    undo->events = entry->events;
+    if (!is_first) undo->events = entry->events;
+  } else {
+    meter_.set_can_undo(false);
   }
-  if (!undo->object) meter_.set_can_undo(false);
-  if (!entry->events) entry->events = minter_ ? minter_(*entry) : EventsOfNobody(*entry);
-  return &*entry->events;
+  return events;
 }
 
 Collection& Workspace::Read(Entry* entry, ElementKind kind) {

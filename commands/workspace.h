@@ -7,9 +7,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -17,7 +17,9 @@
 #include "base/boxed.h"
 #include "base/hash.h"
 #include "base/random.h"
+#include "base/recycled.h"
 #include "base/work_meter.h"
+#include "storage/cell.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/patch.h"
@@ -57,8 +59,17 @@ class Workspace {
     Bytes joined = {};        // the bytes of a chunked string, once a program has needed all
     bool is_excerpt = false;  // `object` has only the parts that the calls' words name
 
+    // If set, the stored object is this, and `object` is empty.
+    const Cell* cell = nullptr;
+
     // The key's current type.
     KeyType type() const;
+    // Gives a cell's entry its object.
+    void Inflate() {
+      if (cell != nullptr) DecodeCell();
+    }
+    void DecodeCell();
+    void Reset();
   };
 
   // Adds a key that is not there yet.
@@ -67,7 +78,25 @@ class Workspace {
     Add(key, view).object = std::move(object);
   }
   // nullptr when the key was not added, and the loader does not add it.
-  Entry* Find(const KeyName& key);
+  Entry* Find(const KeyName& key) {
+    Entry* const entry = FindLazily(key);
+    if (entry != nullptr) entry->Inflate();
+    return entry;
+  }
+  // The same for a caller that can use a cell.
+  Entry* FindLazily(const KeyName& key) {
+    const bool is_expected =
+        expected_ != nullptr && key.bytes.data() == expected_key_.bytes.data() &&
+        key.bytes.size() == expected_key_.bytes.size() && key.db == expected_key_.db;
+    return is_expected ? expected_ : FindByName(key);
+  }
+  // Until Clear, that view of the entry's key stays valid. So finding it needs no comparison.
+  void Expect(Entry* entry, const KeyName& key) {
+    expected_ = entry;
+    expected_key_ = key;
+  }
+  // Takes back the last Add.
+  void RemoveLast();
   // The same without the loader.
   Entry* FindAdded(const KeyName& key);
   // Adds a key that a program names late, or returns false.
@@ -76,7 +105,7 @@ class Workspace {
   // Only a home has one, and only for scripts.
   void set_key_source(std::shared_ptr<KeySource> source) { key_source_ = std::move(source); }
   KeySource* key_source() const { return key_source_.get(); }
-  std::deque<Entry>& entries() { return entries_; }
+  const Recycled<Entry>& entries() const { return entries_; }
   // For the next run.
   void Clear();
   // Closes the collections. After that the workspace may move.
@@ -124,7 +153,8 @@ class Workspace {
   template <typename Visit>
   void ForEachWritten(Visit visit) {
     for (const Undo& undo : undo_) {
-      if (undo.entry->changed || SentBytes(*undo.entry) != undo.sent_bytes) visit(undo.entry);
+      if (undo.entry->changed || (undo.next != 0 && undo.entry->events->next.counter != undo.next))
+        visit(undo.entry);
     }
   }
 
@@ -150,12 +180,15 @@ class Workspace {
     uint64_t program;
     size_t undo;
     size_t sent_bytes;  // of the events until then
-    // Set once elements change.
+    uint64_t next = 0;  // the counter of the first dot since then, once elements change
+    // Once elements change, there is a mark in their journal, or else these copies.
+    std::optional<Journal::Mark> mark = {};
     Boxed<Object> object = {};
     Boxed<Events> events = {};
   };
 
   static size_t SentBytes(const Entry& entry);
+  Entry* FindByName(const KeyName& key);
   Entry* Search(const KeyName& key);
   Undo* Save(Entry* entry);
   Events* BeginEvents(Entry* entry);
@@ -166,9 +199,13 @@ class Workspace {
   // Up to this many entries are searched one by one.
   static constexpr size_t kFew = 8;
 
-  std::deque<Entry> entries_;                               // they never move
-  absl::flat_hash_map<KeyName, Entry*, HashName> by_name_;  // empty while they are few
+  Recycled<Entry> entries_;
+  absl::flat_hash_map<KeyName, Entry*, HashName>
+      by_name_;            // of the first ones, if a search has needed it
+  size_t named_ = 0;       // how many those are
   size_t last_found_ = 0;  // a command asks for its key several times
+  Entry* expected_ = nullptr;
+  KeyName expected_key_;
   std::vector<Undo> undo_;
   uint64_t program_ = 0;  // a mark begins a new one
   uint64_t begun_ = 0;    // `program_` at the last Begin

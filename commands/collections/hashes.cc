@@ -55,8 +55,10 @@ std::optional<int64_t> SetFields(Execution& x) {
   }
   Collection& hash = HashOf(x);
   const size_t before = hash.Count();
-  for (size_t index = 2; index < x.word_count(); index += 2) {
-    hash.Put(x.word(index), x.word(index + 1));
+  const auto fields = x.words().subspan(2);
+  for (size_t index = 0; index < fields.size(); index += 2) {
+    hash.LookAhead(fields, index, 2);
+    hash.Put(fields[index], fields[index + 1]);
   }
   x.Note(kNotifyHash, "hset", x.Key(1));
   return static_cast<int64_t>(hash.Count() - before);

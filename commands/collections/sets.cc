@@ -17,7 +17,11 @@ void SAdd(Execution& x) {
   Collection& set = SetOf(x);
   const size_t before = set.Count();
   // Write existing members too: the other side of a network partition may have removed them.
-  for (const std::string_view member : x.words().subspan(2)) set.Put(member);
+  const auto members = x.words().subspan(2);
+  for (size_t index = 0; index < members.size(); ++index) {
+    set.LookAhead(members, index);
+    set.Put(members[index]);
+  }
   const size_t added = set.Count() - before;
   if (added > 0) x.Note(kNotifySet, "sadd", x.Key(1));
   x.reply().Integer(static_cast<int64_t>(added));

@@ -190,7 +190,8 @@ Result<const Script*> ScriptEngine::Load(std::string_view text) {
 }
 
 const Script* ScriptEngine::Find(std::string_view sha) const {
-  const auto found = by_sha_.find(LowerCase(sha));
+  auto found = by_sha_.find(absl::string_view(sha.data(), sha.size()));
+  if (found == by_sha_.end()) found = by_sha_.find(LowerCase(sha));
   return found == by_sha_.end() ? nullptr : found->second;
 }
 
