@@ -25,6 +25,7 @@ void Effects::Clear() {
   sends_to_address.clear();
   silent_links.clear();
   answers.clear();
+  replies.Clear();
   log.clear();
   published.clear();
   swept_keys = 0;

@@ -16,6 +16,7 @@
 #include "base/log_level.h"
 #include "base/rope.h"
 #include "cluster/api/client_op.h"
+#include "cluster/api/run.h"
 #include "cluster/api/types.h"
 #include "storage/disk_reads.h"
 #include "storage/engine_views.h"
@@ -99,6 +100,7 @@ struct Effects {
   std::vector<SendToAddress> sends_to_address;
   std::vector<NodeId> silent_links;  // close the links that this node has dialled to these peers
   std::vector<Answer> answers;
+  Replies replies;  // to commands of runs
   std::vector<LogLine> log;
   std::vector<Published> published;
   uint64_t swept_keys = 0;              // expired keys that this node's sweep has found

@@ -13,6 +13,7 @@
 #include "cluster/context/known_ring.h"
 #include "cluster/replica/replica.h"
 #include "cluster/ring/node_options.h"
+#include "storage/collection/edit.h"
 
 namespace cartwheel {
 
@@ -30,17 +31,32 @@ class LocalWrites {
     const auto replicas = known_->ring->Replicas(key.position.slot);
     return replica_->MintKept(key, replicas, std::move(version), view);
   }
+  // Replica::MintCell, for this node's own copy.
+  std::optional<StoredBytes> MintCell(KeyRef key, uint64_t operation, SiblingCopy&& version,
+                                      const Now& now) {
+    if (IsKept(&key)) return std::nullopt;
+    NoteChanged(key);
+    return replica_->MintCell(key, operation, std::move(version), known_->ViewOf(key.db, now));
+  }
+
   Result<VersionHead> Merge(KeyRef key, Object&& object, const Now& now,
                             std::string_view encoded = {}) {
-    if (IsKept(&key)) {
-      if (auto room = RoomForHint(); !room) return tl::unexpected(room.error());
-    }
-    if (replica_->Refuses(HoldsValue(object))) {
-      ++counters_->disk_full_refusals;
-      return Error(ErrorCode::kFull, "no room on this node");
-    }
-    NoteChanged(key);
+    if (auto room = Admit(&key, HoldsValue(object)); !room) return tl::unexpected(room.error());
     return replica_->Merge(key, std::move(object), known_->ViewOf(key.db, now), encoded);
+  }
+  // The cell must be checked.
+  Result<VersionHead> Merge(KeyRef key, const Cell& cell, const Now& now) {
+    if (auto room = Admit(&key, cell.has_value()); !room) return tl::unexpected(room.error());
+    return replica_->Merge(key, cell, known_->ViewOf(key.db, now));
+  }
+  // Sets their views.
+  Result<uint64_t> Merge(std::span<EditOfKey> edits, const Now& now) {
+    for (EditOfKey& edit : edits) {
+      if (auto room = Admit(&edit.key, edit.edit->HasValue()); !room)
+        return tl::unexpected(room.error());
+      edit.view = known_->ViewOf(edit.key.db, now);
+    }
+    return replica_->Merge(edits);
   }
 
   // Whether there is room for another hint. Always true for 0, the node's own copy.
@@ -68,6 +84,19 @@ class LocalWrites {
   std::vector<Key> TakeChanged() { return std::exchange(changed_, {}); }
 
  private:
+  // Before a merge.
+  Result<void> Admit(KeyRef* key, bool has_value) {
+    if (IsKept(key)) {
+      if (auto room = RoomForHint(); !room) return room;
+    }
+    if (replica_->Refuses(has_value)) {
+      ++counters_->disk_full_refusals;
+      return Error(ErrorCode::kFull, "no room on this node");
+    }
+    NoteChanged(*key);
+    return {};
+  }
+
   void NoteChanged(const KeyRef& key) {
     if (notes_changed_) AddChanged({key.db, std::string(key.bytes)});
   }

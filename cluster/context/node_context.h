@@ -125,6 +125,12 @@ struct NodeContext : KnownRing {
   }
 
   uint64_t SumOfSlot(uint16_t slot) { return replica.sums().SumOfSlots(slot, slot + 1U); }
+  // Whether this node's copies of all the slot's keys are those that gave that sum. A parked
+  // message may bring a write that the asker's question must not overtake.
+  bool HasSum(uint16_t slot, uint64_t sum) { return !waits.HasParked() && SumOfSlot(slot) == sum; }
+  // Whether a question about keys carries the sums of their slots. The memory engine notes each
+  // use of a key, so its nodes must look for the keys anyway.
+  bool AsksBySums() const { return state->Has(Feature::kBatches) && !options.programs.in_memory; }
   // This node's answer does not count towards R.
   bool IsBehind(uint16_t slot) const {
     return catch_up.IsBehind(ring->Replicas(slot), WWithoutRemoved(slot));

@@ -77,6 +77,7 @@ struct NodeStep {
     send.large = true;
     send.begin = outbox.large_frames.size();
     Rope& frame = outbox.large_frames.emplace_back();
+    message->body() = {};
     Encode(*message, frame.tail());
     FillBody(body, &frame);
     send.bytes = frame.size();

@@ -85,6 +85,7 @@ class Waits {
       run(NodeStep{step.now, step.effects, parked->source, fields, parked->waited}, parked->from);
     }
   }
+  bool HasParked() const { return !last_in_line_.empty(); }
   // Whether Resume has something to do.
   bool HasWork() const { return !ready_.empty() || IsCrowded(); }
 

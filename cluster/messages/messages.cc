@@ -55,7 +55,9 @@ bool Layout(auto& frame, Is<ReadResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<SameRequest> auto& m) {
-  return frame.Number(m.request).Number(m.epoch).End(m.keys);
+  frame.Number(m.request).Number(m.epoch);
+  if (frame.GoesOn(m.has_sums)) frame.Flags(m.has_sums);
+  return frame.End(m.keys);
 }
 
 bool Layout(auto& frame, Is<SameResponse> auto& m) {

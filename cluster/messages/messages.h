@@ -19,6 +19,7 @@
 #include "cluster/api/types.h"
 #include "cluster/messages/audience_messages.h"
 #include "cluster/messages/backup_messages.h"
+#include "cluster/messages/batch_messages.h"
 #include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
 #include "cluster/messages/frame.h"
@@ -69,7 +70,8 @@ struct SameRequest {
   static constexpr uint8_t kType = 113;
   uint64_t request = 0;
   uint64_t epoch = 0;
-  std::string_view keys;  // { db:varint key:bytes have:fixed64 }, the asker's VersionHash or 0
+  std::string_view keys;  // as in ConfirmRequest
+  bool has_sums = false;
 };
 struct SameResponse {
   static constexpr uint8_t kType = 114;
@@ -391,19 +393,18 @@ uint64_t RequestOfResponse(Fields fields);
 inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 50; }
 
 // Every data message. A message that is not in this list reaches no node.
-using DataMessage =
-    std::variant<ReadRequest, ReadResponse, MintRequest, MintResponse, MergeRequest, MergeResponse,
-                 CompareRequest, SameRequest, SameResponse, ProgramRequest, ProgramResponse,
-                 ConfirmRequest, ConfirmResponse, WritesRequest, DutyNotice, DutyHeard, TicketWake,
-                 TicketReturn, TicketsRequest, TicketsResponse, ScanRequest, ScanResponse,
-                 CountRequest, CountResponse, Ping, Pong, HoldsRequest, HoldsResponse,
-                 LeavesRequest, LeavesResponse, ReapRequest, ReapResponse, ReapCommit, TreeRequest,
-                 TreeResponse, FetchRequest, TransferRequest, TransferResponse, MotionReport,
-                 Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
-                 FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer,
-                 PopsSettled, SilenceRequest, SilenceResponse, ReachRequest, ReachResponse,
-                 AudienceUpdate, AudienceHeard, ExpiredNotice, PartsRequest, PartsResponse,
-                 UsersPush, UsersHeard, SyncRequest, SyncResponse, BackupRequest, BackupResponse>;
+using DataMessage = std::variant<
+    ReadRequest, ReadResponse, MintRequest, MintResponse, MergeRequest, MergeResponse,
+    CompareRequest, SameRequest, SameResponse, ProgramRequest, ProgramResponse, ConfirmRequest,
+    ConfirmResponse, WritesRequest, DutyNotice, DutyHeard, TicketWake, TicketReturn, TicketsRequest,
+    TicketsResponse, ScanRequest, ScanResponse, CountRequest, CountResponse, Ping, Pong,
+    HoldsRequest, HoldsResponse, LeavesRequest, LeavesResponse, ReapRequest, ReapResponse,
+    ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest, TransferResponse,
+    MotionReport, Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
+    FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer, PopsSettled,
+    SilenceRequest, SilenceResponse, ReachRequest, ReachResponse, AudienceUpdate, AudienceHeard,
+    ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse,
+    BackupRequest, BackupResponse, BatchRequest, BatchResponse, MintsRequest, MintsResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

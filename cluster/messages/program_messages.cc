@@ -127,7 +127,7 @@ bool Layout(auto& frame, Is<ProgramResponse> auto& m) {
 
 bool Layout(auto& frame, Is<ConfirmRequest> auto& m) {
   frame.Slot(m.slot).Number(m.request).Number(m.epoch).Flags(m.fallback);
-  if (frame.GoesOn(m.peeks)) frame.Flags(m.peeks);
+  if (frame.GoesOn(m.peeks || m.has_sums)) frame.Flags(m.peeks, m.has_sums);
   return frame.End(m.keys, m.names);
 }
 
@@ -142,12 +142,9 @@ bool Layout(auto& frame, Is<ConfirmResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<WritesRequest> auto& m) {
-  return frame.Slot(m.slot)
-      .Number(m.request)
-      .Number(m.epoch)
-      .Number(m.hint_for)
-      .Sent(m.stamp)
-      .End(m.receipts, m.pops, m.writes);
+  frame.Slot(m.slot).Number(m.request).Number(m.epoch).Number(m.hint_for).Sent(m.stamp);
+  if (frame.GoesOn(m.is_plain)) frame.Flags(m.is_plain);
+  return frame.End(m.receipts, m.pops, m.writes);
 }
 
 bool Layout(auto& frame, Is<PopsSettled> auto& m) { return frame.Number(m.epoch).End(m.names); }

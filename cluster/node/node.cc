@@ -117,6 +117,25 @@ void Node::Step(const Now& now, ClientOp&& op, Effects* effects) {
   const Replica& replica = parts_->context.replica;
   if (!reads || replica.HasNews() || replica.notes_changes()) parts_->Finish(step);
 }
+RunPlace Node::PlaceOfRuns() const {
+  return ready() ? parts_->coordinator.runs().Place() : RunPlace::kNowhere;
+}
+
+Ran Node::RunHere(const Now& now, const CommandRun& run, OnRan on_ran, Effects* effects) {
+  const NodeStep step{now, effects};
+  parts_->NoticePause(step);
+  const Ran ran = parts_->coordinator.runs().RunHere(step, run, on_ran);
+  parts_->Finish(step);
+  return ran;
+}
+
+void Node::Step(const Now& now, const SentRun& sent, Effects* effects) {
+  const NodeStep step{now, effects};
+  parts_->NoticePause(step);
+  parts_->coordinator.runs().Start(step, sent);
+  parts_->Finish(step);
+}
+
 void Node::Step(const Now& now, const FrameReceived& frame, Effects* effects) {
   StepInput(now, frame, effects);
 }
@@ -151,12 +170,8 @@ void Node::LookAhead(std::span<const FrameFields> frames) const {
   context.replica.LookAhead(places);
 }
 
-void Node::LookAhead(uint32_t db, std::span<const std::string_view> keys) const {
-  if (!ready()) return;
-  const NodeContext& context = parts_->context;
-  absl::InlinedVector<Position, 16> places;
-  for (const std::string_view key : keys) places.push_back(context.Locate(db, key).position);
-  context.replica.LookAhead(places);
+bool Node::IsCold(const Position& position) const {
+  return parts_->context.replica.IsCold(position, Reach::kAll);
 }
 
 bool Node::MayBeCold() const { return parts_->context.replica.MayBeCold(); }
@@ -170,16 +185,10 @@ void Node::NoteIfCold(const KeyName& key, Reach reach, std::vector<Stretch>* col
   }
 }
 
-bool Node::ReadsBetterAtHome(const KeyName& key, Wanted wanted) const {
-  constexpr size_t kLargeBytes = 32 << 10;
+bool Node::ReadsBetterAtHome(const KeyName& key, KeyNeed wanted) const {
   NodeContext& context = parts_->context;
-  const bool is_alone = ready() && context.state->members.size() == 1;
-  if (!ready() || (is_alone && wanted != Wanted::kPart)) return false;
-  const KeyRef own = context.Locate(key.db, key.bytes);
-  if (!context.Replicates(own.position.slot, context.self())) return wanted != Wanted::kValue;
-  if (!is_alone && context.replica.OpenBytes(own.position) >= kLargeBytes) return true;
-  return wanted == Wanted::kPart &&
-         context.replica.Head(own).value_or(VersionHead{}).record_bytes >= kLargeObjectBytes;
+  return ready() &&
+         cartwheel::ReadsBetterAtHome(&context, context.Locate(key.db, key.bytes), wanted);
 }
 
 void Node::EndTurn(const Now& now, Effects* effects) {

@@ -68,6 +68,11 @@ class Node {
 
   // One input each: a client's operation, a peer's message, the time, news of a link.
   void Step(const Now& now, ClientOp&& op, Effects* effects);
+  // Runs (docs/internals/runs.md). Ask PlaceOfRuns just before each of the other two.
+  RunPlace PlaceOfRuns() const;
+  // Runs the first commands at once, perhaps none. `on_ran` must not call the node.
+  Ran RunHere(const Now& now, const CommandRun& run, OnRan on_ran, Effects* effects);
+  void Step(const Now& now, const SentRun& sent, Effects* effects);
   void Step(const Now& now, const FrameReceived& frame, Effects* effects);
   void Step(const Now& now, Tick tick, Effects* effects);
   void Step(const Now& now, Ending ending, Effects* effects);
@@ -76,11 +81,11 @@ class Node {
   void Step(const Now& now, LinkLost link, Effects* effects);
   // Begins to load the keys of all these frames at once. The driver steps the frames next.
   void LookAhead(std::span<const FrameFields> frames) const;
-  // The same for the keys of a client's next commands.
-  void LookAhead(uint32_t db, std::span<const std::string_view> keys) const;
+
   // A client's operation reads this node's own copy at once. So while records may be cold, the
   // driver should first have them read (storage/disk_reads.h).
   bool MayBeCold() const;
+  bool IsCold(const Position& position) const;
   void NoteIfCold(const KeyName& key, Reach reach, std::vector<Stretch>* cold) const;
   // The driver calls this before it carries out the effects of its steps. Programs, batches of
   // reads and reports of changed keys wait for it.
@@ -124,11 +129,8 @@ class Node {
   View ViewOf(uint32_t db, Now now) const;
   // Only while the node serves.
   Position Place(const KeyName& key) const;
-  // Whether a read here could make a whole collection travel. It can if this node is no replica of
-  // the key. It also can if the key is a large open collection, because the read may meet a write
-  // on its way. And only a home reads a part of a large string without the rest.
-  enum class Wanted : uint8_t { kValue, kElements, kPart };
-  bool ReadsBetterAtHome(const KeyName& key, Wanted wanted) const;
+  // As in cluster/requests/runs.h.
+  bool ReadsBetterAtHome(const KeyName& key, KeyNeed wanted) const;
   uint16_t SlotOf(const KeyName& key) const { return Place(key).slot; }
   // The nodes that a ring in motion waits for, as far as this node has heard. These are gainers
   // that have not fetched everything, sources that this node lacks, or nodes that do not know of

@@ -31,6 +31,7 @@
 #include "cluster/replica/flush_sweep.h"
 #include "cluster/replica/scrub.h"
 #include "cluster/replica/value_census.h"
+#include "cluster/requests/batch_minter.h"
 #include "cluster/requests/coordinator.h"
 #include "cluster/requests/home/home_duty.h"
 #include "cluster/requests/ranges/range_answers.h"
@@ -136,6 +137,12 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const MintRequest& m) {
     service.OnMint(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const MintsRequest& m) {
+    AnswerMintsRequest(&context, &service, step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const MintsResponse& m) {
+    coordinator.OnMintsResponse(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const MergeRequest& m) {
     if (service.OnMerge(step, from, m)) anti_entropy.OnMerged(step, from, m);
   }
@@ -144,6 +151,9 @@ struct Node::Parts {
   }
   void On(const NodeStep& step, NodeId from, const CountRequest& m) {
     AnswerCount(&context, step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const BatchRequest& m) {
+    coordinator.OnBatchRequest(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const ProgramRequest& m) {
     coordinator.OnProgramRequest(step, from, m);
@@ -208,6 +218,9 @@ struct Node::Parts {
   }
   void On(const NodeStep& step, NodeId from, const ConfirmResponse& m) {
     coordinator.OnConfirmResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const BatchResponse& m) {
+    coordinator.OnBatchResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, ProgramResponse& m) {
     coordinator.OnProgramResponse(step, from, std::move(m));

@@ -183,15 +183,16 @@ VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
   return kept;
 }
 
-uint64_t Replica::Rewrite(const KeyRef& key, StoredVersion&& current, const View& view) {
+[[gnu::noinline]] uint64_t Replica::Rewrite(const KeyRef& key, StoredVersion&& current,
+                                            const View& view) {
   const VersionHead before = Before(key, &current);
   EmptyDead(&current.object, view);
   return Store(key, current.object, VersionHash(key.position, current.object), current.mark,
                before);
 }
 
-Minted Replica::Overwrite(const KeyRef& key, StoredVersion&& current, Overwriting&& by,
-                          const View& view) {
+[[gnu::noinline]] Minted Replica::Overwrite(const KeyRef& key, StoredVersion&& current,
+                                            Overwriting&& by, const View& view) {
   const VersionHead before = Before(key, &current);
   uint64_t mark = current.mark;
   Dot dot = NextDot(current.object, current.object.context, view.true_ms(), &mark);

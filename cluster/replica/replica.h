@@ -29,6 +29,7 @@
 #include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
 #include "cluster/replica/sweeps.h"
+#include "cluster/replica/taken_key.h"
 #include "cluster/replica/values_since_flush.h"
 #include "cluster/replica/versions.h"
 #include "storage/engine.h"
@@ -248,6 +249,28 @@ class Replica {
   // Returns whether the key has lost its last value.
   bool EmptyExpired(const KeyRef& key, bool all, int64_t wall_ms);
 
+  // --- in place (replica_in_place.cc)
+  // Like Load, for a small record or an open one. `object` is empty. `is_sent`: other replicas need
+  // the key's changes. After true, the taker must call GiveBack or StoreEdited in this step.
+  bool Take(const KeyRef& key, bool is_sent, TakenKey* taken, Object* object);
+  // Gives a lent record its stored version again. With `keeps`, the object stays, as a copy.
+  void GiveBack(const KeyRef& key, TakenKey* taken, Object* object, bool keeps);
+  // Stores an object whose changes are all in the open journal. `hash` is its VersionHash.
+  uint64_t StoreEdited(const KeyRef& key, TakenKey* taken, Object* object, uint64_t hash);
+  // Whether a cell of the key may be overwritten as bytes.
+  bool WritesInPlace(const KeyRef& key) const;
+  StoredBytes Overwrite(const KeyRef& key, TakenKey* taken, const CellWrite& write,
+                        int64_t wall_ms);
+  // Mint, for the first attempt of a plain write of a value. Returns nothing, and writes nothing,
+  // unless both versions are cells. The result is the whole delta.
+  std::optional<StoredBytes> MintCell(const KeyRef& key, uint64_t operation, SiblingCopy&& version,
+                                      const View& view);
+  // These do what the Merge of their object does. Most often they need no merge.
+  Result<VersionHead> Merge(const KeyRef& key, const Cell& incoming, const View& view);
+  Result<VersionHead> Merge(const KeyRef& key, const Edit& edit, const View& view);
+  // The same for several edits, in their order. Returns the latest sequence, or the first error.
+  Result<uint64_t> Merge(std::span<const EditOfKey> edits);
+
   // --- as a cache (replica_cache.cc) ---
   // The setting only widens, because the cache's rules must outlast past evictions.
   void SetEvicts(Evicts evicts);
@@ -319,7 +342,27 @@ class Replica {
   Result<void> LoadUpTo(size_t most, const KeyRef& key, StoredVersion* version,
                         const Replacing& by);
   // Decodes the record that Find has found.
-  Result<void> Decode(const KeyRef& key, const RecordView& record, StoredVersion* version);
+  Result<void> Decode(const KeyRef& key, const RecordView& record, const VersionHead& head,
+                      Object* object);
+  // Call this before any version of the key is stored.
+  void NoteStoring(const KeyRef& key, uint64_t hash);
+  // An edit on its way through the phases of a Runner (cluster/requests/in_place/runner.h).
+  struct Editing {
+    TakenKey taken;
+    Object object;
+    bool is_taken = false;
+    bool has_applied = false;
+  };
+  void TakeFor(const EditOfKey& edit, Editing* editing);
+  void Apply(const EditOfKey& edit, Editing* editing) const;
+  Result<VersionHead> StoreOrMerge(const EditOfKey& edit, Editing* editing);
+  bool MayLend(const KeyRef& key, const Object& object) const;
+  // Fills the cell of `taken_`, if the key has one.
+  bool TakeCell(const KeyRef& key);
+  // Between these two, the caller appends the cell's bytes to `image_`.
+  void BeginCell(const KeyRef& key, const Cell& cell, uint64_t hash, uint64_t mark);
+  uint64_t PutCell(const KeyRef& key, const Cell& cell, uint64_t hash);
+  void Observe(uint64_t time, const View& view);
   // Returns the storage sequence. `hash` is the object's VersionHash. `before` is the old head.
   uint64_t Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                  const VersionHead& before, std::string_view encoded = {});
@@ -381,6 +424,8 @@ class Replica {
   std::map<uint32_t, int64_t> standing_ms_;
   std::optional<ManySiblings> many_siblings_;
   std::string delta_;  // Minted::encoded
+  std::vector<Editing> editing_;
+  TakenKey taken_;  // by the replica itself
   HintIndex hints_;
   Evicts evicts_ = Evicts::kNothing;
   Floors floors_;

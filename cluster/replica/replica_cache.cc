@@ -36,7 +36,7 @@ bool Replica::HoldsEvictable(const Position& position) const {
   return record && MayEvict(record->key.db, record->object);
 }
 
-void Replica::Evict(const Position& position, std::vector<Key>* evicted) {
+[[gnu::noinline]] void Replica::Evict(const Position& position, std::vector<Key>* evicted) {
   if (auto record = RecordAt(position)) {
     auto& [key, object, version_hash] = *record;
     floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime());
@@ -54,7 +54,7 @@ void Replica::Evict(const Position& position, std::vector<Key>* evicted) {
   engine_->Drop(position);
 }
 
-bool Replica::IsStale(const Position& place, ScannedRecord record) const {
+[[gnu::noinline]] bool Replica::IsStale(const Position& place, ScannedRecord record) const {
   if (IsHint(place) || floors_.StaleBefore(place) == 0) return false;
   const auto& head = record.Head();
   const Object* const object = head ? record.Outline() : nullptr;

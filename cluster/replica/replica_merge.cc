@@ -30,13 +30,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   if (auto done = Load(key, &current, by); !done && done.error().code != ErrorCode::kDamaged) {
     return tl::unexpected(std::move(done.error()));
   }
-  const auto observe = [&](uint64_t time) {
-    if (!clock_->Observe(time, view.true_ms(), limits_.max_clock_skew_ms)) {
-      ++counters_->clock_skew_refused;
-    }
-  };
-  for (const Sibling& sibling : incoming.siblings) observe(sibling.time);
-  if (incoming.elements) observe(incoming.elements->latest());
+  for (const Sibling& sibling : incoming.siblings) Observe(sibling.time, view);
+  if (incoming.elements) Observe(incoming.elements->latest(), view);
   if (!reaped_.empty() && WasReaped(key, incoming, current.object, view)) {
     return VersionHead{current.hash, current.sequence, current.record_bytes};
   }

@@ -15,11 +15,11 @@ constexpr size_t kKeptImageBytes = 1 << 20;
 // memory.
 constexpr size_t kMostMissing = 100'000;
 
-tl::unexpected<Status> Damaged() {
+[[gnu::noinline]] tl::unexpected<Status> Damaged() {
   return Error(ErrorCode::kDamaged, "this node's copy of the record was damaged and is set aside");
 }
 
-Status Collision(const KeyRef& key) {
+[[gnu::noinline]] Status Collision(const KeyRef& key) {
   return {ErrorCode::kCollision, "another key has the hash of '" + std::string(key.bytes) + "'"};
 }
 
@@ -78,7 +78,8 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
   return *record;
 }
 
-Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object) {
+[[gnu::flatten, gnu::noinline]] Result<VersionHead> Replica::Head(const KeyRef& key,
+                                                                  std::string_view* object) {
   VersionHead head;
   const OpenRecord* open = nullptr;
   const auto record = Find(key, &head, object != nullptr ? kSmallBytes : 0, &open);
@@ -141,20 +142,18 @@ size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, si
   return Replaces({.context = &replaced}, outline) ? 0 : head.record_bytes;
 }
 
-Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, StoredVersion* version) {
+[[gnu::noinline]] Result<void> Replica::Decode(const KeyRef& key, const RecordView& record,
+                                               const VersionHead& head, Object* object) {
   const Bytes source = record.CountPieces() > 0 ? engine_->Share(key.place()) : Bytes();
-  if (!DecodeIntactObject(record.object, &version->object, source)) {
+  if (!DecodeIntactObject(record.object, object, source)) {
     SetAside(key.place());
-    *version = {};
     return Damaged();
   }
-  version->mark = record.mark;
-  if (version->object.elements && MayOpen(key) && engine_->KeepsOpen(version->record_bytes)) {
-    engine_->KeepOpen(key.place(), {version->hash, record.mark, key.db, std::string(key.bytes),
-                                    version->object, version->sequence});
+  if (object->elements && MayOpen(key) && engine_->KeepsOpen(head.record_bytes)) {
+    engine_->KeepOpen(key.place(), {head.hash, record.mark, key.db, std::string(key.bytes), *object,
+                                    head.sequence});
     // The engine may have given it a file.
-    if (const OpenRecord* const open = engine_->FindOpen(key.place()))
-      version->object = open->object;
+    if (const OpenRecord* const open = engine_->FindOpen(key.place())) *object = open->object;
   }
   return {};
 }
@@ -192,7 +191,11 @@ Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* ve
     record = Find(key, version, SIZE_MAX, nullptr);
     if (!record) return tl::unexpected(record.error());
   }
-  return record->has_value() ? Decode(key, **record, version) : Result<void>();
+  if (!record->has_value()) return {};
+  version->mark = (*record)->mark;
+  Result<void> decoded = Decode(key, **record, *version, &version->object);
+  if (!decoded) *version = {};
+  return decoded;
 }
 
 std::optional<LoneString> Replica::FindLoneString(const KeyRef& key) {
@@ -223,7 +226,7 @@ Result<void> Replica::LoadExcerpt(const KeyRef& key, std::span<const StringRange
   return {};
 }
 
-void Replica::SetAside(const Position& place) {
+[[gnu::noinline]] void Replica::SetAside(const Position& place) {
   ++counters_->records_set_aside;
   set_aside_.push_back(place);
   for (Snapshot* const snapshot : snapshots_) snapshot->OnLost(place);
@@ -308,6 +311,14 @@ void Replica::CountSinceFlush(const KeyRef& key, const Object* object) {
                    int{holds && expires(*object)} - int{held && expires(old.object)});
 }
 
+void Replica::NoteStoring(const KeyRef& key, uint64_t hash) {
+  for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
+  if (!missing_.empty()) missing_.erase(key.place());
+  if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
+    changes_.push_back({{key.db, std::string(key.bytes)}, hash});
+  }
+}
+
 uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                         const VersionHead& before, std::string_view encoded) {
   if (key.hint_for != 0 && Caches(key.db)) {
@@ -322,11 +333,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
   }
   const Position place = key.place();
   CountSinceFlush(key, &object);
-  for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
-  if (!missing_.empty()) missing_.erase(place);
-  if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
-    changes_.push_back({{key.db, std::string(key.bytes)}, hash});
-  }
+  NoteStoring(key, hash);
   const uint64_t sequence = Put(key, object, hash, mark, before, encoded);
   if (eviction_ != nullptr && KeyExpiryOf(object) != 0) eviction_->NoteExpiry(place);
   return sequence;
@@ -363,7 +370,8 @@ uint64_t Replica::PutImage(const KeyRef& key, const Object& object, uint64_t has
   }
   if (key.hint_for != 0)
     CountHint(place, before.record_bytes, large ? large->image().size() : image_.size());
-  return large ? engine_->PutLarge(place, std::move(*large)) : engine_->Put(place, image_);
+  return large ? engine_->PutLarge(place, std::move(*large))
+               : engine_->PutWithDue(place, image_, DueOf(object));
 }
 
 }  // namespace cartwheel

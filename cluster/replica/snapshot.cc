@@ -37,7 +37,7 @@ bool Snapshot::IsAhead(const Position& position) const {
          !written_.contains(position);
 }
 
-void Snapshot::BeforeWrite(const KeyRef& key) {
+[[gnu::noinline]] void Snapshot::BeforeWrite(const KeyRef& key) {
   if (!IsAhead(key.place())) return;
   written_.insert(key.position);
   StoredVersion version;

@@ -52,10 +52,16 @@ void Coordinator::OnConfirmResponse(const NodeStep& step, NodeId from,
   if (op != nullptr) AfterRead(step, op, confirmation_.OnResponse(step, op, from, response));
 }
 
+void Coordinator::OnMintResponse(const NodeStep& step, NodeId from, const MintResponse& response) {
+  if (operations_.Find(response.request) == nullptr) return puts_.OnResponse(step, from, response);
+  minting_.OnResponse(step, from, response);
+}
+
 void Coordinator::OnMergeResponse(const NodeStep& step, NodeId from,
                                   const MergeResponse& response) {
   Operation* op = operations_.Find(response.request);
-  if (op != nullptr && storing_.OnResponse(step, op, from, response)) CheckWrite(step, op);
+  if (op == nullptr) return puts_.OnResponse(step, from, response);
+  if (storing_.OnResponse(step, op, from, response)) CheckWrite(step, op);
 }
 
 // Other replicas would need as long, so the operation stops hedging.
@@ -84,6 +90,7 @@ void Coordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
   inquiries_.Inquire(step, peer, true);
   tickets_.LoseTickets(step, peer);
   reads_.batches().EndAll(step);
+  puts_.UnfoldSent();
   operations_.ForEach([&](Operation* op) {
     if (op->FindAsked(peer) == nullptr) return;
     if (op->stage == Stage::kReading) {
@@ -102,6 +109,8 @@ void Coordinator::OnPlacementChanged(const NodeStep& step) {
   tickets_.OpenAllGates(step);
   hand_over_.OnPlacementChanged();
   reads_.batches().EndAll(step);
+  puts_.UnfoldAll(step);
+  batches_.UnfoldAll(step);
   forwarder_.CloseLanes();
   operations_.ForEach([&](Operation* op) {
     if (!op->is_round()) return;
@@ -139,6 +148,7 @@ void Coordinator::FollowPlacement(const NodeStep& step, Operation* op) {
 }
 
 void Coordinator::Hold(const NodeStep& step) {
+  batches_.SendAll(step);
   hand_over_.set_holds(true);
   tickets_.OpenAllGates(step);
 }
@@ -213,6 +223,8 @@ void Coordinator::Tick(const NodeStep& step) {
   inquiries_.Tick(step);
   clients_.Tick(step);
   reads_.batches().EndOverdue(step);
+  puts_.UnfoldOverdue(step.now);
+  batches_.Tick(step);
   timetable_.Tick(step.now.mono_us, [&](uint64_t id, int64_t late_us) {
     if (Operation* const op = operations_.Find(id)) {
       if (!operations_.Widen(step, op, late_us)) OnDue(step, op);
@@ -225,13 +237,16 @@ void Coordinator::Tick(const NodeStep& step) {
 int64_t Coordinator::NextDeadline() const {
   return std::min({timetable_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
                    inquiries_.NextDeadline(), gates_.NextDeadline(),
-                   reads_.batches().NextDeadline(), hearsay_.NextDeadline()});
+                   reads_.batches().NextDeadline(), batches_.NextDeadline(), puts_.NextDeadline(),
+                   hearsay_.NextDeadline()});
 }
 
 void Coordinator::Forgive(int64_t us) {
   hearsay_.Forgive(us);
   gates_.Forgive(us);
   reads_.batches().Forgive(us);
+  puts_.UnfoldSent();
+  batches_.Forgive(us);
   operations_.Forgive(us);
   programs_.Forgive(us);
   timetable_.FindNextDeadline();
@@ -280,6 +295,9 @@ void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
     // The clients that the round has woken take too long.
     operations_.Schedule(*op);
     answers_.GiveUpWoken(step, op);
+  } else if (op->is_round() && op->stage == Stage::kCollecting) {
+    operations_.Schedule(*op);
+    driver_.OnWaited(step, op);
   } else {
     if (late_us <= kLateForDoubtUs) DoubtSilent(context_, step, *op);
     if (op->stage == Stage::kMinting) return minting_.Hedge(step, op);

@@ -9,7 +9,8 @@
 //   programs/    the way of a program to its home, and of its answer back
 //   home/        which programs run here, and when this node is a home
 //   rounds/      how programs run here
-//   waiting/     clients that wait for keys
+//   in_place/    commands that run without an operation of their own; runs.h hands them out
+//   waiting/      clients that wait for keys
 #pragma once
 
 #include <cstdint>
@@ -28,8 +29,10 @@
 #include "cluster/requests/programs/program_table.h"
 #include "cluster/requests/reads/reads.h"
 #include "cluster/requests/rounds/round_driver.h"
+#include "cluster/requests/runs.h"
 #include "cluster/requests/waiting/ticket_service.h"
 #include "cluster/requests/waiting/waiting_clients.h"
+#include "cluster/requests/writes/write_batches.h"
 #include "cluster/requests/writes/writes.h"
 
 namespace cartwheel {
@@ -52,7 +55,9 @@ class Coordinator {
     writes_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
+    if (runs_.Place() == RunPlace::kHere && runs_.TryRunHere(step, client, operation)) return;
     reads_.batches().SendBefore(step, operation.key);
+    batches_.SendAll(step);
     forwarder_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep&, uint64_t, EndWaitOperation&& operation) {
@@ -69,8 +74,9 @@ class Coordinator {
   }
   void OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response);
   void OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAnswer& answer);
-  void OnMintResponse(const NodeStep& step, NodeId from, const MintResponse& response) {
-    minting_.OnResponse(step, from, response);
+  void OnMintResponse(const NodeStep& step, NodeId from, const MintResponse& response);
+  void OnMintsResponse(const NodeStep& step, NodeId from, const MintsResponse& response) {
+    puts_.OnResponse(step, from, response);
   }
   void OnMergeResponse(const NodeStep& step, NodeId from, const MergeResponse& response);
   void OnConfirmResponse(const NodeStep& step, NodeId from, const ConfirmResponse& response);
@@ -78,7 +84,13 @@ class Coordinator {
     peer_programs_.OnRequest(step, from, request);
   }
   void OnProgramResponse(const NodeStep& step, NodeId from, ProgramResponse&& response) {
-    forwarder_.OnResponse(step, from, std::move(response));
+    batches_.OnResponse(step, from, std::move(response));
+  }
+  void OnBatchRequest(const NodeStep& step, NodeId from, const BatchRequest& request) {
+    peer_programs_.OnRequest(step, from, request);
+  }
+  void OnBatchResponse(const NodeStep& step, NodeId from, const BatchResponse& response) {
+    batches_.OnResponse(step, from, response);
   }
   void OnInquiryResponse(const NodeStep& step, NodeId from, const InquiryResponse& response) {
     inquiries_.OnResponse(step, from, response);
@@ -94,6 +106,7 @@ class Coordinator {
 
   // The node passes some messages directly to these classes.
   Reads& reads() { return reads_; }
+  Runs& runs() { return runs_; }
   WaitingClients& waiting_clients() { return clients_; }
   TicketService& tickets() { return tickets_; }
   Hearsay& hearsay() { return hearsay_; }
@@ -104,9 +117,15 @@ class Coordinator {
   // home, those of woken clients, and those of clients with something new to try.
   void FinishWaits(const NodeStep& step);
 
-  // Begins the rounds that this turn has collected.
-  void EndTurn(const NodeStep& step) { home_.EndTurn(step); }
-  bool HasCollected() const { return home_.HasCollected(); }
+  // Begins the batches and rounds that this turn has collected.
+  void EndTurn(const NodeStep& step) {
+    puts_.SendAll(step);
+    batches_.SendAll(step);
+    home_.EndTurn(step);
+  }
+  bool HasCollected() const {
+    return home_.HasCollected() || batches_.HasUnsent() || puts_.HasUnsent();
+  }
 
   // For HomeDuty. Between Hold and GoOn, this node's rounds take no programs. New programs wait.
   void Hold(const NodeStep& step);
@@ -136,7 +155,8 @@ class Coordinator {
   void OnFinal(const NodeStep& step, Operation* op);
   void SendWake(const NodeStep& step, const TicketId& ticket);
 
-  // Each of these calls only those before it. The one exception is the Forwarder of RoundAnswers.
+  // Each of these calls only those before it. The one exception is the ProgramBatches of
+  // RoundAnswers.
   NodeContext* context_;
   Timetable timetable_{context_};
   OperationTable operations_{context_, &timetable_};
@@ -149,6 +169,7 @@ class Coordinator {
   Storing storing_{context_, &operations_};
   Minting minting_{context_, &operations_, &storing_};
   Writes writes_{context_, &operations_, &quorum_, &minting_};
+  WriteBatches puts_{context_, &operations_, &minting_, &storing_};
 
   RoundLines lines_{context_, &operations_};
   HandOver hand_over_{context_, &operations_, &lines_};
@@ -162,20 +183,28 @@ class Coordinator {
   LostPops lost_pops_{context_};
   PopKeeper keeper_{context_, &lost_pops_};
 
-  RoundAnswers answers_{context_, &operations_, &lines_, &keeper_, &tasks_, &forwarder_};
+  RoundAnswers answers_{context_, &operations_, &lines_, &keeper_, &tasks_, &batches_};
   Confirmation confirmation_{context_, &operations_, &quorum_, &repair_, &answers_};
   Slices slices_{context_, &operations_, &lines_, &hand_over_, &answers_};
   RoundWriter writer_{context_, &operations_, &lines_, &storing_, &keeper_};
-  RoundRunner runner_{context_, &operations_, &lines_, &answers_, &slices_, &waker_, &writer_};
+  Runner in_place_{context_};
+  RoundRunner runner_{context_, &operations_, &lines_,  &answers_,
+                      &slices_, &waker_,      &writer_, &in_place_};
   RoundDriver driver_{context_, &operations_, &lines_,   &gates_,  &confirmation_,
                       &runner_, &slices_,     &storing_, &answers_};
   Home home_{context_, &operations_, &lines_, &gates_, &answers_, &driver_};
+  BatchHome batch_home_{context_, &operations_, &lines_, &waker_, &home_};
   TicketService tickets_{context_, &room_, &gates_, &tasks_, &waker_, &home_};
 
   Forwarder forwarder_{context_, &programs_, &hand_over_, &home_, &clients_, &lost_pops_, &keeper_};
-  PeerPrograms peer_programs_{context_,  &programs_, &hand_over_, &hearsay_,
-                              &answers_, &home_,     &forwarder_};
-  Inquiries inquiries_{context_, &programs_, &clients_, &lost_pops_, &forwarder_};
+  ProgramBatches batches_{context_,    &timetable_, &programs_,
+                          &hand_over_, &forwarder_, &batch_home_};
+  PeerPrograms peer_programs_{context_,  &programs_, &hand_over_,  &hearsay_,
+                              &answers_, &home_,     &batch_home_, &forwarder_};
+  Inquiries inquiries_{context_, &programs_, &clients_, &lost_pops_, &forwarder_, &batches_};
+  Runs runs_{context_,
+             {&hand_over_, &lines_, &waker_, &in_place_, &reads_, &writes_, &puts_, &forwarder_,
+              &batches_}};
 };
 
 }  // namespace cartwheel

@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/programs/inquiry.h"
+#include "cluster/requests/replica_service_waits.h"
 #include "storage/bucket.h"
 
 namespace cartwheel {
@@ -30,35 +31,7 @@ MintStatus MintStatusOf(const Status& status) {
   }
 }
 
-// If the asker waits for an answer, tells it to wait longer.
-void SayLarge(const NodeStep& step, NodeId asker, uint64_t request, uint16_t slot, size_t bytes) {
-  if (request == 0 || bytes == 0) return;
-  const auto most = static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX));
-  step.Respond(asker, LargeAnswer{request, most, slot});
-}
-
 }  // namespace
-
-template <typename Request>
-bool ReplicaService::HasValues(const NodeStep& step, NodeId from, const Request& request,
-                               std::span<const Position> places, size_t bytes) {
-  if (!context_->waits.IsLarge(bytes)) return true;
-  if (context_->waits.Ready(step, from, request, {.places = places, .value_bytes = bytes})) {
-    return true;
-  }
-  if constexpr (requires { request.request; }) {
-    SayLarge(step, from, request.request, request.slot, bytes);
-  }
-  return false;
-}
-
-template <typename Request>
-bool ReplicaService::HasPulled(const NodeStep& step, NodeId from, const Request& request,
-                               const KeyRef& key, std::string_view object) {
-  if (context_->pulls.Ready(step, from, key, object, Pulls::Purpose::kMerge)) return true;
-  SayLarge(step, from, request.request, request.slot, Pulls::SizeOf(object));
-  return false;
-}
 
 void ReplicaService::OnRead(const NodeStep& step, NodeId from, const ReadRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
@@ -275,170 +248,6 @@ bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeReque
   if (!request.exchange || merged->hash == incoming_hash || merged->hash == 0) return true;
   SendCopy(step, from, own, false);
   return true;
-}
-
-void ReplicaService::OnConfirm(const NodeStep& step, NodeId from, const ConfirmRequest& request) {
-  ConfirmResponse response{.request = request.request, .objects = {}, .slot = request.slot};
-  response.placement = context_->placement();
-  response.knows_all = true;
-  response.slot_sum = context_->SumOfSlot(request.slot);
-  response.behind = !request.fallback && context_->IsBehind(request.slot);
-  std::vector<KeyRef> keys;
-  std::vector<Position> places;
-  std::vector<uint64_t> haves;
-  constexpr size_t kUsualKeyBytes = 24;
-  const size_t expected = std::min<size_t>(request.keys.size() / kUsualKeyBytes + 1, 128);
-  keys.reserve(expected);
-  places.reserve(expected);
-  haves.reserve(expected);
-  Reader in(request.keys);
-  while (in.ok() && !in.done()) {
-    const uint64_t db = in.Varint();
-    const std::string_view name = in.Bytes();
-    haves.push_back(in.Fixed64());
-    response.failed = response.failed || !MayName(db, name);
-    keys.push_back(context_->Locate(static_cast<uint32_t>(db), name));
-    places.push_back(keys.back().position);
-  }
-  if (!in.ok()) {
-    ++context_->counters.messages_bad;
-    response.failed = true;
-  }
-  if (!response.failed &&
-      !context_->waits.Ready(step, from, request, {.places = places, .in_slot_lines = true})) {
-    return;
-  }
-  context_->replica.LookAhead(places);
-  uint64_t after = 0;
-  std::string floors;
-  Rope objects;
-  std::vector<Position> large;
-  size_t large_bytes = 0;
-  for (size_t index = 0; index < keys.size() && !response.failed; ++index) {
-    const KeyRef& key = keys[index];
-    const uint64_t have = haves[index];
-    const uint16_t slot = key.position.slot;
-    std::string encoded;
-    std::string_view object;
-    Result<VersionHead> head = VersionHead{};
-    if (request.fallback) {
-      StoredVersion kept;
-      const auto loaded = context_->replica.LoadKept(key, context_->ring->Replicas(slot), &kept);
-      response.failed = !loaded;
-      head = kept;
-      if (kept.hash != 0 && kept.hash != have && context_->offers.Takes(kept.object)) {
-        encoded = context_->offers.Add(key, kept.object, step.now);
-      } else if (kept.hash != 0 && kept.hash != have) {
-        EncodeObject(kept.object, &encoded);
-      }
-      object = encoded;
-    } else {
-      head = context_->replica.Head(key);
-      const bool differs = head && head->hash != 0 && head->hash != have;
-      if (differs && step.waited != Waited::kForValue &&
-          context_->waits.IsLarge(head->record_bytes)) {
-        large.push_back(key.position);
-        large_bytes += head->record_bytes;
-        continue;
-      }
-      if (differs) head = context_->offers.Encoded(key, step.now, &object);
-      response.failed = !head;
-      response.behind = response.behind || context_->IsBehind(slot);
-    }
-    if (response.failed) break;
-    if (context_->replica.is_cache())
-      PutVarint(&floors, context_->FloorOf(key.position, head->hash, step.now));
-    if (!request.peeks) context_->replica.Touch(key);
-    response.knows_all = response.knows_all && head->hash != 0;
-    if (head->hash == 0 || head->hash == have) continue;
-    after = std::max(after, head->sequence);
-    PutVarint(objects.tail(), index);
-    PutVarint(objects.tail(), object.size());
-    context_->replica.AppendStored(key, object, &objects);
-  }
-  if (!HasValues(step, from, request, large, large_bytes)) return;
-  response.floors = floors;
-  const std::string denied = context_->witness.Note(request.names, step.now.mono_us);
-  response.denied = denied;
-  response.denied_for_us = context_->witness.DeniedForUs(step.now.mono_us);
-  step.RespondWith(from, response, objects, after);
-}
-
-bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request) {
-  const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
-  const bool late = waited_us > context_->timeouts.OldestDataUs();
-  // Store all writes or none, so that programs see another program's writes as a whole.
-  bool stored = !late && context_->local_writes.HasRoomFor(request.hint_for);
-  bool has_value = false;
-  bool has_patches = false;
-  struct Write {
-    KeyRef key;
-    std::string_view encoded;
-    Object object;
-  };
-  std::vector<Write> writes;
-  std::vector<Position> places;
-  std::vector<Stretch> cold_pages;
-  constexpr size_t kUsualWriteBytes = 64;
-  const size_t expected = std::min<size_t>(request.writes.size() / kUsualWriteBytes + 1, 128);
-  writes.reserve(expected);
-  places.reserve(expected);
-  Reader in(request.writes);
-  while (stored && in.ok() && !in.done()) {
-    const uint64_t db = in.Varint();
-    const std::string_view name = in.Bytes();
-    auto& [key, encoded, object] = writes.emplace_back();
-    key = context_->Locate(static_cast<uint32_t>(db), name);
-    key.hint_for = request.hint_for;
-    encoded = in.Raw(in.Fixed32());
-    stored = MayName(db, name) && in.ok();
-    if (stored && IsPatch(encoded)) {
-      const std::optional<Patch> patch = Patch::Decode(encoded);
-      stored = patch.has_value();
-      if (patch && context_->replica.MayBeCold()) object = patch->Changed();
-      has_value = has_patches = true;
-    } else {
-      if (stored && !HasPulled(step, from, request, key, encoded)) return false;
-      stored = stored && context_->pulls.Decode(step, encoded, &object);
-    }
-    if (!stored) ++context_->counters.messages_bad;
-    has_value = has_value || HoldsValue(object);
-    places.push_back(key.place());
-    if (stored && object.elements) context_->replica.AddColdPages(key, object, &cold_pages);
-  }
-  if (late) ++context_->counters.merges_too_late;
-  // PopsSettled stands in the sender's line, too. It must not overtake the pops that it names.
-  const Needs needs{.places = places,
-                    .stretches = cold_pages,
-                    .in_slot_lines = true,
-                    .in_sender_line = !request.pops.empty()};
-  context_->replica.LookAhead(places);
-  if (stored && !context_->waits.Ready(step, from, request, needs)) return false;
-  stored = stored && !context_->replica.Refuses(has_value);
-  // The parent of a patch may have waited in the same line.
-  for (auto& [key, encoded, object] : writes) {
-    if (!stored || !has_patches) break;
-    if (!IsPatch(encoded)) continue;
-    if (!context_->pulls.ReadyPatch(step, from, key, encoded, request.pops.empty())) {
-      SayLarge(step, from, request.request, request.slot, Pulls::SizeOf(encoded));
-      return false;
-    }
-    stored = context_->pulls.Decode(step, std::exchange(encoded, {}), &object);
-  }
-  uint64_t after = 0;
-  for (auto& [key, encoded, object] : writes) {
-    if (!stored) break;
-    const auto merged = context_->local_writes.Merge(key, std::move(object), step.now, encoded);
-    stored = merged.has_value();
-    if (stored) after = std::max(after, merged->sequence);
-  }
-  if (stored) context_->witness.Keep(request.receipts, step.now.mono_us);
-  const MergeResponse response{.request = request.request,
-                               .stored = stored,
-                               .placement = context_->placement(),
-                               .slot = request.slot};
-  step.Respond(from, response, after);
-  return stored;
 }
 
 void ReplicaService::OnInquiry(const NodeStep& step, NodeId from, const InquiryRequest& request) {

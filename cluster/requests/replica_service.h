@@ -27,6 +27,7 @@ class ReplicaService {
   void OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request);
 
  private:
+  struct Write;
   // Waits::Ready for a value of that size. If the request waits, tells its sender to wait longer.
   template <typename Request>
   bool HasValues(const NodeStep& step, NodeId from, const Request& request,
@@ -38,7 +39,11 @@ class ReplicaService {
   void SendCopy(const NodeStep& step, NodeId to, const KeyRef& key, bool exchange);
   void OnReadKept(const NodeStep& step, NodeId from, const ReadRequest& request);
 
+  bool Decode(const NodeStep& step, Write* write, std::vector<Stretch>* cold_pages);
+  std::optional<uint64_t> Merge(const NodeStep& step, std::span<Write> writes);
+
   NodeContext* context_;
+  Cell cell_;  // of the write in hand
 };
 
 }  // namespace cartwheel

@@ -121,6 +121,8 @@ class Levels(unittest.TestCase):
 
     def test_zadds_travel_together_only_from_level_1(self):
         node = self.ring_of_level(0, upgrade_delay=0).nodes[0]
+        # Beside a monitor there are no runs, which count each command as a program.
+        self.enterContext(node.connect()).call("MONITOR")
         commands = [("ZADD", "z", 1, "a"), ("ZADD", "z", "NX", 2, "a"), ("ZADD", "z", "x", "a"),
                     ("ZADD", "z", "INCR", 2, "a"), ("ZADD", "z", "GT", "CH", 4, "a", 0, "b")]
 

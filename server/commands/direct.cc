@@ -105,7 +105,9 @@ void ReplyValues(Call& call) {
   call.Reply().Array(call.answers().size());
   for (const Answer& answer : call.answers()) {
     const auto& read = std::get<ReadAnswer>(answer.result);
-    ReplyString(call, HoldsCollection(call, read) ? nullptr : NewestOf(call, read));
+    const bool is_collection = HoldsCollection(call, read);
+    call.server().counters.keyspace_hits += is_collection ? 1 : 0;
+    ReplyString(call, is_collection ? nullptr : NewestOf(call, read));
   }
 }
 

@@ -16,7 +16,7 @@ constexpr size_t kMostBytes = 128;
 }  // namespace
 
 // count { size bytes }: `size` is the word's full size, and `bytes` is the part that is kept.
-void PackWords(std::span<const std::string_view> words, std::string* packed) {
+[[gnu::noinline]] void PackWords(std::span<const std::string_view> words, std::string* packed) {
   packed->clear();
   Writer out(packed);
   out.Varint(words.size());

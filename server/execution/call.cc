@@ -215,13 +215,12 @@ void Call::KeepForSlowLog(std::span<const std::string_view> words) {
 }
 
 void Call::NoteDuration(int64_t now_us, std::span<const std::string_view> words) {
-  const int64_t limit_us = server_->options.slowlog_slower_than_us;
   Finished finished{.command = command_,
                     .session = session_,
                     .duration_us = now_us - begun_us_,
                     .failed = failed_,
                     .words = {}};
-  if (limit_us >= 0 && finished.duration_us >= limit_us) {
+  if (IsSlow(*server_, finished.duration_us)) {
     if (!words.empty()) PackWords(words, &shown_words_);
     finished.words = shown_words_;
   }

@@ -18,6 +18,8 @@ class CallOwner : public Outlet {
   virtual const Bytes& source() const = 0;
   // The reply of a command's call is complete. The caller must not use the call afterwards.
   virtual void Finish(Call* call) = 0;
+  // The same for a call that holds the place of a run. Its commands are counted already.
+  virtual void FinishRun(Call* call) = 0;
   // A call has got an answer, and may have written a part of this reply.
   virtual void Progress(const CallReply& reply) = 0;
   // No later command begins until this call has finished.

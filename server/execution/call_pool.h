@@ -41,7 +41,9 @@ class CallPool {
   // The limit on unanswered operations. At the limit no command on data begins. Clients then wait,
   // and their input stays in their sockets.
   static constexpr size_t kMaxOperations = 4096;
-  void NoteStarted() { ++operations_; }
+  void NoteStarted(size_t count = 1) { operations_ += count; }
+  // For the commands of a run. Deliver counts all other answers.
+  void NoteAnswered() { --operations_; }
   size_t operations() const { return operations_; }
   bool Full() const { return operations_ >= kMaxOperations; }
   size_t Room() const { return Full() ? 0 : kMaxOperations - operations_; }

@@ -3,13 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/counters/shown_words.h"
+
 namespace cartwheel {
 namespace {
 
 constexpr int64_t kNsPerUs = 1000;
 constexpr int64_t kUsPerMs = 1000;
 
-void NoteSlow(Server* server, const Finished& finished) {
+[[gnu::noinline]] void NoteSlow(Server* server, const Finished& finished) {
   server->stats.slow_log.Add({.wall_s = server->now.wall_ms / 1000,
                               .duration_us = finished.duration_us,
                               .row = finished.command,
@@ -40,11 +42,30 @@ void NoteFinished(Server* server, const Finished& finished) {
   }
 }
 
+bool IsSlow(const Server& server, int64_t duration_us) {
+  const int64_t limit_us = server.options.slowlog_slower_than_us;
+  return limit_us >= 0 && duration_us >= limit_us;
+}
+
+[[gnu::flatten]] void NoteReplied(Server* server, const Session& session, const Command& command,
+                                  std::span<const std::string_view> words, std::string_view reply,
+                                  int64_t duration_us) {
+  const bool failed = reply.starts_with('-');
+  if (failed) NoteError(server, reply.substr(1, reply.size() - 3));
+  std::string shown;
+  if (IsSlow(*server, duration_us)) PackWords(words, &shown);
+  NoteFinished(server, {.command = &command,
+                        .session = &session,
+                        .duration_us = duration_us,
+                        .failed = failed,
+                        .words = shown});
+}
+
 void NoteRejected(Server* server, const Command& command) {
   ++server->stats.commands[command.id].rejected;
 }
 
-void NoteError(Server* server, std::string_view line) {
+[[gnu::noinline]] void NoteError(Server* server, std::string_view line) {
   ++server->counters.errors_replied;
   constexpr size_t kMostCodeBytes = 64;
   std::string code(line.substr(0, std::min(line.find(' '), kMostCodeBytes)));

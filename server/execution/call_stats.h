@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 #include "server/execution/server.h"
@@ -26,5 +27,12 @@ void NoteError(Server* server, std::string_view line);
 
 // CONFIG RESETSTAT: resets the counters. SLOWLOG and LATENCY's events have their own RESET.
 void ResetStats(Server* server);
+
+// Whether SLOWLOG takes a command of that duration.
+bool IsSlow(const Server& server, int64_t duration_us);
+// Counts a finished command of a run, and its error. Only a slow one needs its words.
+void NoteReplied(Server* server, const Session& session, const Command& command,
+                 std::span<const std::string_view> words, std::string_view reply,
+                 int64_t duration_us);
 
 }  // namespace cartwheel

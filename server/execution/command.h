@@ -152,6 +152,17 @@ class Call {
     begun_us_ = now_us;
     reply_.Mute(session->reply_off || std::exchange(session->skip_next_reply, false));
   }
+  // Begin, for one command of the run whose place that call holds.
+  void BeginLike(const Call& run, const Command* command) {
+    server_ = run.server_;
+    session_ = run.session_;
+    owner_ = run.owner_;
+    command_ = command;
+    resp_ = run.resp_;
+    db_ = run.db_;
+    no_touch_ = false;
+    begun_us_ = run.begun_us_;
+  }
   // Runs the handler. If the command has run elsewhere, `reply` takes the handler's place.
   void Run(std::span<const std::string_view> words, const std::string* reply) {
     args_ = words;

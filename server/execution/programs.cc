@@ -73,14 +73,6 @@ void StartAtHome(Call& call, const KeyName& key, std::string bytes) {
   call.Start(ProgramOperation{key.Copy(), std::move(bytes), call.r(), call.w()}, ReplyFromHome);
 }
 
-Node::Wanted WantedBy(const Command& command) {
-  constexpr std::string_view kGroups[] = {"hash",   "set", "sorted-set", "list",
-                                          "stream", "geo", "bitmap"};
-  if (ReadsAPart(command)) return Node::Wanted::kPart;
-  return std::ranges::count(kGroups, command.group) > 0 ? Node::Wanted::kElements
-                                                        : Node::Wanted::kValue;
-}
-
 void ReplyScattered(Call& call) {
   if (call.ExpectAll<PutAnswer>()) ReplyWith(call, call.StateAs<ScatteredState>().outcome);
 }
@@ -261,6 +253,13 @@ void FinishWithoutKeys(Call& call, Workspace* workspace, ProgramOutcome* outcome
 
 }  // namespace
 
+KeyNeed NeedOf(const Command& command) {
+  constexpr std::string_view kGroups[] = {"hash",   "set", "sorted-set", "list",
+                                          "stream", "geo", "bitmap"};
+  if (ReadsAPart(command)) return KeyNeed::kPart;
+  return std::ranges::count(kGroups, command.group) > 0 ? KeyNeed::kElements : KeyNeed::kValue;
+}
+
 void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, AfterRun then) {
   const Now now = call.now();
   ProgramOutcome outcome;
@@ -310,7 +309,7 @@ void RunProgram(Call& call) {
   const bool reads = (command.flags & kWrite) == 0;
   const bool one_slot = NeedsOneSlot(command, call.args());
   if (reads && keys == 1 && !one_slot &&
-      !call.server().node->ReadsBetterAtHome(*first, WantedBy(command))) {
+      !call.server().node->ReadsBetterAtHome(*first, NeedOf(command))) {
     EncodeCall(program, &call.scratch);
     return call.Start(ReadOf(call, first->Copy()), RunOnOneKey);
   }
@@ -337,11 +336,24 @@ void RunProgram(Call& call) {
 void RunPlainWriteAtHome(Call& call) {
   std::string bytes;
   EncodeCall(ProgramOfCommand(call), &bytes);
-  const ClusterSettings& ring = call.server().node->state().settings;
-  const uint8_t r = call.r() != 0 ? call.r() : ring.r;
-  const uint8_t w = call.w() != 0 ? call.w() : ring.w;
-  call.Start(ProgramOperation{call.KeyAt(1), std::move(bytes), w < r ? w : call.r(), call.w()},
-             ReplyFromHome);
+  const uint8_t r = ROfPlainWrite(call.server(), call.session());
+  call.Start(ProgramOperation{call.KeyAt(1), std::move(bytes), r, call.w()}, ReplyFromHome);
+}
+
+uint8_t ROfPlainWrite(const Server& server, const Session& session) {
+  const ClusterSettings& ring = server.node->state().settings;
+  const uint8_t r = session.r != 0 ? session.r : ring.r;
+  const uint8_t w = session.w != 0 ? session.w : ring.w;
+  return w < r ? w : session.r;
+}
+
+uint64_t AwaitAnswerTo(Call& call, std::span<const std::string_view> words, const Answer& answer) {
+  if (!std::holds_alternative<ReadAnswer>(answer.result)) return call.Await(ReplyFromHome);
+  ProgramCall program;
+  program.resp = call.Reply().version();
+  program.commands.push_back({call.db(), &call.command(), {words.begin(), words.end()}});
+  EncodeCall(program, &call.scratch);
+  return call.Await(RunOnOneKey);
 }
 
 bool ShareSlot(const Server& server, const ProgramCall& program) {
@@ -376,15 +388,19 @@ ProgramSettings SettingsOf(const Server& server) {
   return settings;
 }
 
+void NoteOutcome(Server* server, Session& session, const ProgramOutcome& outcome) {
+  server->counters.keyspace_hits += outcome.hits;
+  server->counters.keyspace_misses += outcome.misses;
+  server->counters.changes += outcome.changed ? 1 : 0;
+  for (const KeyspaceEvent& event : outcome.events) {
+    event.event_class == kNotifyDenial ? server->denials.LogScriptDenial(session, event)
+                                       : PublishEvent(server, event);
+  }
+}
+
 void NoteOutcome(Call& call, const ProgramOutcome& outcome) {
   Server& server = call.server();
-  server.counters.keyspace_hits += outcome.hits;
-  server.counters.keyspace_misses += outcome.misses;
-  server.counters.changes += outcome.changed ? 1 : 0;
-  for (const KeyspaceEvent& event : outcome.events) {
-    event.event_class == kNotifyDenial ? server.denials.LogScriptDenial(call.session(), event)
-                                       : PublishEvent(&server, event);
-  }
+  NoteOutcome(&server, call.session(), outcome);
   for (const auto& [level, text] : outcome.logged) {
     LogEvent(static_cast<LogLevel>(level), "script: {}", text);
   }

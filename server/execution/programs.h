@@ -41,4 +41,15 @@ void NoteOutcome(Call& call, const ProgramOutcome& outcome);
 // The settings with which programs run on this node.
 ProgramSettings SettingsOf(const Server& server);
 
+// --- for runs
+// NoteOutcome, without messages.
+void NoteOutcome(Server* server, Session& session, const ProgramOutcome& outcome);
+KeyNeed NeedOf(const Command& command);
+// The R with which a SET runs at its home. It needs no more replicas than it would as a direct
+// write.
+uint8_t ROfPlainWrite(const Server& server, const Session& session);
+// The command's operation has begun without this call. Lets the call await that answer, and returns
+// the id that the answer must carry.
+uint64_t AwaitAnswerTo(Call& call, std::span<const std::string_view> words, const Answer& answer);
+
 }  // namespace cartwheel

@@ -11,9 +11,14 @@
 namespace cartwheel {
 
 class Call;
+class RunInFlight;
 
 struct QueuePlace {
   Call* next = nullptr;
+  // The run whose place the call holds, until that has finished. Or the run of the call's command:
+  // such a call stands in no queue.
+  RunInFlight* run = nullptr;
+  uint32_t commands = 1;
   bool finished = false;
   bool ends_array = false;           // it is the last command of its EXEC
   bool waits = false;                // it holds up other calls on its keys
@@ -26,6 +31,8 @@ struct QueuePlace {
   // Keeps the memory of the hashes.
   void Reset() {
     next = nullptr;
+    run = nullptr;
+    commands = 1;
     finished = ends_array = waits = at_home = false;
     held_bytes = reserved_bytes = 0;
     key_hashes.clear();

@@ -10,11 +10,12 @@
 namespace cartwheel {
 namespace {
 
-StoredScripts& Stored(Call& call) {
-  StoredScripts& stored = call.server().stored_scripts;
-  stored.NoteFlush(call.server().node->ViewOf(kScriptsDb, call.now()).flushed_before);
-  return stored;
+StoredScripts& Stored(Server* server) {
+  server->stored_scripts.NoteFlush(server->node->ViewOf(kScriptsDb, server->now).flushed_before);
+  return server->stored_scripts;
 }
+
+StoredScripts& Stored(Call& call) { return Stored(&call.server()); }
 
 // `swept_before` is the last flush that this function has seen. After a flush, it notes the scripts
 // that are not stored. It frees them one interval later. By then, any write of a script has
@@ -56,6 +57,10 @@ void StartFreeingScripts(Server* server) {
 bool IsStored(Call& call, const Script& script) { return Stored(call).IsInRing(script.sha); }
 void NoteStored(Call& call, const Script& script) { Stored(call).Add(script.sha, true); }
 bool IsLoaded(Call& call, const Script& script) { return Stored(call).Contains(script.sha); }
+bool IsLoaded(Server* server, std::string_view sha) {
+  const Script* const script = server->node->scripts()->Find(sha);
+  return script != nullptr && Stored(server).Contains(script->sha);
+}
 void NoteKeptHere(Call& call, const Script& script) { Stored(call).Add(script.sha, false); }
 
 PutOperation StoreOf(Call& call, const Script& script) {

@@ -21,6 +21,8 @@ PutOperation StoreOf(Call& call, const Script& script);
 // If the ring is too full to store a script, the node that got it keeps it. It counts as loaded.
 void NoteKeptHere(Call& call, const Script& script);
 bool IsLoaded(Call& call, const Script& script);
+// The same by its SHA1. This node has compiled it, too.
+bool IsLoaded(Server* server, std::string_view sha);
 
 ReadOperation SearchFor(Call& call, std::string_view sha);
 // The text that a search has found; nullptr if there is none.

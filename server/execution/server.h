@@ -24,6 +24,7 @@
 #include "server/counters/server_counters.h"
 #include "server/counters/usage_log.h"
 #include "server/execution/call_pool.h"
+#include "server/execution/run_in_flight.h"
 #include "server/memory/process_memory.h"
 #include "server/options/options.h"
 #include "server/pubsub/pubsub.h"
@@ -103,8 +104,11 @@ struct Server {
   std::string_view supervisor = "no";
   Node* node = nullptr;             // SetNode sets it before the first client is served
   StorageEngine* engine = nullptr;  // set by then, too
-  Batcher* batcher = nullptr;       // if null, programs are not batched
-  Now now;                          // of this loop turn
+  RunPool runs;
+  CommandRun run;                // the one that a connection is making
+  std::vector<size_t> run_ends;  // for each of its commands: the bytes of input up to its end
+  Batcher* batcher = nullptr;    // if null, programs are not batched
+  Now now;                       // of this loop turn
   Now started;
   bool loads = false;  // server/process/first_load.h
   bool stops = false;
@@ -184,6 +188,9 @@ struct Server {
   std::function<void(ClientOp&&)> submit;
   // Delivers the answers that the core has given so far.
   std::function<void()> deliver;
+  // Node::RunHere, and the Step of a SentRun. Without them there are no runs.
+  std::function<Ran(const CommandRun&, OnRan)> run_here;
+  std::function<void(const SentRun&)> send_run;
   // Calls `done` in a later turn, when threads have read these records (Node::NoteIfCold).
   std::function<void(std::vector<Stretch>&&, std::function<void()> done)> read_cold;
   // Answers operation `id` with Done once every write applied so far is on this node's disk. This

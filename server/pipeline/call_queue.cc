@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/execution/programs.h"
+#include "server/execution/run_in_flight.h"
 #include "server/execution/server.h"
 
 namespace cartwheel {
@@ -11,20 +12,20 @@ namespace cartwheel {
 CallQueue::CallQueue(Server* server, ClientOutput* output)
     : pool_(&server->calls), output_(output), keys_(server) {}
 
-CallQueue::Run CallQueue::RunOf(const Command& command) {
-  if ((command.flags & kPubSub) == 0 || (command.flags & kBarrier) == 0) return Run::kNone;
-  return command.name.ends_with("unsubscribe") ? Run::kUnsubscribes : Run::kSubscribes;
+CallQueue::Series CallQueue::SeriesOf(const Command& command) {
+  if ((command.flags & kPubSub) == 0 || (command.flags & kBarrier) == 0) return Series::kNone;
+  return command.name.ends_with("unsubscribe") ? Series::kUnsubscribes : Series::kSubscribes;
 }
 
-// Messages wait for the end of a run of subscribes, so the run stops growing when one comes.
-bool CallQueue::JoinsRun(const Command& command) const {
-  return RunOf(command) == run_ && size_ < kLongestRun && !pool_->Full() &&
+// Messages wait for the end of a series of subscribes, so that stops growing when one comes.
+bool CallQueue::JoinsSeries(const Command& command) const {
+  return SeriesOf(command) == series_ && size_ < kLongestSeries && !pool_->Full() &&
          !output_->holds_pushes();
 }
 
-void CallQueue::SetRunOrBarrier(const Call* call) {
-  run_ = call->in_transaction() ? Run::kNone : RunOf(call->command());
-  if (run_ == Run::kNone) barrier_ = call;
+void CallQueue::SetSeriesOrBarrier(const Call* call) {
+  series_ = call->in_transaction() ? Series::kNone : SeriesOf(call->command());
+  if (series_ == Series::kNone) barrier_ = call;
 }
 
 void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words) {
@@ -36,8 +37,35 @@ void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words)
   bytes_ += place.held_bytes + place.reserved_bytes;
 }
 
+void CallQueue::AppendRun(Call* call, RunInFlight* run) {
+  Append(call, false);
+  QueuePlace& place = call->place();
+  place.run = run;
+  place.commands = static_cast<uint32_t>(run->size());
+  place.held_bytes = run->word_bytes();
+  if (!MayWrite(call->command())) place.reserved_bytes = expected_reply_ * place.commands;
+  size_ += place.commands - 1;
+  bytes_ += place.held_bytes + place.reserved_bytes;
+  unclaimed_ = call;
+}
+
+size_t CallQueue::RoomFor(const Command& command) const {
+  return MayWrite(command) ? SIZE_MAX
+                           : (kMostBytes - std::min(bytes_, kMostBytes)) / expected_reply_;
+}
+
+void CallQueue::ClaimRun() {
+  Call* const call = std::exchange(unclaimed_, nullptr);
+  QueuePlace* const place = &call->place();
+  place->waits = true;
+  place->run->ForEachCommand([&](const Command& command, RunInFlight::Words words) {
+    keys_.Claim({command, call->db(), words}, place);
+  });
+}
+
 void CallQueue::Finish(Call* call) {
   QueuePlace& place = call->place();
+  if (unclaimed_ == call) unclaimed_ = nullptr;
   if (place.waits) keys_.Release(call->command(), place);
   if (barrier_ == call) barrier_ = nullptr;
   if (place.reserved_bytes != 0) NoteReplySize(call);
@@ -51,7 +79,8 @@ void CallQueue::NoteReplySize(Call* call) {
   bytes_ -= std::exchange(call->place().reserved_bytes, 0);
   const uint64_t reply =
       call == oldest_ ? output_->position() - oldest_from_ : call->reply_buffer().buffered_bytes();
-  const uint64_t bytes = std::max<uint64_t>(reply, call->read_bytes());  // GETBIT of a large value
+  const uint64_t bytes = std::max<uint64_t>(reply / call->place().commands,
+                                            call->read_bytes());  // GETBIT of a large value
   expected_reply_ = std::max<size_t>({bytes, expected_reply_ - expected_reply_ / 8, 1});
 }
 
@@ -70,20 +99,23 @@ void CallQueue::Retire() {
     call->EndTracking();
     if (place.ends_array) output_->CloseArray();
     oldest_ = place.next;
-    --size_;
+    size_ -= place.commands;
     bytes_ -= place.held_bytes;
     pool_->Return(call);
     // No message may go before the reply that confirms its subscription.
-    if (run_ != Run::kSubscribes || oldest_ == nullptr) output_->ReleasePushes();
+    if (series_ != Series::kSubscribes || oldest_ == nullptr) output_->ReleasePushes();
   }
   newest_ = nullptr;
-  run_ = Run::kNone;
+  series_ = Series::kNone;
 }
 
 void CallQueue::Abandon() {
   while (oldest_ != nullptr) {
     Call* const call = std::exchange(oldest_, oldest_->place().next);
     if (call->place().finished) {
+      pool_->Return(call);
+    } else if (call->place().run != nullptr) {
+      call->place().run->Abandon();
       pool_->Return(call);
     } else {
       call->Abandon();

@@ -16,6 +16,8 @@ namespace cartwheel {
 
 class CallQueue {
  public:
+  // The bound of bytes().
+  static constexpr size_t kMostBytes = 16 << 20;
   // The assumed size of a read's reply, until the first one is known.
   static constexpr size_t kFirstReplyBytes = 256 << 10;
 
@@ -33,12 +35,16 @@ class CallQueue {
   const Call* barrier() const { return barrier_; }
   // Whether this command must wait for calls of the queue.
   KeyOrder::Verdict Judge(const KeyOrder::Request& request) {
+    if (unclaimed_ != nullptr) ClaimRun();
     if ((request.command.flags & kBarrier) == 0) return keys_.Judge(request);
-    return empty() || run_ != Run::kNone ? KeyOrder::Verdict::kBegins : KeyOrder::Verdict::kWaits;
+    return empty() || series_ != Series::kNone ? KeyOrder::Verdict::kBegins
+                                               : KeyOrder::Verdict::kWaits;
   }
   // Commands that subscribe may wait for the peers together, and so may those that unsubscribe. Any
-  // other command waits for such a run. Ask this before Judge.
-  bool RunHoldsUp(const Command& command) const { return run_ != Run::kNone && !JoinsRun(command); }
+  // other command waits for such a series. Ask this before Judge.
+  bool SeriesHoldsUp(const Command& command) const {
+    return series_ != Series::kNone && !JoinsSeries(command);
+  }
 
   // Takes a call that has just begun. With `ends_array`, its reply is the last of an EXEC.
   void Append(Call* call, bool ends_array) {
@@ -53,8 +59,12 @@ class CallQueue {
     newest_ = call;
     ++size_;
   }
-  // For a call with kBarrier that waits. Its run goes on, or it becomes the barrier.
-  void SetRunOrBarrier(const Call* call);
+  // The same for the call that holds the place of a run. Its commands wait for their answers.
+  void AppendRun(Call* call, RunInFlight* run);
+  // How many commands like this one may still begin, as far as their replies decide that.
+  size_t RoomFor(const Command& command) const;
+  // For a call with kBarrier that waits. Its series goes on, or it becomes the barrier.
+  void SetSeriesOrBarrier(const Call* call);
   void SetBarrier(const Call* call) { barrier_ = call; }
   // The call's operations were not answered at once. It now holds up other commands on its keys.
   void NoteWaiting(Call* call, std::span<const std::string_view> words);
@@ -64,12 +74,13 @@ class CallQueue {
   void Abandon();
 
  private:
-  enum class Run : uint8_t { kNone, kSubscribes, kUnsubscribes };
-  // A silent peer keeps the calls of a run in the core, where they take the room of others.
-  static constexpr size_t kLongestRun = 128;
+  enum class Series : uint8_t { kNone, kSubscribes, kUnsubscribes };
+  // A silent peer keeps the calls of a series in the core, where they take the room of others.
+  static constexpr size_t kLongestSeries = 128;
 
-  static Run RunOf(const Command& command);
-  bool JoinsRun(const Command& command) const;
+  static Series SeriesOf(const Command& command);
+  bool JoinsSeries(const Command& command) const;
+  void ClaimRun();
   void NoteReplySize(Call* call);
   void Retire();
 
@@ -78,7 +89,9 @@ class CallQueue {
   Call* oldest_ = nullptr;
   Call* newest_ = nullptr;
   const Call* barrier_ = nullptr;
-  Run run_ = Run::kNone;  // of the calls in flight
+  // A run holds up other commands only once one asks. Most clients wait for its replies first.
+  Call* unclaimed_ = nullptr;
+  Series series_ = Series::kNone;  // of the calls in flight
   size_t size_ = 0;
   size_t bytes_ = 0;
   // The queue learns the size of a read's reply too late to limit it. So a read in flight counts as

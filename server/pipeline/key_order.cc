@@ -102,6 +102,10 @@ KeyOrder::Verdict KeyOrder::JudgeWrite(const Request& request) {
     waits_for_slot_ = false;
     return Verdict::kBegins;
   }
+  if (all_.sum() == 0 && KeysOf(command, request.words).count == 1) {
+    waits_for_slot_ = false;
+    return HomeKeepsOrder(request) ? Verdict::kBeginsAtHome : Verdict::kBegins;
+  }
   if (of_all_keys_.sum() > 0 || (all_.readers > 0 && IsBeingRead(request))) return Verdict::kWaits;
   std::optional<uint16_t> last;
   bool has_one_slot = true;
@@ -151,7 +155,7 @@ void KeyOrder::Claim(const Request& request, QueuePlace* place) {
 
 void KeyOrder::Release(const Command& command, const QueuePlace& place) {
   const bool writes = MayWrite(command);
-  --all_.Of(writes);
+  all_.Of(writes) -= place.commands;
   if (MayUseAllKeys(command)) --of_all_keys_.Of(writes);
   if (RunsScript(command) && !place.slots.empty()) --scripts_in_slots_;
   for (const uint64_t hash : place.key_hashes) {

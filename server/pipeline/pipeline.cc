@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "commands/execution.h"
 #include "io/time/clocks.h"
-#include "protocol/skim.h"
 #include "server/execution/call_stats.h"
 #include "server/execution/flush_log.h"
 #include "server/execution/programs.h"
@@ -56,10 +55,10 @@ Pipeline::~Pipeline() {
   pops_.PutBack(server_);
 }
 
-bool Pipeline::HasMostOutput() const {
-  // If a hard limit is set, a client that does not read is closed at that limit, as in Redis.
+// If a hard limit is set, a client that does not read is closed at that limit, as in Redis.
+size_t Pipeline::MostOutput() const {
   const uint64_t hard_bytes = server_->options.output_limits.normal.hard_bytes;
-  return !unheard_ && output_bytes() >= (hard_bytes > 0 ? hard_bytes : kMaxOutputBytes);
+  return hard_bytes > 0 ? hard_bytes : kMaxOutputBytes;
 }
 
 bool Pipeline::Full() const {
@@ -166,7 +165,7 @@ void Pipeline::Dispatch() {
   if (command == nullptr || command->handler == nullptr || !ArityFits(*command, words_.size())) {
     return Refuse(words_);
   }
-  blocked_ = calls_.RunHoldsUp(*command);
+  blocked_ = calls_.SeriesHoldsUp(*command);
   if (blocked_) return;
   // EXEC has checked its commands.
   if (!Replaying()) {
@@ -194,7 +193,7 @@ void Pipeline::Dispatch() {
       blocked_ || (!has_run && cold_keys_.Holds(*command, session_.db, words_, parser_.rest()));
   wants_room_ = !blocked_ && !HasRoom(*command);
   if (wants_room_ && !WaitedTooLong()) blocked_ = true;
-  if (blocked_) return;
+  if (blocked_ || StartRun(*command, verdict)) return;
   // An EXEC must not stay half done.
   if (!wants_room_ || !replay_.empty())
     return Execute(*command, verdict == KeyOrder::Verdict::kBeginsAtHome);
@@ -303,19 +302,14 @@ void Pipeline::Queue(const Command& command) {
   calls_.Finish(call);
 }
 
-// Loads the keys of the next commands together, so that they wait for memory only once. A round
-// does the same for its programs.
-void Pipeline::LookAhead(const Command& command, bool at_home) {
-  if (looked_ahead_ > 0) {
-    --looked_ahead_;
-    return;
-  }
-  if (parser_.rest().empty() || words_.size() < 2 || command.keys[0].first != 1 || at_home ||
-      Replaying())
-    return;
-  std::array<std::string_view, 16> keys = {words_[1]};
-  looked_ahead_ = SkimKeys(parser_.rest(), std::span(keys).subspan(1));
-  server_->node->LookAhead(session_.db, std::span(keys).first(1 + looked_ahead_));
+// Returns false unless the command has begun as the first of a run.
+bool Pipeline::StartRun(const Command& command, KeyOrder::Verdict verdict) {
+  if (Replaying() || wants_room_) return false;
+  const size_t most_commands = std::min(granted_, kMaxCalls - calls_.size());
+  const size_t count = runs_.Start(
+      {command, words_, verdict, most_commands, MostOutput() - output_bytes()}, &stamp_us_);
+  if (count > 0) granted_ -= count - 1;
+  return count > 0;
 }
 
 // The reply of EXEC's next command, if that has run at the home or must not run. Else nullptr.
@@ -329,7 +323,6 @@ const std::string* Pipeline::ReplyInExec() {
 }
 
 void Pipeline::Execute(const Command& command, bool at_home) {
-  LookAhead(command, at_home);
   session_.last_command = command.name;
   session_.last_command_at_us = server_->now.mono_us;
   if (MayWrite(command) && (command.flags & kReadonly) == 0) NoteWritten(command);
@@ -342,7 +335,7 @@ void Pipeline::Execute(const Command& command, bool at_home) {
   executing_ = call;
   if (call->outstanding() == 0) return Finish(call);
 
-  if ((command.flags & kBarrier) != 0) calls_.SetRunOrBarrier(call);
+  if ((command.flags & kBarrier) != 0) calls_.SetSeriesOrBarrier(call);
   server_->deliver();  // often the answer is there already
   if (executing_ != call) return;
   calls_.NoteWaiting(call, words_);
@@ -357,6 +350,11 @@ void Pipeline::Finish(Call* call) {
   call->NoteDuration(now_us, has_words ? words_ : std::span<const std::string_view>());
   if (has_words) executing_ = nullptr;
   if (processing_) stamp_us_ = now_us;
+  RunInFlight* const run = call->place().run;
+  run != nullptr ? run->TakeReplyOf(call) : FinishRun(call);
+}
+
+void Pipeline::FinishRun(Call* call) {
   calls_.Finish(call);
   if (!processing_) wake_();
 }
@@ -390,16 +388,7 @@ void Pipeline::NoteWritten(const Command& command) {
     const uint8_t w = session_.w != 0 ? session_.w : node.ring().w();
     session_.unsynced.Note(node.state().settings.keys, command, session_.db, words_, w);
   }
-  if (command.keys[0].first == 0 || (command.flags & kWrite) == 0) return;
-  if (!session_.last_written) session_.last_written.emplace();
-  auto written = static_cast<size_t>(command.keys[0].first);
-  // For RENAME and COPY, note the destination rather than the source.
-  const KeyRange& second = command.keys[1];
-  if ((second.flags & kKeyOverwrite) != 0) {
-    ForEachKey(second, words_, [&written](size_t index) { written = index; });
-  }
-  session_.last_written->db = session_.db;
-  session_.last_written->bytes.assign(words_[written]);
+  session_.NoteLastWritten(command, words_);
 }
 
 Call* Pipeline::Begin(const Command* command) {

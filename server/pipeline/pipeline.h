@@ -23,6 +23,7 @@
 #include "server/pipeline/client_output.h"
 #include "server/pipeline/cold_keys.h"
 #include "server/pipeline/import_gate.h"
+#include "server/pipeline/run_starter.h"
 #include "server/pipeline/unconfirmed_pops.h"
 #include "server/session/session.h"
 
@@ -33,7 +34,7 @@ class Pipeline final : public CallOwner {
   // Past these limits the connection begins no command, and takes no input. Only
   // proto-max-bulk-len limits the input of a single command.
   static constexpr size_t kMaxCalls = 1024;
-  static constexpr size_t kMaxCallBytes = 16 << 20;
+  static constexpr size_t kMaxCallBytes = CallQueue::kMostBytes;
   static constexpr size_t kMaxHeldInputBytes = 64 << 10;
   static constexpr size_t kMaxWaiterInputBytes = 16 << 20;  // behind a wait for keys
   static constexpr size_t kMaxBarrierInputBytes = 1 << 10;
@@ -111,6 +112,7 @@ class Pipeline final : public CallOwner {
   // --- CallOwner ---
   const Bytes& source() const override { return source_; }
   void Finish(Call* call) override;
+  void FinishRun(Call* call) override;
   void Progress(const CallReply& reply) override;
   void HoldUpBehind(const Call* call) override { calls_.SetBarrier(call); }
   void ReleasePushesBefore(const Call* call) override {
@@ -138,7 +140,8 @@ class Pipeline final : public CallOwner {
 
  private:
   bool Full() const;
-  bool HasMostOutput() const;
+  size_t MostOutput() const;
+  bool HasMostOutput() const { return !unheard_ && output_bytes() >= MostOutput(); }
   // An EXEC that has begun is not left half done.
   bool GoesOn() const { return !closing_ || Replaying(); }
   bool MayBegin() const {
@@ -156,7 +159,7 @@ class Pipeline final : public CallOwner {
   bool HasRoom(const Command& command);
   void Queue(const Command& command);
   void Hold();
-  void LookAhead(const Command& command, bool at_home);
+  bool StartRun(const Command& command, KeyOrder::Verdict verdict);
   const std::string* ReplyInExec();
   void Execute(const Command& command, bool at_home);
   void ShowMonitors(const Command& command);
@@ -183,7 +186,7 @@ class Pipeline final : public CallOwner {
   std::vector<std::string_view> held_words_;
   std::string exec_line_;  // MONITOR's line for an unfinished EXEC
   size_t granted_ = SIZE_MAX;
-  size_t looked_ahead_ = 0;     // commands in the input whose keys are being loaded
+
   bool blocked_ = false;        // the command in words_ waits for a key, the disk, room, or a pause
   bool paused_ = false;         // the command waits for a pause to end
   bool wants_room_ = false;     // the command waits for room in the core
@@ -201,6 +204,7 @@ class Pipeline final : public CallOwner {
   UnconfirmedPops pops_;
   ColdKeys cold_keys_{server_, &wake_};
   ImportGate import_gate_;
+  RunStarter runs_{{server_, this, &session_, &parser_, &calls_, &output_}};
 };
 
 }  // namespace cartwheel

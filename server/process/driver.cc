@@ -47,14 +47,21 @@ void Driver::RefreshTime() {
 }
 
 void Driver::Deliver() {
-  while (!effects_.answers.empty() || !effects_.blocked.empty() || !effects_.changed.empty()) {
+  if (!effects_.published.empty()) TellSubscribers();
+  while (HasAnswers() || !effects_.changed.empty()) {
     if (!effects_.published.empty()) TellSubscribers();
     if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
     for (const uint64_t id : std::exchange(effects_.blocked, {})) server_.calls.NoteBlocked(id);
+    if (!effects_.replies.empty()) {
+      server_.runs.Deliver(effects_.replies);
+      effects_.replies.Clear();
+    }
     answers_.swap(effects_.answers);
     for (size_t i = 0; i < answers_.size(); ++i) {
       if (i + 2 < answers_.size()) server_.calls.LookAhead(answers_[i + 2]);
-      batcher_.Deliver(std::move(answers_[i]));
+      Answer& answer = answers_[i];
+      RunPool::IsOfRun(answer.id) ? server_.runs.Deliver(std::move(answer))
+                                  : batcher_.Deliver(std::move(answer));
     }
     answers_.clear();
   }
@@ -68,10 +75,10 @@ void Driver::TellSubscribers() {
 }
 
 bool Driver::HasWork() const {
-  return clients_->AnyWoken() || effects_.control || !effects_.answers.empty() ||
-         !effects_.blocked.empty() || !effects_.outbox.sends.empty() ||
-         !effects_.sends_to_address.empty() || !effects_.silent_links.empty() ||
-         !effects_.log.empty() || !effects_.memory_wanted.empty() || !effects_.published.empty() ||
+  return clients_->AnyWoken() || effects_.control || HasAnswers() ||
+         !effects_.outbox.sends.empty() || !effects_.sends_to_address.empty() ||
+         !effects_.silent_links.empty() || !effects_.log.empty() ||
+         !effects_.memory_wanted.empty() || !effects_.published.empty() ||
          !effects_.evicted.empty() || !effects_.changed.empty() || effects_.stop ||
          effects_.departed || cold_reads_->HasWork();
 }
@@ -126,7 +133,7 @@ void Driver::EndTurn() {
       } while (clients_->ProcessWoken());
       batcher_.Submit();
       if (node_ != nullptr) node_->EndTurn(server_.now, &effects_);
-    } while (!effects_.answers.empty() || !effects_.blocked.empty());
+    } while (HasAnswers());
     CarryOut();
     if (has_room.has_value()) continue;
     has_room = HoldMemory();

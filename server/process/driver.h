@@ -90,6 +90,9 @@ class Driver {
   }
   void Deliver();
   void TellSubscribers();
+  bool HasAnswers() const {
+    return !effects_.answers.empty() || !effects_.replies.empty() || !effects_.blocked.empty();
+  }
   bool HasWork() const;
   void GoOnLoading();
   void EndTurn();

@@ -211,6 +211,14 @@ void Driver::ConnectServer() {
     node_->Step(server_.now, std::move(operation), &effects_);
   };
   server_.deliver = [this] { Deliver(); };
+  server_.run_here = [this](const CommandRun& run, OnRan on_ran) {
+    batcher_.Submit();
+    return node_->RunHere(server_.now, run, on_ran, &effects_);
+  };
+  server_.send_run = [this](const SentRun& sent) {
+    batcher_.Submit();
+    node_->Step(server_.now, sent, &effects_);
+  };
   server_.read_cold = [this](std::vector<Stretch>&& stretches, std::function<void()> done) {
     cold_reads_->Begin(std::move(stretches), std::move(done));
   };

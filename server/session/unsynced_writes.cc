@@ -37,6 +37,18 @@ void UnsyncedWrites::Note(const KeyPlacement& placement, const CommandRow& comma
   if (!names_keys || (command.flags & kAllKeys) != 0) ChangeSlots().set();
 }
 
+void UnsyncedWrites::NoteKey(const KeyName& key, uint16_t slot, uint8_t w) {
+  if (keys_.size() + key.bytes.size() > kMostKeyBytes) return NoteSlot(slot, w);
+  least_w_ = std::min(least_w_, w);
+  PutVarint(&keys_, key.db);
+  PutBytes(&keys_, key.bytes);
+}
+
+void UnsyncedWrites::NoteSlot(uint16_t slot, uint8_t w) {
+  least_w_ = std::min(least_w_, w);
+  ChangeSlots().set(slot);
+}
+
 void UnsyncedWrites::NoteSynced(const KeyPlacement& placement, uint8_t copies) {
   KeepOnlySlots(placement);
   synced_copies_ = copies;

@@ -1,5 +1,5 @@
 // UnsyncedWrites: what a connection has written since WAITAOF last found all of it on all disks. It
-// has the names of the latest keys, and only the slots of other writes, so its size is bounded.
+// has the names of some keys, and only the slots of other writes, so its size is bounded.
 // The loop's thread only.
 #pragma once
 
@@ -22,6 +22,9 @@ class UnsyncedWrites {
   // Notes a command that may write, and whose reply waits for `w` nodes.
   void Note(const KeyPlacement& placement, const CommandRow& command, uint32_t db,
             std::span<const std::string_view> words, uint8_t w);
+  // The same for a command on one key, and for a script. Past the bound they note only the slot.
+  void NoteKey(const KeyName& key, uint16_t slot, uint8_t w);
+  void NoteSlot(uint16_t slot, uint8_t w);
   // A fallback has stood in for a replica.
   void NoteSloppy() { sloppy_ = true; }
   // All writes so far are on this many disks.

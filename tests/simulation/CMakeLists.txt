@@ -38,27 +38,38 @@ add_test(NAME simulation_repeats
 add_test(NAME simulation_ring_matrix
          COMMAND cartwheel-sim --seed 200000 --matrix 1 --seconds 60)
 set(simulation_tests simulation simulation_second_half simulation_three_nodes simulation_repeats simulation_ring_matrix)
+# A single seed reaches its situation only with --no-runs: runs change what clients send.
 # A collection's key outlives its expiry. Its home must not try to delete it for ever.
-add_test(NAME simulation_outlived_expiry COMMAND cartwheel-sim --seed 627998 --seconds 10)
+add_test(NAME simulation_outlived_expiry
+         COMMAND cartwheel-sim --no-runs --seed 627998 --seconds 10)
 list(APPEND simulation_tests simulation_outlived_expiry)
+# The only member of a ring runs its clients' commands in place.
+add_test(NAME simulation_one_node
+         COMMAND cartwheel-sim --seed 500000 --seeds 14 --nodes 1 --seconds 20 --faults crash,pause)
+list(APPEND simulation_tests simulation_one_node)
 # The ring begins at level 0 or 1. Its nodes are upgraded and rolled back, and the level rises.
 math(EXPR upgrade_seeds "${simulation_seeds} / 4")
 add_test(NAME simulation_upgrade
          COMMAND cartwheel-sim --upgrade --seed 300000 --seeds ${upgrade_seeds} --seconds 15)
 # Its own node refuses a program again and again. The client must get its answer in time.
-add_test(NAME simulation_refused_program COMMAND cartwheel-sim --upgrade --seed 701945 --seconds 10)
+add_test(NAME simulation_refused_program
+         COMMAND cartwheel-sim --no-runs --upgrade --seed 701945 --seconds 10)
 # A home returns while its stand-in has a round without a quorum. Only one of them may pop.
-add_test(NAME simulation_stuck_round COMMAND cartwheel-sim --upgrade --seed 800497 --seconds 10)
+add_test(NAME simulation_stuck_round
+         COMMAND cartwheel-sim --no-runs --upgrade --seed 800497 --seconds 10)
 list(APPEND simulation_tests simulation_upgrade simulation_refused_program simulation_stuck_round)
 # Random records are on a slow disk, so rounds and messages wait for them.
 add_test(NAME simulation_cold
          COMMAND cartwheel-sim --cold --seed 400000 --seeds ${upgrade_seeds} --seconds 15)
 # A woken client's earlier try runs past the gate. The gate must still open.
-add_test(NAME simulation_gate_without_ticket COMMAND cartwheel-sim --cold --seed 1000655 --seconds 5)
+add_test(NAME simulation_gate_without_ticket
+         COMMAND cartwheel-sim --no-runs --cold --seed 1000655 --seconds 5)
 # A read and a needless patch wait for the same version. The read must get that version.
-add_test(NAME simulation_read_beside_patch COMMAND cartwheel-sim --cold --seed 1019104 --seconds 5)
+add_test(NAME simulation_read_beside_patch
+         COMMAND cartwheel-sim --no-runs --cold --seed 1019104 --seconds 5)
 # A joiner loses a record that it has fetched. It must stay behind when reads switch to it.
-add_test(NAME simulation_joiner_loses_record COMMAND cartwheel-sim --cold --seed 1019686 --seconds 5)
+add_test(NAME simulation_joiner_loses_record
+         COMMAND cartwheel-sim --no-runs --cold --seed 1019686 --seconds 5)
 list(APPEND simulation_tests simulation_cold simulation_gate_without_ticket
      simulation_read_beside_patch simulation_joiner_loses_record)
 # Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.

@@ -90,6 +90,7 @@ WorldOptions ForcedRun::DrawWorld() {
   world.sync = SyncPolicy::kAlways;
   if (random_.Chance(1, 2)) world.transfer_rate_bytes = 3000;
   world.mutant = options_.mutant;
+  if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }
 

@@ -40,7 +40,7 @@ constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
-    "              [--cold] [--fields] [--forced]\n"
+    "              [--cold] [--fields] [--forced] [--no-runs]\n"
     "              [--trace]\n";
 
 struct MutantName {
@@ -135,6 +135,10 @@ Arguments Parse(int argc, char** argv) {
       (flag == "--cold" ? arguments.one.cold : arguments.one.upgrade) = true;
       continue;
     }
+    if (flag == "--no-runs") {
+      arguments.one.runs = false;
+      continue;
+    }
     if (i + 1 == argc) Refuse("no value for", flag);
     const std::string_view value = argv[++i];
     const auto parsed = ParseUnsigned(value);
@@ -196,6 +200,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
   if (arguments.mode != nullptr) line += " " + std::string(arguments.mode->flag);
   if (one.cold) line += " --cold";
   if (one.upgrade) line += " --upgrade";
+  if (!one.runs) line += " --no-runs";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
   return line;
 }

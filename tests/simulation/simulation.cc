@@ -57,6 +57,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
   if (options.cold || options.seed % 4 == 3) world.chunks_from_bytes = 16;
   if (options.cold) world.max_read_us = disks_us[random->Below(3)] / 2;
   world.mutant = options.mutant;
+  if (options.runs) world.runs_in_four = RunsInFour(options.seed);
   if (options.cell) {
     // Every change has the nodes that it needs, and takes a while.
     world.nodes = 5;
@@ -111,6 +112,9 @@ class Run : public WorldObserver {
     });
     if (options.upgrade) upgrades_.emplace(&world_, Upgrades::WayOf(options.seed), random_.Next());
     if (options.seed % 5 == 0) workload_.UsePipelines();
+    // Only the simulated network lets a link's messages overtake each other.
+    if (!options.cell && HomesAgree(faults_) && !faults_.Has(FaultKind::kReorder))
+      workload_.CheckOrder(world_options_.settings.w > 1);
     checker_.set_ripe_ms([this](size_t key) { return RipeMs(key); });
     if (options.trace) {
       world_.set_trace([this](const std::string& line) {

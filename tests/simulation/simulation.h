@@ -26,6 +26,7 @@ struct SimulationOptions {
   bool swarm = true;         // a random subset of the faults for each seed; else all of them
   bool cold = false;         // random records are on a slow disk
   bool upgrade = false;      // the ring begins with an earlier release, and is upgraded
+  bool runs = true;          // the seed chooses how many operations go as commands of runs
   Mutant mutant = Mutant::kNone;
   std::function<void(const std::string&)> trace;  // lines with the time in front
 };

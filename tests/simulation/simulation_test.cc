@@ -42,6 +42,25 @@ TEST(SimulationTest, InFairWeatherEveryOperationSucceeds) {
   EXPECT_GT(result.counts.acknowledged_writes, 300U);
 }
 
+TEST(SimulationTest, CommandsTravelInBatchesUnlessRunsAreOff) {
+  for (const bool runs : {true, false}) {
+    SimulationOptions options = Short(2);
+    options.swarm = false;
+    options.faults = FaultSet();
+    options.runs = runs;
+    size_t long_batches = 0;
+    size_t edits = 0;
+    options.trace = [&](const std::string& line) {
+      long_batches += line.find("; incr ") != std::string::npos ? 1 : 0;
+      edits += line.find(" edit ") != std::string::npos ? 1 : 0;
+    };
+    const SimulationResult result = Simulate(options);
+    EXPECT_FALSE(result.failure) << *result.failure;
+    EXPECT_EQ(long_batches > 0, runs);
+    EXPECT_EQ(edits > 0, runs);
+  }
+}
+
 TEST(SimulationTest, RingsOfOneAndThreeNodesWorkToo) {
   for (const int nodes : {1, 2, 3}) {
     SimulationOptions options = Short(5);

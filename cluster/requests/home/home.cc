@@ -10,7 +10,7 @@ constexpr size_t kMostGathered = 128;  // programs in a round of several slots: 
 
 // Whether there is a round, and it can take a program with the quorums of this one.
 bool TakesProgram(const Operation* op, const ProgramHead& head) {
-  return op != nullptr && op->r == head.r && op->w == head.w &&
+  return op != nullptr && !op->round->is_batched() && op->r == head.r && op->w == head.w &&
          op->round->entries.size() < Round::kMostPrograms;
 }
 
@@ -21,6 +21,7 @@ void Home::Run(const NodeStep& step, const ProgramHead& head, Bytes&& call) {
   const uint16_t slot = head.slot;
   if (head.may_wait() && gates_->Receive(&entry)) return OpenIfAllCame(step, slot);
   Operation* op = lines_->Open(slot);
+  if (op != nullptr && op->round->slots.size() == 1) op->round->Unfold();
   if (!TakesProgram(op, head)) {
     // An earlier round may still be gathering, although it is no longer open.
     const bool idle = !gates_->IsClosed(slot) && op == nullptr && lines_->Current(slot) == nullptr;
@@ -90,10 +91,14 @@ Operation* Home::GatheringFor(const NodeStep& step, uint16_t slot, uint8_t r, ui
     // A round may have begun in EndTurn already, and its answer may bring more programs.
     if (op == nullptr || !op->round->gathers || ring.in_motion()) continue;
     if (op->r != r || op->w != w) continue;
-    if (op->round->entries.size() >= kMostGathered) continue;
+    if (op->round->is_batched() || op->round->entries.size() >= kMostGathered) continue;
     const auto other = ring.PreferenceList(op->slot());
     if (std::equal(list.begin(), list.end(), other.begin(), other.end())) return op;
   }
+  return AddGathering(step, slot, r, w);
+}
+
+Operation* Home::AddGathering(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w) {
   Operation* op = lines_->AddRound(step, slot, r, w);
   op->round->gathers = true;
   gathering_.push_back(op->id);

@@ -28,6 +28,8 @@ class Home {
 
   // Joins the program to the slot's open round, or to one that begins at the end of this turn.
   void Run(const NodeStep& step, const ProgramHead& head, Bytes&& call);
+  // Returns an empty round that begins at the end of this turn. It stands in no line yet.
+  Operation* AddGathering(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
   // If all woken clients of the slot have come, opens its gate.
   void OpenIfAllCame(const NodeStep& step, uint16_t slot);
   // The gate is open. The programs of its clients run in the order in which the home woke them.

@@ -28,21 +28,24 @@ class OperationTable : public InFlight<Operation> {
     if (op->answered && std::none_of(op->asked.begin(), op->asked.end(), is_awaited)) Free(op);
   }
 
-  // A read of a batch has asked its peer under another request id than its own.
+  // A read or a write of a batch has asked its peer under another request id than its own.
   void SetAlias(Operation* op, uint64_t alias) {
     op->alias = alias;
     aliases_[alias] = op->id;
   }
   Operation* FindByIdOrAlias(uint64_t id) {
-    if (Operation* const op = Find(id)) return op;
-    const auto found = aliases_.find(id);
+    Operation* const op = Find(id);
+    return op != nullptr ? op : FindByAlias(id);
+  }
+  Operation* FindByAlias(uint64_t alias) {
+    const auto found = aliases_.find(alias);
     return found == aliases_.end() ? nullptr : Find(found->second);
   }
   // Whether the operation has met a later placement. It then waits until this node knows that
   // placement, because its quorum must follow it.
   bool IsHeld(const Operation& op) const { return op.placement > context_->placement(); }
 
-  // The reads of batches are in flight, too.
+  // The reads and writes of batches are in flight, too.
   void CountBatched(ptrdiff_t more) { timetable_->Count(more); }
 
   // Whether the operation is so old that its client has heard of a timeout.

@@ -40,7 +40,7 @@ class Timetable {
   uint64_t Renumber(uint64_t id) { return ids_[IndexOf(id)] += kGeneration; }
 
   size_t in_flight() const { return in_flight_; }
-  // The reads of batches are in flight, too.
+  // The commands of batches are in flight, too.
   void Count(ptrdiff_t more) {
     in_flight_ += static_cast<size_t>(more);
     context_->counters.operations_in_flight = in_flight_;

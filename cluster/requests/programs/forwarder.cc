@@ -143,15 +143,19 @@ void Forwarder::Park(const NodeStep& step, ForwardedProgram* program, bool refus
   programs_->Schedule(*program);
 }
 
-// Gives a program of this node to this node's Home.
-void Forwarder::RunHere(const NodeStep& step, ForwardedProgram* program) {
+// The round has deadlines of its own. Only the first try extends the final one.
+void Forwarder::AwaitRound(ForwardedProgram* program) {
   ProgramTable::SetStage(program, ProgramStage::kHere);
   program->home = context_->self();
-  const bool needs_witnesses = program->head.may_wait() && context_->state->members.size() > 1;
-  program->head.name = needs_witnesses ? context_->NewOperation() : 0;
-  // The round has deadlines of its own. Only the first try extends the final one.
   if (!std::exchange(program->tried_here, true)) program->final_us += context_->timeouts.HedgeUs();
   programs_->Schedule(*program);
+}
+
+// Gives a program of this node to this node's Home.
+void Forwarder::RunHere(const NodeStep& step, ForwardedProgram* program) {
+  AwaitRound(program);
+  const bool needs_witnesses = program->head.may_wait() && context_->state->members.size() > 1;
+  program->head.name = needs_witnesses ? context_->NewOperation() : 0;
   ProgramHead head = program->head;
   head.request = program->id;
   head.sent_us = step.now.mono_us;
@@ -192,6 +196,17 @@ void Forwarder::AwaitHome(const NodeStep& step, ForwardedProgram* program, NodeI
   // If the home stays silent, the peers' verdict on it should be there before the inquiry.
   if (program->is_own) program->doubt_us = program->inquire_us - context_->timeouts.ReplicaUs() / 2;
   programs_->Schedule(*program);
+}
+
+uint64_t Forwarder::Adopt(const NodeStep& step, uint64_t client, ProgramOperation&& operation,
+                          const ProgramHead& sent, NodeId home, uint64_t serial) {
+  ForwardedProgram* const program = AddOwn(step, client, std::move(operation));
+  program->serial = serial;
+  program->head.name = sent.name;
+  program->head.sent_us = sent.sent_us;
+  program->head.placement = sent.placement;
+  home == context_->self() ? AwaitRound(program) : AwaitHome(step, program, home);
+  return program->id;
 }
 
 void Forwarder::RunForPeer(const NodeStep& step, ForwardedProgram* program) {

@@ -46,6 +46,21 @@ class Forwarder {
   // Runs a peer's program here: this node has turned out to be its home.
   void RunForPeer(const NodeStep& step, ForwardedProgram* program);
 
+  // --- for the commands of batches, which stand in the lanes, too
+  bool HasLane(uint16_t slot) const { return !lanes_.empty() && lanes_.contains(slot); }
+  // Returns false if a program for that home would have to wait.
+  bool TryEnterLane(uint16_t slot, NodeId home) {
+    Lane& lane = lanes_[slot];
+    if (!lane.waiting.empty() || (lane.in_flight > 0 && lane.home != home)) return false;
+    lane.home = home;
+    ++lane.in_flight;
+    return true;
+  }
+  void LeaveLane(const NodeStep& step, uint32_t number);
+  // Gives such a command its program, and returns the id. Its deadlines count from the step's time.
+  uint64_t Adopt(const NodeStep& step, uint64_t client, ProgramOperation&& operation,
+                 const ProgramHead& sent, NodeId home, uint64_t serial);
+
   // Later programs of the slot wait until the programs in flight have ended. So they keep their
   // order.
   void CloseLane(const ForwardedProgram& program) { lanes_.at(LaneOf(program)).home = 0; }
@@ -83,10 +98,10 @@ class Forwarder {
   ForwardedProgram* AddOwn(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
   void PassOn(const NodeStep& step, ForwardedProgram* program);
   void EnterLane(const ForwardedProgram& program, NodeId home);
+  void AwaitRound(ForwardedProgram* program);
   void RunHere(const NodeStep& step, ForwardedProgram* program);
   void AwaitHome(const NodeStep& step, ForwardedProgram* program, NodeId node);
   void Park(const NodeStep& step, ForwardedProgram* program, bool refused);
-  void LeaveLane(const NodeStep& step, uint32_t number);
   void ResumeLane(const NodeStep& step, uint32_t number);
   void ActOn(const NodeStep& step, ForwardedProgram* program, ProgramResponse&& response,
              uint64_t after, bool moved_on);

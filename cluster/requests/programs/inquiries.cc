@@ -11,6 +11,7 @@
 namespace cartwheel {
 
 void Inquiries::Inquire(const NodeStep& step, NodeId home, bool is_lost) {
+  batches_->UnfoldAll(step);
   std::vector<ForwardedProgram*> sent;
   programs_->ForEach([&](ForwardedProgram* program) {
     if (program->home == home && !program->is_lost) sent.push_back(program);

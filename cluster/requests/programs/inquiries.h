@@ -9,6 +9,7 @@
 #include "cluster/context/node_context.h"
 #include "cluster/requests/programs/forwarder.h"
 #include "cluster/requests/programs/inquiry.h"
+#include "cluster/requests/programs/program_batches.h"
 #include "cluster/requests/programs/program_table.h"
 #include "cluster/requests/waiting/lost_pops.h"
 #include "cluster/requests/waiting/waiting_clients.h"
@@ -18,12 +19,13 @@ namespace cartwheel {
 class Inquiries {
  public:
   Inquiries(NodeContext* context, ProgramTable* programs, WaitingClients* clients,
-            LostPops* lost_pops, Forwarder* forwarder)
+            LostPops* lost_pops, Forwarder* forwarder, ProgramBatches* batches)
       : context_(context),
         programs_(programs),
         clients_(clients),
         lost_pops_(lost_pops),
-        forwarder_(forwarder) {}
+        forwarder_(forwarder),
+        batches_(batches) {}
 
   // Asks the witnesses about all programs that this node has sent to the home. `is_lost`: the link
   // is gone, so the home's own answers will not come.
@@ -46,6 +48,7 @@ class Inquiries {
   WaitingClients* clients_;
   LostPops* lost_pops_;
   Forwarder* forwarder_;
+  ProgramBatches* batches_;
   std::vector<Inquiry> inquiries_;
 };
 

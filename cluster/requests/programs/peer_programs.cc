@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/requests/in_place/batch_coding.h"
 #include "cluster/requests/operations/candidates.h"
 
 namespace cartwheel {
@@ -20,6 +21,51 @@ int64_t ProgramLifeUs(const NodeContext& context, size_t bytes) {
 }  // namespace
 
 void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramRequest& request) {
+  // The link may deliver a request twice: the first answer counts.
+  if (RememberProgram(from, request.request)) Take(step, from, request);
+}
+
+void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const BatchRequest& request) {
+  if (!RememberProgram(from, request.request)) return;
+  ProgramRequest one{.request = request.request,
+                     .epoch = request.epoch,
+                     .r = request.r,
+                     .w = request.w,
+                     .stamp = request.stamp,
+                     .name = request.request,
+                     .placement = request.placement};
+  CommandRun run;
+  for (Reader in(request.commands); !in.done(); ++one.request, ++one.name) {
+    if (run.commands.size() == BatchRequest::kMostCommands || !ReadCommand(&in, &run)) {
+      ++context_->counters.messages_bad;
+      return;
+    }
+    const CommandRun::Command& command = run.commands.back();
+    one.slot = context_->SlotOf({command.db, run.KeyOf(command)});
+    if (run.commands.size() == 1 && IsPlainHome(step, from, one)) {
+      const int64_t sent_us =
+          step.now.mono_us - context_->transit.Waited(from, request.stamp, step.now.mono_us);
+      if (batch_home_->Run(step, HeadOf(from, one, sent_us), request.commands)) return;
+    }
+    const Bytes call = CallOf(run, command);
+    one.call = call;
+    Take(step, from, one);
+  }
+}
+
+// Whether Take would simply run the program here, and every other one with the same nodes.
+bool PeerPrograms::IsPlainHome(const NodeStep& step, NodeId from,
+                               const ProgramRequest& first) const {
+  const NodeId self = context_->self();
+  return first.placement == context_->placement() && !context_->ring->in_motion() &&
+         !hand_over_->holds() && context_->homes.Of(first.slot) == self &&
+         context_->Replicates(first.slot, self) && !context_->replica.is_cache() &&
+         !context_->replica.disk().Full() && programs_->all_in_flight() < kMaxInFlight &&
+         context_->transit.Waited(from, first.stamp, step.now.mono_us) <=
+             ProgramLifeUs(*context_, 0);
+}
+
+void PeerPrograms::Take(const NodeStep& step, NodeId from, const ProgramRequest& request) {
   const uint16_t slot = request.slot;
   const auto refuse = [&](ProgramStatus status) {
     answers_->Respond(step, from,
@@ -29,8 +75,7 @@ void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramReq
                        .outcome = {},
                        .slot = slot});
   };
-  // The link may deliver a request twice: the first answer counts.
-  if (!RememberProgram(from, request.request)) return;
+
   const bool hands_over = hand_over_->IsHandingOver(slot);
   if (!hands_over && BelongsElsewhere(request)) return refuse(ProgramStatus::kElsewhere);
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);

@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "cluster/context/node_context.h"
+#include "cluster/messages/batch_messages.h"
+#include "cluster/requests/home/batch_home.h"
 #include "cluster/requests/home/hand_over.h"
 #include "cluster/requests/home/hearsay.h"
 #include "cluster/requests/home/home.h"
@@ -24,16 +26,19 @@ namespace cartwheel {
 class PeerPrograms {
  public:
   PeerPrograms(NodeContext* context, ProgramTable* programs, const HandOver* hand_over,
-               Hearsay* hearsay, RoundAnswers* answers, Home* home, Forwarder* forwarder)
+               Hearsay* hearsay, RoundAnswers* answers, Home* home, BatchHome* batch_home,
+               Forwarder* forwarder)
       : context_(context),
         programs_(programs),
         hand_over_(hand_over),
         hearsay_(hearsay),
         answers_(answers),
         home_(home),
+        batch_home_(batch_home),
         forwarder_(forwarder) {}
 
   void OnRequest(const NodeStep& step, NodeId from, const ProgramRequest& request);
+  void OnRequest(const NodeStep& step, NodeId from, const BatchRequest& request);
   // Sends the held programs to the homes that their slots have now, if they can go there.
   void PassOnHeld(const NodeStep& step);
   // Whether a peer's program that this node has passed on still lacks its answer.
@@ -42,6 +47,8 @@ class PeerPrograms {
   bool HasSilentHome(const ForwardedProgram& program, int64_t at_us) const;
 
  private:
+  void Take(const NodeStep& step, NodeId from, const ProgramRequest& request);
+  bool IsPlainHome(const NodeStep& step, NodeId from, const ProgramRequest& first) const;
   bool RememberProgram(NodeId from, uint64_t request);
   bool BelongsElsewhere(const ProgramRequest& request) const;
   ProgramHead HeadOf(NodeId from, const ProgramRequest& request, int64_t sent_us) const;
@@ -54,6 +61,7 @@ class PeerPrograms {
   Hearsay* hearsay_;
   RoundAnswers* answers_;
   Home* home_;
+  BatchHome* batch_home_;
   Forwarder* forwarder_;
   std::vector<uint64_t> held_;  // programs that wait for PassOnHeld
   // The last requests for programs that peers sent.

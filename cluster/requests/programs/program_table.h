@@ -23,6 +23,8 @@ class ProgramTable : public InFlight<ForwardedProgram> {
   static void SetStage(ForwardedProgram* program, ProgramStage stage);
   // Also removes the ids of programs that are gone.
   void SortOldestFirst(std::vector<uint64_t>* ids) const;
+  // For a command of a batch, which may become a program later.
+  uint64_t NextSerial() { return ++last_serial_; }
   // Counts the operations, too.
   size_t all_in_flight() const { return timetable_->in_flight(); }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/messages/asked_key.h"
 #include "cluster/requests/operations/client_answers.h"
 
 namespace cartwheel {
@@ -29,11 +30,11 @@ int64_t ReadBatches::DueUs(const Batch& batch) const {
   return batch.started.mono_us + std::min(timeouts.HedgeUs(), timeouts.ReplicaUs());
 }
 
-bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const ReadOperation& operation,
-                         const KeyRef& key) {
+bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r,
+                         MakeReply reply) {
   const uint16_t slot = key.position.slot;
   Replica& replica = context_->replica;
-  if (context_->ROf(operation.r) != kBatchR || operation.explain || operation.peeks) return false;
+  if (context_->ROf(r) != kBatchR) return false;
   if (replica.is_cache() || context_->ring->in_motion()) return false;
   if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return false;
   std::string_view object;
@@ -49,6 +50,17 @@ bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const ReadOperat
                           static_cast<uint32_t>(key.bytes.size()),
                           static_cast<uint32_t>(object.size())});
   batch->bytes.append(key.bytes).append(object);
+  Read& read = batch->reads.back();
+  if (context_->AsksBySums()) read.slot_sum = context_->SumOfSlot(slot);
+  const ProgramOutcome* const outcome =
+      context_->expired_events.AreWanted() ? nullptr : reply(object);
+  // A command may show one element many times.
+  if (outcome != nullptr && outcome->reply.size() <= 4 * kMostRecordBytes) {
+    read.reply_bytes = static_cast<uint32_t>(outcome->reply.size());
+    read.hits = static_cast<uint8_t>(outcome->hits);
+    read.misses = static_cast<uint8_t>(outcome->misses);
+    batch->bytes.append(outcome->reply);
+  }
   replica.Touch(key);
   operations_->CountBatched(1);
   unsent_slots_.set(slot);
@@ -90,15 +102,15 @@ void ReadBatches::SendAll(const NodeStep& step) {
 void ReadBatches::Send(const NodeStep& step, Batch* batch) {
   std::string keys;
   Writer out(&keys);
+  const bool has_sums = context_->AsksBySums();
   for (const Read& read : batch->reads) {
-    out.Varint(read.db);
-    out.Bytes(batch->KeyOf(read).bytes);
-    out.Fixed64(read.hash);
+    AskedKey{read.db, batch->KeyOf(read).bytes, read.hash, read.position.slot, read.slot_sum}.Write(
+        has_sums, &out);
   }
   out.Flush();
   batch->request = context_->NewOperation();
   if (--unsent_ == 0) unsent_slots_.reset();
-  step.Request(batch->peer, SameRequest{batch->request, context_->epoch(), keys});
+  step.Request(batch->peer, SameRequest{batch->request, context_->epoch(), keys, has_sums});
 }
 
 bool ReadBatches::OnResponse(const NodeStep& step, NodeId from, const SameResponse& response) {
@@ -122,12 +134,19 @@ bool ReadBatches::OnResponse(const NodeStep& step, NodeId from, const SameRespon
 
 // Returns false if this node's copy is malformed.
 bool ReadBatches::TryAnswer(const NodeStep& step, const Batch& batch, const Read& read) {
-  Object& object = AddReadAnswer(step, read.client, read.sequence).object;
-  if (read.hash != 0 && !DecodeIntactObject(batch.ObjectOf(read), &object)) {
-    step.effects->answers.pop_back();
-    return false;
+  if (read.reply_bytes != 0) {
+    const char* const reply = batch.ObjectOf(read).end();
+    step.effects->replies.Add({read.client, read.sequence, 0, read.hits, read.misses},
+                              {reply, read.reply_bytes});
+    if (read.hits != 0) ++context_->counters.reads_by_siblings[0];
+  } else {
+    Object& object = AddReadAnswer(step, read.client, read.sequence).object;
+    if (read.hash != 0 && !DecodeIntactObject(batch.ObjectOf(read), &object)) {
+      step.effects->answers.pop_back();
+      return false;
+    }
+    PrepareForClient(context_, step, {read.db, batch.KeyOf(read).bytes}, &object);
   }
-  PrepareForClient(context_, step, {read.db, batch.KeyOf(read).bytes}, &object);
   context_->load.Note(step.now.mono_us - batch.started.mono_us, step.now.mono_us);
   repair_->CompareUnasked(step, batch.KeyOf(read), read.hash, batch.peer);
   return true;
@@ -178,40 +197,45 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
   struct Question {
     KeyRef key;
     uint64_t have;
+    size_t index;
   };
   absl::InlinedVector<Question, ReadBatches::kMostReads> asked;
   absl::InlinedVector<Position, ReadBatches::kMostReads> places;
+  Replica& replica = context->replica;
+  // A version that is cold, or not stored yet, gets its own response, so that the others need not
+  // wait.
+  const Sequences reached = replica.disk().sequences();
+  const bool trusts_sums =
+      request.has_sums && reached.stored == reached.applied && !context->options.programs.in_memory;
+  std::string same;
   for (Reader in(request.keys); !in.done();) {
-    const uint64_t db = in.Varint();
-    const std::string_view name = in.Bytes();
-    const uint64_t have = in.Fixed64();
-    if (!in.ok() || !MayName(db, name) || asked.size() == ReadBatches::kMostReads) {
+    const AskedKey key = AskedKey::Read(request.has_sums, &in);
+    if (!in.ok() || !MayName(key.db, key.bytes) || same.size() == ReadBatches::kMostReads) {
       ++context->counters.messages_bad;
       return;
     }
-    asked.push_back({context->Locate(static_cast<uint32_t>(db), name), have});
-    places.push_back(asked.back().key.position);
-  }
-  Replica& replica = context->replica;
-  replica.LookAhead(places);
-  // A version that is cold, or not stored yet, gets its own response, so that the others need not
-  // wait.
-  const uint64_t stored = replica.disk().sequences().stored;
-  std::string same;
-  for (const auto& [key, have] : asked) {
-    if (context->waits.WouldPark(key.position)) {
-      same.push_back(0);
-      continue;
+    const bool is_same =
+        trusts_sums && context->HasSum(key.slot, key.slot_sum) && !context->IsBehind(key.slot);
+    if (!is_same) {
+      asked.push_back(
+          {context->Locate(static_cast<uint32_t>(key.db), key.bytes), key.have, same.size()});
+      places.push_back(asked.back().key.position);
     }
-    const auto head = replica.Head(key);
-    const bool is_same = head && head->hash == have && head->sequence <= stored &&
-                         !context->IsBehind(key.position.slot);
     same.push_back(is_same ? 1 : 0);
-    if (is_same) replica.Touch(key);
+  }
+  replica.LookAhead(places);
+  for (const auto& [key, have, index] : asked) {
+    if (context->waits.WouldPark(key.position)) continue;
+    const auto head = replica.Head(key);
+    if (!head || head->hash != have || head->sequence > reached.stored ||
+        context->IsBehind(key.position.slot))
+      continue;
+    same[index] = 1;
+    replica.Touch(key);
   }
   step.Respond(from, SameResponse{request.request, context->placement(), same});
-  for (size_t i = same.find('\0'); i != std::string::npos; i = same.find('\0', i + 1)) {
-    const auto& [key, have] = asked[i];
+  for (const auto& [key, have, i] : asked) {
+    if (same[i] != 0) continue;
     // This step has no frame of its own.
     service->OnRead({step.now, step.effects}, from,
                     {.request = request.request + i,

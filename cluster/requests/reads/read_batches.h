@@ -4,6 +4,8 @@
 // after all, and ReadQuorum continues it (docs/internals/requests.md).
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <bitset>
 #include <cstdint>
 #include <string>
@@ -28,13 +30,17 @@ class ReadBatches {
       : context_(context), operations_(operations), quorum_(quorum), repair_(repair) {}
 
   // Reads this node's copy, and adds the read to a batch. Returns false if no batch may take it.
-  bool TryAdd(const NodeStep& step, uint64_t client, const ReadOperation& operation,
-              const KeyRef& key);
+  // `reply` gets the encoded copy. If it returns an outcome, the client gets that as a Reply.
+  using MakeReply = absl::FunctionRef<const ProgramOutcome*(std::string_view object)>;
+  bool TryAdd(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r, MakeReply reply);
   // Sends the batches that have not left yet.
   void SendAll(const NodeStep& step);
   // Call this before any other operation begins. It must not overtake a batched read of its slot.
   void SendBefore(const NodeStep& step, const Key& key) {
-    if (unsent_ > 0 && unsent_slots_[context_->SlotOf(key)]) SendAll(step);
+    if (unsent_ > 0) SendBefore(step, context_->SlotOf(key));
+  }
+  void SendBefore(const NodeStep& step, uint16_t slot) {
+    if (unsent_ > 0 && unsent_slots_[slot]) SendAll(step);
   }
   // Answers the reads whose version the peer has, and ends the batch. Returns true if no read of
   // the batch has an Operation.
@@ -60,6 +66,10 @@ class ReadBatches {
     uint32_t begin;  // of the key in Batch::bytes. The encoded object follows the key.
     uint32_t key_bytes;
     uint32_t object_bytes;
+    uint32_t reply_bytes = 0;  // behind the object; 0: it has no reply
+    uint8_t hits = 0;
+    uint8_t misses = 0;
+    uint64_t slot_sum = 0;  // when the copy was read
   };
   struct Batch {
     NodeId peer = 0;

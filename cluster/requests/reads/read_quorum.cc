@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/messages/asked_key.h"
 #include "cluster/requests/operations/candidates.h"
 
 namespace cartwheel {
@@ -109,19 +110,23 @@ void ReadQuorum::SendRead(const NodeStep& step, const Operation& op, const Asked
 void ReadQuorum::SendQuestion(const NodeStep& step, const Operation& op, NodeId node) const {
   std::string keys;
   Writer out(&keys);
-  for (const Workspace::Entry& entry : op.round->workspace.entries()) {
-    out.Varint(entry.key.db);
-    out.Bytes(entry.key.bytes);
-    out.Fixed64(op.round->have[entry.number]);
+  const Round& round = *op.round;
+  const bool fallback = !context_->Replicates(op.slot(), node);
+  const bool has_sums = !round.sums.empty() && !fallback;
+  for (size_t i = 0; i < round.places.size(); ++i) {
+    const KeyName key = round.KeyAt(i);
+    AskedKey{key.db, key.bytes, round.have[i], round.places[i].slot, has_sums ? round.sums[i] : 0}
+        .Write(has_sums, &out);
   }
   out.Flush();
   step.Request(node, ConfirmRequest{.request = op.id,
                                     .epoch = context_->epoch(),
-                                    .fallback = !context_->Replicates(op.slot(), node),
+                                    .fallback = fallback,
                                     .keys = keys,
                                     .names = op.round->Names(),
                                     .slot = op.round->slots[0],
-                                    .peeks = op.round->AnyPeeks()});
+                                    .peeks = op.round->AnyPeeks(),
+                                    .has_sums = has_sums});
 }
 
 // If no node is left to ask, asks the silent nodes once more after replica-timeout. A lost link may

@@ -11,7 +11,10 @@ namespace cartwheel {
 void Reads::Start(const NodeStep& step, uint64_t client, ReadOperation&& operation) {
   ++context_->counters.reads;
   const KeyRef key = context_->Locate(operation.key.db, operation.key.bytes);
-  if (TryReadAlone(step, client, operation, key) || batches_.TryAdd(step, client, operation, key))
+  if (TryReadAlone(step, client, operation, key)) return;
+  const auto no_reply = [](std::string_view) -> const ProgramOutcome* { return nullptr; };
+  if (!operation.explain && !operation.peeks &&
+      batches_.TryAdd(step, client, key, operation.r, no_reply))
     return;
   batches_.SendBefore(step, operation.key);
   Operation* op = operations_->AllocateAt(step, OperationType::kRead, key.position);

@@ -19,6 +19,13 @@ class Reads {
       : context_(context), operations_(operations), quorum_(quorum), repair_(repair) {}
 
   void Start(const NodeStep& step, uint64_t client, ReadOperation&& operation);
+  // ReadBatches::TryAdd, for a command of a run.
+  bool TryBatch(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r,
+                ReadBatches::MakeReply reply) {
+    if (!batches_.TryAdd(step, client, key, r, reply)) return false;
+    ++context_->counters.reads;
+    return true;
+  }
   // Unless the quorum still waits, answers the client and frees the operation.
   void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
 

@@ -13,6 +13,7 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
   round.workspace.Clear();
   round.places.clear();
   round.have.clear();
+  round.sums.clear();
   round.stored_bytes = 0;
   round.has_copies = round.knows_all = true;
   round.slot_sum.reset();
@@ -20,6 +21,7 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
   if (!op->cache && round.slots.size() == 1 && op->hint_for == 0 &&
       context_->Replicates(op->slot(), context_->self()))
     round.slot_sum = context_->SumOfSlot(round.slots[0]);
+  round.NoteBatchedKeys();
   const auto note = [&](const KeyName& key) {
     if (round.workspace.Find(key) != nullptr) return;
     round.workspace.Add(key, context_->ViewOf(key.db, step.now));
@@ -32,9 +34,11 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
 void Confirmation::NoteVersions(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   context_->replica.LookAhead(round.places);
-  size_t index = 0;
-  for (const Workspace::Entry& entry : round.workspace.entries()) {
-    const auto head = HeadHere({round.places[index++], entry.key.db, entry.key.bytes}, *op);
+  const bool has_sums = context_->AsksBySums() && !op->cache && op->hint_for == 0 && op->r > 1;
+  for (size_t index = 0; index < round.places.size(); ++index) {
+    const KeyName key = round.KeyAt(index);
+    const auto head = HeadHere({round.places[index], key.db, key.bytes}, *op);
+    if (has_sums) round.sums.push_back(context_->SumOfSlot(round.places[index].slot));
     round.has_copies = round.has_copies && head.has_value();
     round.have.push_back(head ? head->hash : 0);
     round.knows_all = round.knows_all && round.have.back() != 0;
@@ -43,6 +47,7 @@ void Confirmation::NoteVersions(const NodeStep& step, Operation* op) {
     round.largest = std::max<size_t>(round.largest, head->record_bytes);
     operations_->AllowTransfer(op, head->record_bytes);
   }
+  if (!round.has_copies) round.sums.clear();
   round.lacked.assign(round.places.size(), false);
   if (op->transfer_us > 0) answers_->SayUnderWay(step, round, round.largest);
 }
@@ -71,8 +76,7 @@ ReadProgress Confirmation::OnResponse(const NodeStep& step, Operation* op, NodeI
     op->MarkFailed(from);
     return Check(step, op);
   }
-  if (round.knows_all && !response.knows_all)
-    round.lacked.assign(round.workspace.entries().size(), true);
+  if (round.knows_all && !response.knows_all) round.lacked.assign(round.places.size(), true);
   if (op->cache && is_replica) op->cache->AddFloors(response.floors);
   quorum_->AddReply(step, op, from, response.behind, response.knows_all ? 1 : 0, Object());
   return Check(step, op);
@@ -85,7 +89,7 @@ bool Confirmation::HasPulled(const NodeStep& step, Operation* op, NodeId from,
     const uint64_t index = in.Varint();
     const std::string_view bytes = in.Bytes();
     if (index >= round.places.size()) break;
-    const Key& name = round.workspace.entries()[index].key;
+    const KeyName name = round.KeyAt(index);
     const KeyRef key{round.places[index], name.db, name.bytes, op->hint_for};
     if (context_->pulls.Ready(step, from, key, bytes, Pulls::Purpose::kMerge)) continue;
     operations_->AllowTransfer(op, Pulls::SizeOf(bytes));
@@ -117,17 +121,17 @@ void Confirmation::RepairIfLarge(const NodeStep& step, const KeyRef& key, NodeId
 // result. Returns false if one of them is malformed, or cannot be stored.
 bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, NodeId from,
                                 std::string_view objects) {
-  auto& entries = op->round->workspace.entries();
   Reader in(objects);
   while (in.ok() && !in.done()) {
     const uint64_t index = in.Varint();
     const std::string_view bytes = in.Bytes();
     Object object;
-    if (!in.ok() || index >= entries.size() || !context_->pulls.Decode(step, bytes, &object)) {
+    if (!in.ok() || index >= op->round->places.size() ||
+        !context_->pulls.Decode(step, bytes, &object)) {
       ++context_->counters.messages_bad;
       return false;
     }
-    const Key& name = entries[index].key;
+    const KeyName name = op->round->KeyAt(index);
     const KeyRef key{op->round->places[index], name.db, name.bytes, op->hint_for};
     op->round->largest = std::max(op->round->largest, bytes.size());
     operations_->AllowTransfer(op, bytes.size());

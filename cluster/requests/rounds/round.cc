@@ -1,5 +1,7 @@
 #include "cluster/requests/rounds/round.h"
 
+#include <absl/container/flat_hash_map.h>
+
 #include <algorithm>
 #include <functional>
 
@@ -7,6 +9,7 @@
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 #include "cluster/replica/replica.h"
+#include "cluster/requests/in_place/batch_coding.h"
 #include "commands/keys/value_use.h"
 #include "commands/string_parts.h"
 #include "storage/record.h"
@@ -16,9 +19,10 @@ namespace {
 
 template <typename Is>
 bool AllRowsAre(const Round& round, const Is& is) {
-  return std::ranges::all_of(round.entries, [&](const Round::Entry& entry) {
-    return std::ranges::all_of(entry.call.commands, is, &ProgramCall::Command::row);
-  });
+  return std::ranges::all_of(round.batched.run.commands, is, &CommandRun::Command::row) &&
+         std::ranges::all_of(round.entries, [&](const Round::Entry& entry) {
+           return std::ranges::all_of(entry.call.commands, is, &ProgramCall::Command::row);
+         });
 }
 
 bool RemovesKeys(const CommandRow* row) { return (row->keys[0].flags & kKeyRemove) != 0; }
@@ -32,11 +36,7 @@ bool Round::AllHave(CommandFlag flag) const {
   return AllRowsAre(*this, [flag](const CommandRow* row) { return (row->flags & flag) != 0; });
 }
 
-bool Round::Entry::Peeks() const {
-  return std::ranges::all_of(call.commands, [this](const ProgramCall::Command& command) {
-    return call.no_touch ? command.row->name != "touch" : (command.row->flags & kPeeks) != 0;
-  });
-}
+bool Round::Entry::Peeks() const { return cartwheel::Peeks(call); }
 
 bool Round::HasTickets() const {
   return std::ranges::any_of(entries, [](const Entry& entry) { return entry.ticket.number != 0; });
@@ -52,7 +52,7 @@ bool Round::OnlyReadsParts() const {
   return AllRowsAre(*this, [](const CommandRow* row) { return ReadsAPart(*row); });
 }
 
-bool Round::SendsAll(size_t key, const Object& delta, const Object& collection) const {
+bool Round::SendsAll(bool is_lacked, const Object& delta, const Object& collection) {
   // A replica takes a whole collection about eight times as fast as it merges single elements.
   constexpr size_t kManyElements = 1024;
   const size_t changed = delta.elements ? delta.elements->size() : 0;
@@ -60,8 +60,7 @@ bool Round::SendsAll(size_t key, const Object& delta, const Object& collection) 
   // New elements may rest on events that only this node has. Those must not be lost with it.
   // Confirmation::RepairIfLarge repairs larger collections beside the write.
   constexpr size_t kMostRepairedBytes = 1 << 20;
-  return key < lacked.size() && lacked[key] && HoldsValue(delta) &&
-         ByteSize(collection) <= kMostRepairedBytes;
+  return is_lacked && HoldsValue(delta) && ByteSize(collection) <= kMostRepairedBytes;
 }
 
 bool Round::Entry::OnlyInserts() const {
@@ -117,56 +116,91 @@ uint64_t Round::Time(Replica* replica, const Now& now) {
   return time;
 }
 
-void Round::AddWrite(const Key& key, const Minted& minted) {
-  Writer head(writes.tail());
-  head.Varint(key.db);
-  head.Bytes(key.bytes);
-  if (!minted.encoded.empty()) {
-    head.Fixed32(static_cast<uint32_t>(minted.encoded.size()));
-    return head.Raw(minted.encoded);
+void Round::NoteBatchedKeys() {
+  batched.keys.clear();
+  // Most often each slot has one key, whose commands follow each other.
+  size_t changes = 0;
+  for (size_t i = 0; i < batched.size(); ++i)
+    changes += i == 0 || batched.run.commands[i].at != batched.run.commands[i - 1].at ? 1 : 0;
+  absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint32_t> known;
+  if (changes > slots.size()) known.reserve(changes);
+  for (uint32_t i = 0; i < batched.size(); ++i) {
+    const Position& at = batched.run.commands[i].at;
+    uint32_t& key = batched.origins[i].key = static_cast<uint32_t>(places.size());
+    if (i > 0 && at == batched.run.commands[i - 1].at) {
+      key = batched.origins[i - 1].key;
+    } else if (changes > slots.size()) {
+      key = known.try_emplace({at.high, at.low}, key).first->second;
+    }
+    if (key < places.size()) continue;
+    places.push_back(at);
+    batched.keys.push_back(i);
   }
-  head.Flush();
-  const Object& delta = minted.delta;
-  if (!NeedsPieces(delta)) {
-    return PutAppended(writes.tail(), [&](std::string* out) { EncodeObject(delta, out); });
+}
+
+void Round::Unfold() {
+  if (!is_batched()) return;
+  CHECK(!ran);
+
+  for (size_t i = 0; i < batched.keys.size(); ++i) workspace.Add(KeyAt(i), {});
+  UnfoldFrom(0);
+  batched.Clear();
+}
+
+void Round::UnfoldFrom(size_t first) {
+  for (size_t i = first; i < batched.size(); ++i) {
+    Entry& entry = entries.emplace_back(
+        Entry{batched.HeadOf(i), CallOf(batched.run, batched.run.commands[i])});
+    entry.joined_us = batched.parts[batched.origins[i].part].joined_us;
+    CHECK(entry.Decode());
   }
-  Rope encoded;
-  EncodeObject(delta, &encoded);
-  PutFixed32(writes.tail(), static_cast<uint32_t>(encoded.size()));
-  writes.Append(encoded);
+  batched.origins.resize(first);
+  batched.run.commands.resize(first);
 }
 
 std::string Round::Names() const {
   std::string names;
+  Writer out(&names);
   for (const Entry& entry : entries) {
-    if (entry.name != 0) PutFixed64(&names, entry.name);
+    if (entry.name != 0) out.Fixed64(entry.name);
   }
+  for (size_t i = 0; i < batched.size(); ++i) {
+    if (const uint64_t name = batched.NameOf(i); name != 0) out.Fixed64(name);
+  }
+  out.Flush();
   return names;
 }
 
 void Round::Deny(std::string_view names) {
+  if (!names.empty()) Unfold();
   ForEachName(names.substr(0, entries.size() * sizeof(uint64_t)), [this](uint64_t name) {
     for (Entry& entry : entries) entry.denied = entry.denied || entry.name == name;
   });
 }
 
 bool Round::HasNamesBefore(int64_t us) const {
-  return std::any_of(entries.begin(), entries.end(),
-                     [us](const Entry& entry) { return entry.name != 0 && entry.sent_us < us; });
+  const auto is_before = [us](const ProgramHead& head) {
+    return head.name != 0 && head.sent_us < us;
+  };
+  return std::ranges::any_of(entries, is_before) ||
+         std::ranges::any_of(batched.parts, is_before, &Batched::Part::head);
 }
 
 void Round::WriteReceipts(bool rests_on_others) {
+  for (const Entry& entry : entries) {
+    if (!entry.answered && (!rests_on_others || entry.may_wait()))
+      AddReceipt(entry.name, entry.outcome);
+  }
+}
+
+void Round::AddReceipt(uint64_t name, const ProgramOutcome& outcome) {
   // If a program has only read, losing its answer does no harm.
   constexpr size_t kMostReadBytes = 256;
-  for (const Entry& entry : entries) {
-    if (entry.name == 0 || entry.answered || (rests_on_others && entry.ticket.number == 0))
-      continue;
-    const size_t bytes = entry.outcome.reply.size();
-    if (!entry.outcome.changed && bytes > kMostReadBytes) continue;
-    if (receipts.size() + bytes > Witness::kMostReceiptBytes / 2) continue;
-    PutFixed64(&receipts, entry.name);
-    PutAppended(&receipts, [&](std::string* out) { EncodeOutcome(entry.outcome, out); });
-  }
+  const size_t bytes = outcome.reply.size();
+  if (name == 0 || (!outcome.changed && bytes > kMostReadBytes)) return;
+  if (receipts.size() + bytes > Witness::kMostReceiptBytes / 2) return;
+  PutFixed64(&receipts, name);
+  PutAppended(&receipts, [&](std::string* out) { EncodeOutcome(outcome, out); });
 }
 
 }  // namespace cartwheel

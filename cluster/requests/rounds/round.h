@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "cluster/api/types.h"
 #include "cluster/requests/programs/program_head.h"
+#include "cluster/requests/rounds/batched.h"
 #include "commands/program_call.h"
 #include "storage/excerpt.h"
 
@@ -25,7 +26,6 @@ namespace cartwheel {
 class Replica;
 class ScriptKeys;
 class SlicedCall;
-struct Minted;
 
 struct Round {
   static constexpr size_t kKeptBytes = 4096;  // of buffers, for the next round
@@ -89,10 +89,12 @@ struct Round {
   bool goes_first = false;       // its clients were woken, so it overtakes waiting rounds
   bool settled = true;           // all its slots have the same nodes, as when it began
   std::deque<Entry> entries;     // in the order in which they run
+  Batched batched;               // in the place of `entries`, until the round unfolds
   std::vector<Key> late;         // keys that a program named only while it ran
   Workspace workspace;           // all keys, from the time when the round asks
   std::vector<Position> places;  // where each of them is stored
   std::vector<uint64_t> have;    // each key's hash, as told to the other replicas
+  std::vector<uint64_t> sums;    // of each key's slot at that time, if the question has them
   std::vector<bool> lacked;      // by key: a node that answered lacks part of this node's copy
   bool has_copies = true;        // this node could read its copy of every key
   bool knows_all = true;         // and has a version of each
@@ -117,13 +119,31 @@ struct Round {
   // which confirms every key.
   std::optional<uint64_t> slot_sum;
 
+  bool is_batched() const { return !batched.empty(); }
+  // The key at `places[index]`.
+  KeyName KeyAt(size_t index) const {
+    if (!is_batched()) return workspace.entries()[index].key;
+    const CommandRun::Command& command = batched.run.commands[batched.keys[index]];
+    return {command.db, batched.run.KeyOf(command)};
+  }
+  // Adds each key of the batched commands to `places`, once.
+  void NoteBatchedKeys();
+  // Gives each batched command an entry. The round must not have run. It keeps its confirmations.
+  void Unfold();
+  // The same for the commands from `first` on, after the earlier ones have run.
+  void UnfoldFrom(size_t first);
+  // Calls visit(const ProgramHead&) for each batched command.
+  template <typename Visit>
+  void ForEachBatched(const Visit& visit) const {
+    for (size_t i = 0; i < batched.size(); ++i) visit(batched.HeadOf(i));
+  }
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
   // Whether one of its programs would delay the programs of other slots.
   bool IsUneven() const {
     return slots.size() > 1 && (largest > kMostSharedBytes || !has_copies || IsLong());
   }
   // Whether the replicas get the whole collection in place of its delta.
-  bool SendsAll(size_t key, const Object& delta, const Object& collection) const;
+  static bool SendsAll(bool is_lacked, const Object& delta, const Object& collection);
   // Whether all commands remove keys, like DEL. Those read no value and make none.
   bool OnlyRemoves() const;
   bool RemovesAny() const;
@@ -146,7 +166,6 @@ struct Round {
 
   // Returns one time for all keys. It is later than every version that the programs may replace.
   uint64_t Time(Replica* replica, const Now& now);
-  void AddWrite(const Key& key, const Minted& minted);
 
   // For witnesses (cluster/context/witness.h).
   std::string Names() const;
@@ -155,6 +174,7 @@ struct Round {
   bool HasNamesBefore(int64_t us) const;
   // If the answers also rest on writes of earlier rounds, only clients that may wait get receipts.
   void WriteReceipts(bool rests_on_others);
+  void AddReceipt(uint64_t name, const ProgramOutcome& outcome);
 
   void Clear() {
     if (sliced.call) sliced = {};
@@ -163,10 +183,12 @@ struct Round {
     gathers = goes_first = false;
     settled = true;
     entries.clear();
+    batched.Clear();
     late.clear();
     workspace.Clear();
     places.clear();
     have.clear();
+    sums.clear();
     has_copies = knows_all = true;
     largest = 0;
     woken_clients = 0;

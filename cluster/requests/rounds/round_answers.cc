@@ -6,7 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/requests/programs/forwarder.h"
+#include "cluster/requests/in_place/script_output.h"
+#include "cluster/requests/programs/program_batches.h"
 #include "commands/node_programs.h"
 
 namespace cartwheel {
@@ -18,7 +19,7 @@ constexpr int64_t kMostHeldUs = 250'000;  // an answer's longest wait for woken 
 
 void RoundAnswers::Respond(const NodeStep& step, NodeId to, ProgramResponse&& response,
                            uint64_t after) {
-  if (to == context_->self()) return forwarder_->OnResponse(step, to, std::move(response), after);
+  if (to == context_->self()) return coordinator_->OnResponse(step, to, std::move(response), after);
   response.placement = context_->placement();
   if (response.body().size() < Bytes::kLarge) return step.Respond(to, response, after);
   const Bytes reply = std::exchange(response.body(), {});
@@ -26,14 +27,16 @@ void RoundAnswers::Respond(const NodeStep& step, NodeId to, ProgramResponse&& re
 }
 
 void RoundAnswers::SayUnderWay(const NodeStep& step, const Round& round, size_t bytes) {
-  for (const Round::Entry& entry : round.entries) {
-    Respond(step, entry.from,
-            {.request = entry.request,
+  const auto say = [&](const ProgramHead& head) {
+    Respond(step, head.from,
+            {.request = head.request,
              .status = ProgramStatus::kUnderWay,
              .bytes = bytes,
              .outcome = {},
-             .slot = entry.slot});
-  }
+             .slot = head.slot});
+  };
+  std::ranges::for_each(round.entries, say);
+  round.ForEachBatched(say);
 }
 
 // A client may push an element and then look. It must find that the woken client has taken it.
@@ -80,18 +83,48 @@ void RoundAnswers::Release(const NodeStep& step, std::vector<uint64_t> rounds) {
   }
 }
 
+void RoundAnswers::AnswerBatches(const NodeStep& step, const Operation& op) {
+  const Round& round = *op.round;
+  if (round.doomed) {
+    return round.ForEachBatched([&](const ProgramHead& head) {
+      Respond(step, head.from,
+              {.request = head.request,
+               .status = ProgramStatus::kNoQuorum,
+               .which = 'W',
+               .needed = op.w,
+               .answered = op.write.answered(),
+               .outcome = {},
+               .slot = head.slot},
+              op.after);
+    });
+  }
+  size_t begin = 0;
+  for (const Batched::Part& part : round.batched.parts) {
+    if (part.replies_end == 0) continue;
+    const std::string_view replies =
+        std::string_view(round.batched.replies).substr(begin, part.replies_end - begin);
+    begin = part.replies_end;
+    const BatchResponse response{part.head.request, op.sloppy, replies};
+    if (part.head.from == context_->self()) {
+      coordinator_->OnResponse(step, part.head.from, response, op.after);
+    } else if (replies.size() < Bytes::kLarge) {
+      step.Respond(part.head.from, response, op.after);
+    } else {
+      step.RespondWith(part.head.from, response, Bytes(replies), op.after);
+    }
+  }
+}
+
 void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
   context_->load.Note(step.now.mono_us - op->started_us, step.now.mono_us);
   keeper_->NoteAnswered(op->round.get(), op->asked, op->after, step.now);
+  if (op->round->is_batched()) return AnswerBatches(step, *op);
   const bool doomed = op->round->doomed;
   for (Round::Entry& entry : op->round->entries) {
     if (entry.answered) continue;
     // Rounds are answered in their order, so the messages of a slot keep that order.
-    for (auto& [sharded, channel, text] : std::exchange(entry.outcome.messages, {})) {
-      if (doomed) break;
-      context_->audience.Spread(step, sharded, channel, text);
-      step.effects->published.push_back({sharded, std::move(channel), std::move(text)});
-    }
+    if (doomed) entry.outcome.messages.clear();
+    SendMessages(context_, step, &entry.outcome);
     // Even without W copies the removal stays here, and nobody repeats it.
     if (!entry.outcome.events.empty() && entry.call.commands[0].row == &kExpireFields) {
       for (const auto& [key, name, event_class] : std::exchange(entry.outcome.events, {})) {
@@ -112,6 +145,7 @@ void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
 
 void RoundAnswers::RefuseAll(const NodeStep& step, Operation* op, const ProgramResponse& refusal) {
   std::vector<uint64_t> next = lines_->Leave(op);
+  op->round->UnfoldFrom(0);
   const std::deque<Round::Entry> entries = std::move(op->round->entries);
   op->answered = true;
   operations_->Free(op);
@@ -128,6 +162,7 @@ void RoundAnswers::RefuseAll(const NodeStep& step, Operation* op, const ProgramR
 
 RoundVerdict RoundAnswers::RefuseSome(const NodeStep& step, Operation* op, RoundVerdict refusal,
                                       const std::function<bool(const Round::Entry&)>& is) {
+  op->round->Unfold();
   std::deque<Round::Entry>& entries = op->round->entries;
   if (std::all_of(entries.begin(), entries.end(), is)) return refusal;
   std::deque<Round::Entry> all = std::move(entries);

@@ -1,7 +1,7 @@
 // RoundAnswers sends the home's answers and refusals to the coordinators of its programs. It
 // answers the rounds of a slot in the order in which they ran. It begins no round.
 //
-// An answer to this node itself goes straight to its Forwarder, which may bring new programs at
+// An answer to this node itself goes straight to its coordinator, which may bring new programs at
 // once. This is the only call from the home back to the classes above it.
 #pragma once
 
@@ -18,18 +18,18 @@
 
 namespace cartwheel {
 
-class Forwarder;
+class ProgramBatches;
 
 class RoundAnswers {
  public:
   RoundAnswers(NodeContext* context, OperationTable* operations, RoundLines* lines,
-               PopKeeper* keeper, WaitTasks* tasks, Forwarder* forwarder)
+               PopKeeper* keeper, WaitTasks* tasks, ProgramBatches* coordinator)
       : context_(context),
         operations_(operations),
         lines_(lines),
         keeper_(keeper),
         tasks_(tasks),
-        forwarder_(forwarder) {}
+        coordinator_(coordinator) {}
 
   // Sends one answer to a peer, or to this node itself.
   void Respond(const NodeStep& step, NodeId to, ProgramResponse&& response, uint64_t after = 0);
@@ -57,6 +57,7 @@ class RoundAnswers {
 
  private:
   void Release(const NodeStep& step, std::vector<uint64_t> rounds);
+  void AnswerBatches(const NodeStep& step, const Operation& op);
   void AnswerRound(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
@@ -64,7 +65,7 @@ class RoundAnswers {
   RoundLines* lines_;
   PopKeeper* keeper_;
   WaitTasks* tasks_;
-  Forwarder* forwarder_;
+  ProgramBatches* coordinator_;
 };
 
 }  // namespace cartwheel

@@ -27,6 +27,8 @@ RoundVerdict RoundChecks::Admit(const NodeStep& step, Operation* op) {
   const uint16_t slot = op->slot();  // the round's other slots have the same nodes
   round.is_bound = round.waits > 0 && lines_->FollowsUnstored(*op, &Round::binds);
   if (round.is_bound) return RoundVerdict::Wait();
+  if (round.is_batched() && MayRunBatched(step, *op)) return RoundVerdict::GoOn();
+  round.Unfold();
   if (op->forgiven_us > 0) return AfterPause(step, op);
   if (op->hint_for != 0 && !context_->Replicates(slot, op->hint_for)) {
     // The ring has changed: LoadKept no longer reads the hints for that node.
@@ -41,6 +43,20 @@ RoundVerdict RoundChecks::Admit(const NodeStep& step, Operation* op) {
   if (RoundVerdict verdict = RefuseDenied(step, op); !verdict.goes_on()) return verdict;
   if (RoundVerdict verdict = CheckRoom(step, op); !verdict.goes_on()) return verdict;
   return AwaitMemory(step, op);
+}
+
+bool RoundChecks::MayRunBatched(const NodeStep& step, const Operation& op) {
+  const Round& round = *op.round;
+  if (op.forgiven_us > 0 || op.hint_for != 0 || op.cache || !round.settled || !round.has_copies)
+    return false;
+  if (operations_->IsOverdue(op, step.now) || operations_->IsHeld(op)) return false;
+  if (round.largest >= kLargeObjectBytes || context_->waits.IsLarge(round.largest)) return false;
+  if (RoomIn(*context_, op.slot(), op.w) != Workspace::Room::kEnough) return false;
+  if (context_->expired_events.AreWanted() || std::ranges::count(round.lacked, true) != 0)
+    return false;
+  const int64_t now_us = step.now.mono_us;
+  if (round.HasNamesBefore(now_us - context_->witness.DeniedForUs(now_us))) return false;
+  return context_->witness.Note(round.Names(), now_us).empty();
 }
 
 // This node stood still while the round was under way. Another home may have run programs since, so

@@ -17,10 +17,12 @@ class RoundChecks {
               RoundAnswers* answers)
       : context_(context), operations_(operations), lines_(lines), answers_(answers) {}
 
-  // Returns GoOn if the round's remaining programs may run.
+  // Returns GoOn if the round's remaining programs may run. A batched round unfolds, unless it
+  // passes every check.
   RoundVerdict Admit(const NodeStep& step, Operation* op);
 
  private:
+  bool MayRunBatched(const NodeStep& step, const Operation& op);
   RoundVerdict AfterPause(const NodeStep& step, Operation* op);
   RoundVerdict RefuseDenied(const NodeStep& step, Operation* op);
   RoundVerdict CheckRoom(const NodeStep& step, Operation* op);

@@ -9,9 +9,26 @@ namespace cartwheel {
 
 void RoundDriver::Begin(const NodeStep& step, Operation* op) {
   if (MayAsk(*op)) return Ask(step, op);
-  // One of its slots waits for clients that were woken.
   op->round->gathers = false;
+  if (op->round->is_batched()) return AwaitSlots(step, op);
+  // One of its slots waits for clients that were woken.
   SplitAndAsk(step, op);
+}
+
+void RoundDriver::AwaitSlots(const NodeStep& step, Operation* op) {
+  op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs();
+  operations_->Schedule(*op);
+}
+
+// Trouble in one slot must not hold up the others. An earlier batched round has the same nodes, so
+// it is no slower than this one would be.
+void RoundDriver::OnWaited(const NodeStep& step, Operation* op) {
+  const auto is_calm = [this](uint16_t slot) {
+    return !gates_->IsClosed(slot) && lines_->Current(slot)->round->is_batched();
+  };
+  const bool may_wait =
+      op->round->slots.size() == 1 || std::ranges::all_of(op->round->slots, is_calm);
+  may_wait ? AwaitSlots(step, op) : SplitAndAsk(step, op);
 }
 
 void RoundDriver::AskNext(const NodeStep& step, uint16_t slot) {
@@ -25,11 +42,11 @@ void RoundDriver::AskNext(const NodeStep& step, uint16_t slot) {
   }
 }
 
-// Whether the round's slots have no asking round, and wait for no woken clients.
+// Whether the round is the next one in all its slots, and those wait for no woken clients.
 bool RoundDriver::MayAsk(const Operation& op) const {
-  return std::ranges::all_of(op.round->slots, [this](uint16_t slot) {
-    return !gates_->IsClosed(slot) && lines_->Asking(slot) == nullptr;
-  });
+  return op.stage == Stage::kCollecting && std::ranges::all_of(op.round->slots, [&](uint16_t slot) {
+           return !gates_->IsClosed(slot) && lines_->Current(slot) == &op;
+         });
 }
 
 // The round asks the other replicas. Programs that arrive meanwhile join the round behind it. So

@@ -38,6 +38,8 @@ class RoundDriver {
 
   // The round has gathered the programs of a turn. It begins as soon as its slots allow it.
   void Begin(const NodeStep& step, Operation* op);
+  // A batched round has waited for its slots for a while.
+  void OnWaited(const NodeStep& step, Operation* op);
   // If no round of the slot is asking, begins the next one.
   void AskNext(const NodeStep& step, uint16_t slot);
   // The round confirms its keys anew, and ignores answers to its earlier questions.
@@ -59,6 +61,7 @@ class RoundDriver {
 
  private:
   bool MayAsk(const Operation& op) const;
+  void AwaitSlots(const NodeStep& step, Operation* op);
   void Ask(const NodeStep& step, Operation* op);
   void Confirm(const NodeStep& step, Operation* op);
   void AskReplicas(const NodeStep& step, Operation* op);

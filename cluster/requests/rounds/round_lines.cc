@@ -71,6 +71,15 @@ void RoundLines::Append(uint16_t slot, Operation* op) {
   line.open = op;
 }
 
+bool RoundLines::AppendIfFirst(uint16_t slot, Operation* op) {
+  const auto [line, is_new] = lines_.try_emplace(slot);
+  if (!is_new) return false;
+  line->second.rounds.push_back(op);
+  line->second.open = op;
+  op->round->slots.push_back(slot);
+  return true;
+}
+
 Operation* RoundLines::AddFirstRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w) {
   Line& line = lines_[slot];
   const auto next = std::ranges::find_if(line.rounds, [](const Operation* other) {
@@ -137,8 +146,8 @@ void RoundLines::Absorb(Operation* op) {
     Operation* const next = *(std::find(rounds.begin(), rounds.end(), op) + 1);
     Round& later = *next->round;
     const bool is_alike = next->r == op->r && next->w == op->w && later.slots == round.slots;
-    const bool is_plain =
-        !later.goes_first && later.late.empty() && later.largest <= Round::kMostSharedBytes;
+    const bool is_plain = !later.is_batched() && !later.goes_first && later.late.empty() &&
+                          later.largest <= Round::kMostSharedBytes;
     if (!is_alike || !is_plain || later.IsLong() || next->stage != Stage::kCollecting) return;
     if (round.entries.size() + later.entries.size() > Round::kMostPrograms) return;
     for (Round::Entry& entry : later.entries) round.Add(std::move(entry));
@@ -153,6 +162,7 @@ void RoundLines::Absorb(Operation* op) {
 
 void RoundLines::Split(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
+  round.Unfold();
   const auto slots = round.slots;
   for (const uint16_t slot : slots) {
     Operation* own = AddRound(step, slot, op->r, op->w);

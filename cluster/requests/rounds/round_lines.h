@@ -39,6 +39,8 @@ class RoundLines {
   Operation* AddRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
   // Puts the round at the end of the slot's line. It becomes the open one.
   void Append(uint16_t slot, Operation* op);
+  // The same if the slot has no line. Otherwise returns false.
+  bool AppendIfFirst(uint16_t slot, Operation* op);
   // Returns a new round for woken clients. It overtakes the other rounds that still collect.
   Operation* AddFirstRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
   // Returns the rounds that are now first in all their lines. If this round ran and could not store

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/requests/in_place/script_output.h"
 #include "cluster/requests/ranges/script_keys.h"
+#include "cluster/requests/rounds/batch_runner.h"
 #include "commands/sliced_call.h"
 #include "storage/shown.h"
 
@@ -42,20 +44,18 @@ bool HasFinalReply(const Round& round) {
          sliced.confirmed == sliced.inputs->size();
 }
 
-// A script's log lines go to the log of the node that runs it.
-void LogScripts(const NodeStep& step, ProgramOutcome* outcome) {
-  for (auto& [level, text] : std::exchange(outcome->logged, {})) {
-    step.effects->log.push_back({static_cast<LogLevel>(level), "script: " + std::move(text)});
-  }
-}
-
 }  // namespace
 
 RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   CHECK(!round.ran);
   op->sloppy = op->sloppy || !op->read.AllReplicas();
+  if (round.is_batched() && MayWakeClients(round)) round.Unfold();
   if (RoundVerdict verdict = checks_.Admit(step, op); !verdict.goes_on()) return verdict;
+  if (round.is_batched()) {
+    RunBatched(step, op);
+    return RoundVerdict::GoOn();
+  }
   std::vector<StoredVersion> versions;
   if (RoundVerdict verdict = LoadKeys(step, op, &versions); !verdict.goes_on()) return verdict;
   if (round.IsLong()) {
@@ -68,6 +68,26 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   lines_->EndAsking(*op);
   writer_->Write(step, op, &versions);
   return RoundVerdict::GoOn();
+}
+
+bool RoundRunner::MayWakeClients(const Round& round) const {
+  for (size_t i = 0; i < round.places.size() && !waker_->IsIdle(); ++i) {
+    if (waker_->HasStakeIn(round.places[i].slot, round.KeyAt(i))) return true;
+  }
+  return false;
+}
+
+void RoundRunner::RunBatched(const NodeStep& step, Operation* op) {
+  Round& round = *op->round;
+  const bool rests_on_others = round.waits > 0 && lines_->FollowsUnstored(*op, &Round::ran);
+  const size_t ran = BatchRunner(step, op, writer_, !rests_on_others).Run(runner_);
+  if (ran < round.batched.size()) {
+    round.UnfoldFrom(ran);
+    RunLater(step, op, 0);
+  }
+  round.ran = true;
+  lines_->EndAsking(*op);
+  writer_->Spread(step, op);
 }
 
 // Loads the keys into the workspace.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/context/node_context.h"
+#include "cluster/requests/in_place/runner.h"
 #include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/rounds/round_answers.h"
 #include "cluster/requests/rounds/round_checks.h"
@@ -20,13 +21,15 @@ namespace cartwheel {
 class RoundRunner {
  public:
   RoundRunner(NodeContext* context, OperationTable* operations, RoundLines* lines,
-              RoundAnswers* answers, Slices* slices, ClientWaker* waker, RoundWriter* writer)
+              RoundAnswers* answers, Slices* slices, ClientWaker* waker, RoundWriter* writer,
+              Runner* runner)
       : context_(context),
         lines_(lines),
         answers_(answers),
         slices_(slices),
         waker_(waker),
         writer_(writer),
+        runner_(runner),
         checks_(context, operations, lines, answers) {}
 
   // Returns GoOn if the round has run, and its writes are on their way.
@@ -37,6 +40,8 @@ class RoundRunner {
   void RunLater(const NodeStep& step, Operation* op, size_t first);
 
  private:
+  bool MayWakeClients(const Round& round) const;
+  void RunBatched(const NodeStep& step, Operation* op);
   RoundVerdict LoadKeys(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
   RoundVerdict OnUnreadable(const NodeStep& step, Operation* op, const KeyName& key,
                             const Status& error);
@@ -51,6 +56,7 @@ class RoundRunner {
   Slices* slices_;
   ClientWaker* waker_;
   RoundWriter* writer_;
+  Runner* runner_;
   RoundChecks checks_;
 };
 

@@ -4,16 +4,22 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/messages/written.h"
 
 namespace cartwheel {
 
 void RoundWriter::Write(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions) {
-  Round& round = *op->round;
   MintChanged(step, op, versions);
+  Spread(step, op);
+}
+
+void RoundWriter::Spread(const NodeStep& step, Operation* op) {
+  Round& round = *op->round;
   if (round.writes.empty()) return operations_->EnterStage(step, op, Stage::kAnswering);
   operations_->EnterStage(step, op, Stage::kStoring);
   operations_->AllowTransfer(op, round.writes.size());
-  round.WriteReceipts(round.waits > 0 && lines_->FollowsUnstored(*op, &Round::ran));
+  if (!round.is_batched())
+    round.WriteReceipts(round.waits > 0 && lines_->FollowsUnstored(*op, &Round::ran));
   context_->witness.Keep(round.receipts, step.now.mono_us);
   keeper_->KeepRound(&round, step.now);
   op->write.Begin(op->w);
@@ -37,19 +43,16 @@ std::string RoundWriter::SendWhole(const NodeStep& step, Operation* op, const Ke
   return {};
 }
 
-// Returns the offer or the patch that the replicas get in the place of the entry's delta, if any.
-std::string RoundWriter::StandIn(const NodeStep& step, Operation* op, Workspace::Entry* entry,
-                                 const Object& object) {
-  const Round& round = *op->round;
-  const KeyRef key{round.places[entry->number], entry->key.db, entry->key.bytes, op->hint_for};
-  Events& events = *entry->events;
+std::string RoundWriter::StandIn(const NodeStep& step, Operation* op, const KeyRef& key,
+                                 bool is_lacked, Events* changes, const Object& object) {
+  Events& events = *changes;
   const bool has_receivers = context_->ring->n() > 1 || context_->ring->in_motion() ||
                              !context_->Replicates(op->slot(), context_->self());
   // A cache drops its copy if a collection's delta does not fit that copy.
   const bool must_stay =
       op->cache && !IsChunked(object) && !context_->replica.MayEvict(key.db, object);
   if ((has_receivers && (must_stay || NeedsWholeString(events))) ||
-      round.SendsAll(entry->number, events.delta, object)) {
+      Round::SendsAll(is_lacked, events.delta, object)) {
     std::string offer = SendWhole(step, op, key, object, &events.delta);
     if (!offer.empty()) return offer;
   }
@@ -82,7 +85,9 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
     }
     version.object = std::move(entry.object);
     const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes, op->hint_for};
-    const std::string stand_in = entry.changed ? "" : StandIn(step, op, &entry, version.object);
+    const bool is_lacked = entry.number < round.lacked.size() && round.lacked[entry.number];
+    const std::string stand_in =
+        entry.changed ? "" : StandIn(step, op, key, is_lacked, &*entry.events, version.object);
     Minted minted =
         entry.changed
             ? context_->local_writes.Overwrite(
@@ -94,7 +99,7 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
     if (!stand_in.empty()) minted.encoded = stand_in;
     op->after = std::max(op->after, minted.sequence);
     if (op->cache) op->cache->NoteWritten(key.position, round.time);
-    round.AddWrite(entry.key, minted);
+    AppendWritten(entry.key, minted.delta, minted.encoded, &round.writes);
   }
 }
 

@@ -26,9 +26,14 @@ class RoundWriter {
   // Stage::kStoring, or in Stage::kAnswering if it has changed nothing.
   void Write(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
 
+  // The same for a round whose writes are minted.
+  void Spread(const NodeStep& step, Operation* op);
+  // Returns the offer or the patch that the replicas get in the place of the events' delta, if any.
+  // `is_lacked`: Round::lacked.
+  std::string StandIn(const NodeStep& step, Operation* op, const KeyRef& key, bool is_lacked,
+                      Events* changes, const Object& object);
+
  private:
-  std::string StandIn(const NodeStep& step, Operation* op, Workspace::Entry* entry,
-                      const Object& object);
   std::string SendWhole(const NodeStep& step, Operation* op, const KeyRef& key,
                         const Object& collection, Object* delta);
   void MintChanged(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);

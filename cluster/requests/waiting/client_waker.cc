@@ -1,6 +1,7 @@
 #include "cluster/requests/waiting/client_waker.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -12,6 +13,12 @@ bool ClientWaker::Overtakes(const Round::Entry& entry) const {
   if (entry.woken || !gates_->IsClosed(entry.slot)) return false;
   const auto is_xadd = [](const auto& command) { return command.row->name == "xadd"; };
   return !entry.OnlyInserts() && !std::ranges::all_of(entry.call.commands, is_xadd);
+}
+
+bool ClientWaker::IsAwaited(const KeyName& key) const {
+  constexpr std::array kTypes{KeyType::kNone, KeyType::kList, KeyType::kSortedSet,
+                              KeyType::kStream};
+  return std::ranges::any_of(kTypes, [&](KeyType type) { return room_->Awaits(key, type); });
 }
 
 void ClientWaker::WakeAfterRun(const NodeStep& step, Operation* op, Round::Entry* entry) {

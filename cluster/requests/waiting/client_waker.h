@@ -29,6 +29,12 @@ class ClientWaker {
 
   // Whether the program could take elements for which the home has just woken other clients.
   bool Overtakes(const Round::Entry& entry) const;
+  // Whether no client waits here, and none is woken.
+  bool IsIdle() const { return room_->empty() && gates_->empty(); }
+  // Whether a command on the key could wake a client, or overtake a woken one.
+  bool HasStakeIn(uint16_t slot, const KeyName& key) const {
+    return !IsIdle() && (gates_->IsClosed(slot) || IsAwaited(key));
+  }
   // The program has run. If it must wait, gives its client a ticket. Then wakes the clients that
   // the program's keys can now serve.
   void NoteRun(const NodeStep& step, Operation* op, Round::Entry* entry) {
@@ -44,6 +50,7 @@ class ClientWaker {
   void NoteFlushes();
 
  private:
+  bool IsAwaited(const KeyName& key) const;
   void WakeAfterRun(const NodeStep& step, Operation* op, Round::Entry* entry);
   void LetWait(const NodeStep& step, Round::Entry* entry);
   void WakeFor(const NodeStep& step, const KeyName& key, KeyType type, size_t count,

@@ -71,6 +71,9 @@ void Forger::Hear(std::string_view frame) {
       Note(message.name, kMostHeard, &requests_);
       if (message.ticket.number != 0) Note(message.ticket.number, kMostHeard, &tickets_);
     }
+    // The second command of a batch has the next id.
+    if constexpr (std::is_same_v<Message, BatchRequest>)
+      Note(message.request + 1, kMostHeard, &requests_);
     if constexpr (requires { message.have; }) Note(message.have, kMostHeard, &hashes_);
     if constexpr (requires { message.object; }) {
       if (!message.object.empty()) Note(std::string(message.object), kMostHeard, &objects_);
@@ -253,8 +256,13 @@ void Forger::ChangeElements(Object* object) {
   Events events{.next = {AnyActor(), 1 + random_.Below(3)},
                 .time = std::min(object->LatestTime() + random_.Below(3), kLatestTime),
                 .operation = Number()};
+  ChangeSomeElements(object, &events);
+  if (Flag()) *object = std::move(events.delta);
+}
+
+void Forger::ChangeSomeElements(Object* object, Events* events) {
   const ElementKind kind = AnyKind();
-  Collection elements(kind, {}, object, &events);
+  Collection elements(kind, {}, object, events);
   for (uint64_t changes = random_.Below(4); changes > 0; --changes) {
     const std::string_view name = NameOfElement(kind);
     if (!IsNameOf(kind, name)) continue;
@@ -265,7 +273,6 @@ void Forger::ChangeElements(Object* object) {
     }
   }
   if (Chance(1, 8)) elements.SetExpiry(Signed());
-  if (Flag()) *object = std::move(events.delta);
 }
 
 std::string_view Forger::EncodedObject() {

@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "cluster/membership/control_messages.h"
 #include "cluster/messages/messages.h"
+#include "storage/collection/events.h"
 
 namespace cartwheel {
 
@@ -61,6 +62,10 @@ class Forger {
   void Fill(CompareRequest* m);
   void Fill(ProgramRequest* m);
   void Fill(ProgramResponse* m);
+  void Fill(BatchRequest* m);
+  void Fill(BatchResponse* m);
+  void Fill(MintsRequest* m);
+  void Fill(MintsResponse* m);
   void Fill(ConfirmRequest* m);
   void Fill(ConfirmResponse* m);
   void Fill(WritesRequest* m);
@@ -164,7 +169,9 @@ class Forger {
   std::string_view Bytes();
   Object AnyObject();
   void ChangeElements(Object* object);
+  void ChangeSomeElements(Object* object, Events* events);
   std::string_view EncodedObject();
+  std::string_view EncodedEdit(std::string_view key);
   std::string_view EncodedContext();
   ElementKind AnyKind();
   std::string_view NameOfElement(ElementKind kind);
@@ -176,7 +183,7 @@ class Forger {
   // The number of a waiting client, as this member has heard it.
   uint64_t Ticket();
   std::string_view Tickets();
-  std::string_view KeysAndHashes();
+  std::string_view AskedKeys(bool has_sums);
   std::string_view Names();
   std::string_view Receipts();
   std::string_view Pops();

@@ -86,23 +86,34 @@ void Forger::Fill(ProgramResponse* m) {
   m->timeout_ms = Flag() ? random_.Below(2000) : Number();
 }
 
-std::string_view Forger::KeysAndHashes() {
+std::string_view Forger::AskedKeys(bool has_sums) {
   std::string keys;
   for (uint64_t count = 1 + random_.Below(3); count > 0; --count) {
     PutVarint(&keys, Db());
-    PutBytes(&keys, Key());
-    PutFixed64(&keys, Flag() || hashes_.empty() ? Number() : hashes_.front());
+    const std::string_view key = Key();
+    PutBytes(&keys, key);
+    const uint64_t have = Flag() || hashes_.empty() ? Number() : hashes_.front();
+    PutFixed64(&keys, have);
+    if (!has_sums) continue;
+    PutVarint(&keys, Mostly(PositionOf(0, key, known_.state->settings.keys).slot));
+    // These are the sums of an empty slot, and of one with just that key.
+    PutFixed64(&keys, Flag() ? 0 : have);
   }
   return KeepEncoded(std::move(keys));
 }
-void Forger::Fill(SameRequest* m) { *m = {Request(), Epoch(), KeysAndHashes()}; }
+void Forger::Fill(SameRequest* m) {
+  const bool has_sums = Flag();
+  *m = {Request(), Epoch(), AskedKeys(has_sums), has_sums};
+}
 void Forger::Fill(SameResponse* m) {
   std::string same;
   for (uint64_t count = Mostly(1) % 4; count > 0; --count) same.push_back(Flag() ? 1 : 0);
   *m = {Request(), Placement(), Keep(std::move(same))};
 }
 void Forger::Fill(ConfirmRequest* m) {
-  *m = {Request(), Epoch(), Flag(), KeysAndHashes(), Names()};
+  const bool has_sums = Flag();
+  *m = {Request(), Epoch(), Flag(), AskedKeys(has_sums), Names()};
+  m->has_sums = has_sums;
 }
 void Forger::Fill(ConfirmResponse* m) {
   std::string objects;
@@ -176,11 +187,14 @@ void Forger::Fill(WritesRequest* m) {
   std::string writes;
   for (uint64_t count = 1 + random_.Below(3); count > 0; --count) {
     PutVarint(&writes, Db());
-    PutBytes(&writes, Key());
-    PutAppended(&writes, [this](std::string* out) { out->append(EncodedObject()); });
+    const std::string_view key = Key();
+    PutBytes(&writes, key);
+    const std::string_view written = Chance(1, 3) ? EncodedEdit(key) : EncodedObject();
+    PutAppended(&writes, [written](std::string* out) { out->append(written); });
   }
   *m = {Request(),  Epoch(), Flag() ? 0 : Node(), SentNow(), KeepEncoded(std::move(writes)),
         Receipts(), Pops()};
+  m->is_plain = Flag();
 }
 
 void Forger::Fill(ScanRequest* m) {

@@ -48,19 +48,29 @@ void Carts::Next() {
   world_->Call(world_->now_us() + gap_us, [this] {
     if (!going_) return;
     const int node = static_cast<int>(random_.Below(static_cast<uint64_t>(world_->size())));
-    if (world_->IsUp(node)) AskSomethingOf(random_.Below(carts_.size()), node);
+    if (world_->IsUp(node)) AskSome(node);
     Next();
   });
+}
+
+// With runs, several commands come in one turn, so that they share a batch and a journal.
+void Carts::AskSome(int node) {
+  const size_t count = world_->has_runs() && random_.Chance(1, 6) ? 2 + random_.Below(5) : 1;
+  size_t cart = random_.Below(carts_.size());
+  for (size_t i = 0; i < count; ++i) {
+    if (i > 0 && random_.Chance(1, 3)) cart = random_.Below(carts_.size());
+    AskSomethingOf(cart, node);
+  }
+  CHECK(world_->SubmitAll(node, std::exchange(unsent_, {})));
 }
 
 void Carts::Ask(Asked asked, decltype(ClientOp::operation) operation) {
   const uint64_t id = ++last_id_;
   world_->Trace("client " + std::to_string(id) + " asks " + std::to_string(asked.node + 1) +
                 " for " + carts_[asked.cart].key.bytes);
-  const int node = asked.node;
   asked.began_us = world_->now_us();
   asked_.emplace(id, std::move(asked));
-  CHECK(world_->Submit(node, {id, std::move(operation)}));
+  unsent_.push_back({id, std::move(operation)});
 }
 
 void Carts::AskSomethingOf(size_t number, int node) {

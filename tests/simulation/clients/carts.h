@@ -88,6 +88,7 @@ class Carts {
   };
 
   void Next();
+  void AskSome(int node);
   void Ask(Asked asked, decltype(ClientOp::operation) operation);
   bool MayEnd(size_t cart) const;
   void NoteUnknown(const Asked& asked);
@@ -109,6 +110,7 @@ class Carts {
   bool going_ = false;
   std::vector<Cart> carts_;
   std::map<uint64_t, Asked> asked_;
+  std::vector<ClientOp> unsent_;
   uint64_t last_id_;
   uint64_t last_item_ = 0;
   int64_t lost_us_ = -1;

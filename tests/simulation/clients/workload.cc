@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/decimal.h"
 #include "tests/simulation/programs.h"
 #include "tests/times.h"
 
@@ -65,6 +66,7 @@ Workload::Workload(World* world, Checker* checker, uint32_t ops_per_second, uint
     AddKey(0, name, Use::kExactCounter);
     checker_->CountExactly(keys_.size() - 1);
   }
+  counted_ = keys_.size() - 1;
   // No clock reaches this key's expiry, so its number stays exact.
   AddKey(0, "expiring", Use::kExpiringCounter);
   checker_->CountExactly(keys_.size() - 1);
@@ -104,7 +106,9 @@ void Workload::Next() {
   const auto gap_us = static_cast<int64_t>(random_.Below(static_cast<uint64_t>(2 * mean_gap_us_)));
   world_->Call(world_->now_us() + gap_us, [this] {
     if (!going_) return;
-    if (has_pipelines_ && random_.Chance(1, 8)) {
+    if (world_->has_runs() && random_.Chance(1, 16)) {
+      random_.Chance(1, 2) ? AskToCount() : AskPipelined();
+    } else if (has_pipelines_ && random_.Chance(1, 8)) {
       AskPipelined();
     } else {
       AskSomething();
@@ -133,14 +137,42 @@ void Workload::AskPipelined() {
   const auto node = AnyNodeUp();
   if (!node) return;
   const int client = static_cast<int>(random_.Below(kClients));
+  const uint64_t reads_in_four = world_->has_runs() ? random_.Below(4) : 3;
   std::vector<ClientOp> ops;
   for (size_t left = 2 + random_.Below(15); left > 0; --left) {
     const size_t key = random_.Below(keys_.size());
-    auto op = random_.Chance(3, 4) ? ClientOp{0, ReadOperation{keys_[key].key}}
-                                   : AnyOp(client, key, *node);
+    auto op = random_.Chance(reads_in_four, 4) ? ClientOp{0, ReadOperation{keys_[key].key}}
+                                               : AnyOp(client, key, *node);
     if (op) ops.push_back(Announce(*node, client, key, *std::move(op)));
   }
   CHECK(world_->SubmitAll(*node, std::move(ops)));
+}
+
+void Workload::AskToCount() {
+  const auto node = AnyNodeUp();
+  if (!node) return;
+  const Key& name = keys_[counted_].key;
+  std::vector<ClientOp> ops;
+  for (size_t left = 2 + random_.Below(7); left > 0; --left) {
+    ops.push_back(Announce(*node, 0, counted_, {0, MakeProgram(name, {"incr", name.bytes})}));
+    asked_[ops.back().id].pipeline = ops.front().id;
+  }
+  CHECK(world_->SubmitAll(*node, std::move(ops)));
+}
+
+void Workload::CheckCounted(const Asked& asked, const Answer& answer) {
+  const auto* program = std::get_if<ProgramAnswer>(&answer.result);
+  if (!checks_order_ || program == nullptr || answer.sloppy) return;
+  const auto count = ParseInteger(TextOf(program->outcome.reply));
+  if (!count) return;
+  std::map<uint64_t, int64_t>& counts = counts_[asked.pipeline];
+  for (const auto& [id, other] : counts) {
+    if (id < answer.id ? other < *count : other > *count) continue;
+    checker_->Fail("pipelined INCRs lost their order: operation " + std::to_string(id) + " got " +
+                   std::to_string(other) + ", and " + std::to_string(answer.id) + " got " +
+                   std::to_string(*count));
+  }
+  counts[answer.id] = *count;
 }
 
 std::optional<ClientOp> Workload::AnyOp(int client, size_t key, int node) {
@@ -316,6 +348,7 @@ void Workload::OnAnswer(int node, const Answer& answer) {
   asked_.erase(it);
   const bool written = std::holds_alternative<PutAnswer>(answer.result);
   checker_->End(answer.id, answer, world_->now_us(), world_->PausedUs(node) - asked.stood_still_us);
+  if (asked.pipeline != 0) CheckCounted(asked, answer);
   Seen& seen = seen_[static_cast<size_t>(asked.client)][asked.key];
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
     seen.read = read->object.context;

@@ -27,6 +27,9 @@ class Workload {
   // Some clients send several operations at once, so that a turn has several reads in a batch.
   void UsePipelines() { has_pipelines_ = true; }
 
+  // Whether pipelined INCRs must count in their order. They need not if a slot can have two homes.
+  void CheckOrder(bool checks) { checks_order_ = checks; }
+
   // Clients begin, and go on until Stop.
   void Begin();
   void Stop() { going_ = false; }
@@ -79,6 +82,7 @@ class Workload {
     size_t key = 0;
     int64_t stood_still_us = 0;  // the node's PausedUs when the client asked
     bool ordered = false;
+    uint64_t pipeline = 0;  // of INCRs: the id of the first
   };
 
   void AddKey(uint32_t db, std::string name, Use use);
@@ -86,6 +90,8 @@ class Workload {
   void Next();
   void AskSomething();
   void AskPipelined();
+  void AskToCount();
+  void CheckCounted(const Asked& asked, const Answer& answer);
   // Returns nothing if the key is not to be used now.
   std::optional<ClientOp> AnyOp(int client, size_t key, int node);
   ClientOp SharedOp(int client, size_t key, int node);
@@ -113,7 +119,10 @@ class Workload {
   const int64_t grace_us_;
   bool going_ = false;
   bool has_pipelines_ = false;
+  bool checks_order_ = false;
   std::vector<ClientKey> keys_;
+  size_t counted_ = 0;                                      // the key of the pipelined INCRs
+  std::map<uint64_t, std::map<uint64_t, int64_t>> counts_;  // their replies, by pipeline and id
   size_t group_ = 0;  // the group's first key; its counter follows its last key
   size_t group_size_ = 0;
   bool has_scripts_ = false;             // some EXECs of the group travel as long scripts

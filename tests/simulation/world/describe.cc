@@ -3,8 +3,12 @@
 #include <absl/strings/escaping.h>
 
 #include "base/coding.h"
+#include "cluster/messages/asked_key.h"
 #include "cluster/messages/messages.h"
+#include "cluster/requests/in_place/batch_coding.h"
+#include "cluster/requests/writes/batched_put.h"
 #include "commands/program_call.h"
+#include "storage/collection/edit.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -79,18 +83,20 @@ struct Words {
   Describer* describer;
 
   std::string Object(std::string_view encoded) const {
+    if (Edit edit; edit.Decode(encoded)) return "edit " + describer->Of(edit.Delta());
     const auto object = DecodeObject(encoded);
     return object ? describer->Of(*object) : "?";
   }
-  static std::string KeysIn(std::string_view keys_and_hashes) {
+  static std::string KeysIn(std::string_view keys, bool has_sums) {
     std::string text;
-    for (Reader in(keys_and_hashes); in.ok() && !in.done(); in.Fixed64()) {
-      in.Varint();
-      text += " " + std::string(in.Bytes());
+    for (Reader in(keys); in.ok() && !in.done();) {
+      text += " " + std::string(AskedKey::Read(has_sums, &in).bytes);
     }
     return text;
   }
-  std::string operator()(const SameRequest& m) const { return "same" + KeysIn(m.keys) + "?"; }
+  std::string operator()(const SameRequest& m) const {
+    return "same" + KeysIn(m.keys, m.has_sums) + "?";
+  }
   std::string operator()(const SameResponse& m) const {
     return m.same.find('\0') == std::string_view::npos ? "has the same" : "differs";
   }
@@ -112,6 +118,17 @@ struct Words {
   std::string operator()(const MintResponse& m) const {
     return m.status == MintStatus::kMinted ? "minted " + Object(m.object) : "refuses to mint";
   }
+  std::string operator()(const MintsRequest& m) const {
+    std::string text = "mint all of";
+    for (Reader in(m.puts); in.ok() && !in.done();)
+      text += " " + std::string(BatchedPut::Read(&in).key);
+    return text;
+  }
+  std::string operator()(const MintsResponse& m) const {
+    size_t count = 0;
+    for (Reader in(m.heads); in.ok() && !in.done();) count += in.Bytes().empty() ? 0 : 1;
+    return "minted " + std::to_string(count) + " of them";
+  }
   std::string operator()(const MergeRequest& m) const {
     return "merge " + std::string(m.key) + " " + Object(m.object);
   }
@@ -130,7 +147,25 @@ struct Words {
   std::string operator()(const ProgramResponse& m) const {
     return m.status == ProgramStatus::kDone ? "program done" : "program failed";
   }
-  std::string operator()(const ConfirmRequest& m) const { return "confirm" + KeysIn(m.keys); }
+  std::string operator()(const BatchRequest& m) const {
+    std::string text = "batch of";
+    CommandRun run;
+    for (Reader in(m.commands); !in.done() && ReadCommand(&in, &run);) {
+      if (run.commands.size() > 1) text += ';';
+      for (const std::string_view word : run.WordsOf(run.commands.back()))
+        text += " " + std::string(word);
+    }
+    return text;
+  }
+  std::string operator()(const BatchResponse& m) const {
+    std::string text = "batch done:";
+    for (Reader in(m.replies); in.ok() && !in.done();)
+      text += " " + std::to_string(ReadReply(&in).index);
+    return text;
+  }
+  std::string operator()(const ConfirmRequest& m) const {
+    return "confirm" + KeysIn(m.keys, m.has_sums);
+  }
   std::string operator()(const ConfirmResponse& m) const {
     std::string text = m.behind ? "is behind," : "";
     text += m.objects.empty() ? "confirmed" : "knows more:";

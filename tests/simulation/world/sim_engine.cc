@@ -78,6 +78,34 @@ std::optional<uint64_t> SimEngine::PutOpen(const Position& position, OpenRecord&
   return applied_;
 }
 
+std::optional<uint64_t> SimEngine::Commit(const Position& position, const Loan& loan,
+                                          const Edited& edited) {
+  OpenRecord& record = *loan.record;
+  if (edited.journal->HasNewActor(*record.object.elements) || full_) return std::nullopt;
+  std::string change;
+  EncodeChange(record, edited, &change);
+  auto stored = DecodeOpenRecord(std::string(Written(position)));
+  CHECK(stored && ApplyChange(change, &*stored));
+  CHECK(stored->object == record.object);
+  CHECK(VersionHash(position, stored->object) == edited.version_hash);
+  record.version_hash = edited.version_hash;
+  record.mark = edited.mark;
+  // Put would close the record, and its borrower still refers to it.
+  auto lent = open_.extract(position);
+  record.sequence = Put(position, stored->Encode());
+  open_.insert(std::move(lent));
+  if (allows_pages_ && FileOf(record) == nullptr)
+    CHECK(PageIfLarge(pages_->cache(), position, 0, &record));
+  return applied_;
+}
+
+void SimEngine::TakeBack(const Position& position, const Loan& loan) {
+  const auto stored = DecodeOpenRecord(std::string(Written(position)));
+  CHECK(stored && stored->object == loan.record->object);
+  // Its copied pages need a checkpoint.
+  if (pages_) pages_->NoteWritten(position);
+}
+
 uint64_t SimEngine::Drop(const Position& position) {
   Close(position);
   const auto it = contents_.records.find(position);

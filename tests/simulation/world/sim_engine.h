@@ -49,6 +49,11 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   void AllowPages(bool allows) override { allows_pages_ = allows && cold_.has_value(); }
   const OpenRecord* FindOpen(const Position& position) override;
   std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
+  Loan Lend(const Position& position) override { return {&open_.at(position)}; }
+  // Replays the journal on the written image, as the log would. That must give the same object.
+  std::optional<uint64_t> Commit(const Position& position, const Loan& loan,
+                                 const Edited& edited) override;
+  void TakeBack(const Position& position, const Loan& loan) override;
   Result<void> Flush() override;
   Sequences sequences() const override;
   void SyncSoon(uint64_t sequence) override { wanted_ = std::max(wanted_, sequence); }

@@ -2,10 +2,23 @@
 
 #include "base/coding.h"
 #include "cluster/messages/messages.h"
+#include "cluster/requests/in_place/batch_coding.h"
 
 namespace cartwheel::sim {
 
-bool SlotWatch::Note(int from, int to, Fields fields) {
+// Each command is a request of its own, which may get a ProgramResponse.
+void SlotWatch::NoteBatch(int from, Fields fields, const KeyPlacement& keys) {
+  BatchRequest batch;
+  if (!Decode(fields, &batch)) return;
+  CommandRun run;
+  for (Reader in(batch.commands); !in.done() && ReadCommand(&in, &run); ++batch.request) {
+    const CommandRun::Command& command = run.commands.back();
+    requests_.insert({from, batch.request});
+    slots_.insert({from, batch.request, PositionOf(command.db, run.KeyOf(command), keys).slot});
+  }
+}
+
+bool SlotWatch::Note(int from, int to, Fields fields, const KeyPlacement& keys) {
   Reader head(fields[0]);
   const uint8_t type = head.Byte();
   const uint64_t slot = head.Varint();
@@ -21,6 +34,7 @@ bool SlotWatch::Note(int from, int to, Fields fields) {
       requests_.insert({from, request});
       slots_.insert({from, request, slot});
       return true;
+    case BatchRequest::kType: NoteBatch(from, fields, keys); return true;
     case ReadResponse::kType:
     case MintResponse::kType:
     case MergeResponse::kType:

@@ -9,15 +9,18 @@
 #include <utility>
 
 #include "cluster/messages/frame.h"
+#include "storage/position.h"
 
 namespace cartwheel::sim {
 
 class SlotWatch {
  public:
   // Notes a frame that arrives. Returns false if it breaks the rule.
-  bool Note(int from, int to, Fields fields);
+  bool Note(int from, int to, Fields fields, const KeyPlacement& keys);
 
  private:
+  void NoteBatch(int from, Fields fields, const KeyPlacement& keys);
+
   // By the asking node and its request id. A round that loses programs asks again with another
   // slot.
   absl::flat_hash_set<std::pair<int, uint64_t>> requests_;

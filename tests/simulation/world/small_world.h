@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "base/check.h"
 #include "tests/simulation/world/world.h"
@@ -37,6 +38,11 @@ class SmallWorld : public WorldObserver {
     op.id = ++last_id_;
     CHECK(world.Submit(node, std::move(op)));
     return last_id_;
+  }
+  // The same for several operations, which the node takes in one turn.
+  void BeginAll(int node, std::vector<ClientOp> ops) {
+    for (ClientOp& op : ops) op.id = ++last_id_;
+    CHECK(world.SubmitAll(node, std::move(ops)));
   }
   std::map<uint64_t, Answer> Take() { return std::exchange(answers_, {}); }
 

@@ -155,9 +155,26 @@ bool World::SubmitAll(int node, std::vector<ClientOp> ops) {
     return true;
   }
   effects_.Clear();
-  for (ClientOp& op : ops) Apply(node, std::move(op));
+  Serve(node, ops);
   EndTurn(node);
   return true;
+}
+
+void World::Serve(int node, std::span<ClientOp> ops) {
+  SimNode& n = at(node);
+  while (!ops.empty()) {
+    const size_t begun = runs_.Begin({n.node.get(), &n.engine, NowOf(node), &effects_}, ops);
+    ops = ops.subspan(begun);
+    if (begun > 0) continue;
+    const auto* put = std::get_if<PutOperation>(&ops.front().operation);
+    const bool has_context = put != nullptr && put->context.has_value();
+    // The node consumes the operation, so copy the context for the observer first.
+    const CausalContext given = has_context ? *put->context : CausalContext();
+    observer_->OnStep(node, has_context ? &given : nullptr);
+    n.node->Step(NowOf(node), std::move(ops.front()), &effects_);
+    observer_->OnStep(node, nullptr);
+    ops = ops.subspan(1);
+  }
 }
 
 void World::RunUntil(int64_t time_us) {
@@ -299,16 +316,7 @@ Stamp World::StampOf(int node) {
 
 void World::Apply(int node, Deferred input) {
   SimNode& n = at(node);
-  if (auto* op = std::get_if<ClientOp>(&input)) {
-    const auto* put = std::get_if<PutOperation>(&op->operation);
-    const bool has_context = put != nullptr && put->context.has_value();
-    // The node consumes the operation, so copy the context for the observer first.
-    const CausalContext given = has_context ? *put->context : CausalContext();
-    observer_->OnStep(node, has_context ? &given : nullptr);
-    n.node->Step(NowOf(node), std::move(*op), &effects_);
-    observer_->OnStep(node, nullptr);
-    return;
-  }
+  if (auto* op = std::get_if<ClientOp>(&input)) return Serve(node, {op, 1});
   if (const auto* link = std::get_if<LinkEvent>(&input)) {
     if (link->up) {
       Feed(node, LinkUp{IdOf(link->peer)});
@@ -329,10 +337,11 @@ void World::Apply(int node, Deferred input) {
     if (!broken_) broken_ = "a frame that does not parse: " + delivery.frame;
     return;
   }
-  if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields) && !broken_) {
+  if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields, keys()) && !broken_) {
     broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
   }
   if (IsIgnored(fields) || IsKeptOut(delivery, fields)) return;
+  CheckReadable(node, fields);
   Note(4, static_cast<uint64_t>(delivery.from), static_cast<uint64_t>(node),
        Hash64(delivery.frame));
   if (trace_) {

@@ -22,6 +22,7 @@
 #include "tests/simulation/world/describe.h"
 #include "tests/simulation/world/event_queue.h"
 #include "tests/simulation/world/network.h"
+#include "tests/simulation/world/run_sender.h"
 #include "tests/simulation/world/sim_clock.h"
 #include "tests/simulation/world/sim_engine.h"
 #include "tests/simulation/world/slot_watch.h"
@@ -70,7 +71,8 @@ struct WorldOptions {
   // So most collections have pages, and travel in parts.
   int64_t max_read_us = 0;
   ProgramSettings programs;
-  bool anti_entropy = true;  // false: no node is asked to compare, so a test sees the rest alone
+  uint32_t runs_in_four = 0;  // so many of four suitable operations go as commands of runs
+  bool anti_entropy = true;   // false: no node is asked to compare, so a test sees the rest alone
   bool expects_forgeries = false;  // a node may refuse a cluster state
   Evicts evicts = Evicts::kNothing;
   RedisMode mode = RedisMode::kBoth;
@@ -101,6 +103,7 @@ class World {
 
   int size() const { return static_cast<int>(nodes_.size()); }
   bool has_cold_records() const { return options_.max_read_us > 0; }
+  bool has_runs() const { return options_.runs_in_four > 0; }
   int founders() const { return options_.nodes; }
   const KeyPlacement& keys() const { return options_.settings.keys; }
   const ProgramSettings& programs() const { return options_.programs; }
@@ -288,6 +291,7 @@ class World {
   void Defer(int node, Deferred input);
   void Resume(int node);
   void Apply(int node, Deferred input);
+  void Serve(int node, std::span<ClientOp> ops);
   void Take(int node, Delivery delivery);
   // The message as the mutant changes it, encoded. Empty if the message stays as it is.
   std::string Spoilt(std::span<const std::string_view> fields);
@@ -303,6 +307,7 @@ class World {
   bool IsIgnored(std::span<const std::string_view> fields) const;
   Release ReleaseToStart(int node) const;
   bool IsKeptOut(const Delivery& delivery, std::span<const std::string_view> fields) const;
+  void CheckReadable(int node, std::span<const std::string_view> fields);
   void Dispatch(int node, Packet packet);
   void SendStored(int node);
   void PlanTick(int node);
@@ -333,6 +338,7 @@ class World {
   int moves_ = 0;
   Describer describer_;
   SlotWatch slot_watch_;
+  RunSender runs_{options_.runs_in_four, ~options_.seed};
   std::optional<std::string> broken_;
 };
 

@@ -3,9 +3,28 @@
 #include "cluster/membership/control_messages.h"
 #include "cluster/messages/messages.h"
 #include "cluster/node/control_image.h"
+#include "storage/collection/edit.h"
 #include "tests/simulation/world/world.h"
 
 namespace cartwheel::sim {
+namespace {
+
+bool NeedsLevelTwo(const SameRequest& m) { return m.has_sums; }
+bool NeedsLevelTwo(const ConfirmRequest& m) { return m.has_sums; }
+bool NeedsLevelTwo(const WritesRequest& m) {
+  for (Reader in(m.writes); in.ok() && !in.done();) {
+    in.Varint();
+    in.Bytes();
+    if (IsEdit(in.Raw(in.Fixed32()))) return true;
+  }
+  return m.is_plain;
+}
+template <typename Other>
+bool NeedsLevelTwo(const Other&) {
+  return Other::kType >= BatchRequest::kType;
+}
+
+}  // namespace
 
 void World::Install(int node, const Release& release, std::optional<int64_t> upgrade_delay_ms) {
   at(node).installed = release;
@@ -34,6 +53,15 @@ bool World::IsKeptOut(const Delivery& delivery, std::span<const std::string_view
   }
   return reads < from.level_of_peers ||
          from.options.release.highest_level < to.node->LevelOfPeers();
+}
+
+// Today's code would read what the earlier release cannot.
+void World::CheckReadable(int node, std::span<const std::string_view> fields) {
+  if (ReleaseOf(node).highest_level >= 2 || options_.expects_forgeries || broken_) return;
+  DecodeData(fields, [&](const auto& message) {
+    if (!NeedsLevelTwo(message)) return;
+    broken_ = "an earlier release gets a message of level 2: " + describer_.OfFrame(fields);
+  });
 }
 
 }  // namespace cartwheel::sim

@@ -20,6 +20,8 @@ bool World::CrashesAt(int node, int stage) const {
 void World::EndTurn(int node) {
   SimNode& n = at(node);
   n.node->EndTurn(NowOf(node), &effects_);
+  runs_.Translate(&effects_);
+  if (!broken_) broken_ = runs_.failure();
   if (effects_.stop && !broken_) {
     broken_ = "node " + std::to_string(node + 1) + " stops: " + *effects_.stop;
   }

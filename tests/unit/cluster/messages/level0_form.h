@@ -21,6 +21,8 @@ std::variant<Messages...> AsOfLevel0(std::variant<Messages...> message) {
         if constexpr (requires { m.terms; }) m.terms = {};
         if constexpr (requires { m.is_behind; }) m.is_behind = m.is_full = false;
         if constexpr (requires { m.pauses; }) m.pauses = 0;
+        if constexpr (requires { m.has_sums; }) m.has_sums = false;
+        if constexpr (requires { m.is_plain; }) m.is_plain = false;
         if constexpr (requires { m.expiring; }) m.expiring = false;
         if constexpr (requires {
                         m.names;

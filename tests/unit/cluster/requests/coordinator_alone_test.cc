@@ -13,6 +13,9 @@
 namespace cartwheel {
 namespace {
 
+// A program whose client may wait never runs in place.
+constexpr bool kInRound = true;
+
 TEST(CoordinatorAlone, OnlyTheProgramsThatNameALostRecordFail) {
   NodeOptions options;
   options.id = 1;
@@ -29,7 +32,7 @@ TEST(CoordinatorAlone, OnlyTheProgramsThatNameALostRecordFail) {
   const std::map<uint64_t, std::string> keys = {
       {1, "{slot}lost"}, {2, "{slot}other"}, {3, "third"}};
   for (const auto& [client, key] : keys) {
-    coordinator.Start(step, client, sim::MakeProgram({0, key}, {"incr", key}));
+    coordinator.Start(step, client, sim::MakeProgram({0, key}, {"incr", key}, kInRound));
   }
   coordinator.EndTurn(step);
   std::map<uint64_t, bool> ran;
@@ -55,7 +58,7 @@ TEST(CoordinatorAlone, AProgramThatAnAnswerLetsGoOnHasARoundOfItsOwn) {
   Effects effects;
   const NodeStep step{{1000, 1000}, &effects};
   const auto count = [&](uint64_t client) {
-    coordinator.Start(step, client, sim::MakeProgram({0, "key"}, {"incr", "key"}));
+    coordinator.Start(step, client, sim::MakeProgram({0, "key"}, {"incr", "key"}, kInRound));
   };
   count(1);
   coordinator.Hold(step);

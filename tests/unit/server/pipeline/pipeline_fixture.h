@@ -33,6 +33,7 @@ class FakeCore {
       } else {
         node_->Step(now, Tick{}, &effects_);
       }
+      ready_at_ = now;
     }
     server_.SetNode(node_.get());
     server_.submit = [this](ClientOp&& operation) { waiting_.push_back(std::move(operation)); };
@@ -44,6 +45,27 @@ class FakeCore {
   Server* server() { return &server_; }
   // Acts like a single node: answers every operation before the pipeline reads the next command.
   void AnswerAtOnce() { at_once_ = true; }
+  // From now on the node itself answers, with or without runs.
+  void UseNode(bool has_runs) {
+    server_.now = ready_at_;
+    server_.submit = [this](ClientOp&& op) { node_->Step(ready_at_, std::move(op), &effects_); };
+    server_.deliver = [this] {
+      for (auto& answer : std::exchange(effects_.answers, {}))
+        server_.calls.Deliver(std::move(answer));
+    };
+    if (!has_runs) return;
+    server_.run_here = [this](const CommandRun& run, OnRan on_ran) {
+      const Ran ran = node_->RunHere(ready_at_, run, on_ran, &effects_);
+      runs_.push_back(ran.commands);
+      return ran;
+    };
+  }
+  void EndTurnOfNode() {
+    node_->EndTurn(ready_at_, &effects_);
+    server_.deliver();
+  }
+  // How many commands each run has taken.
+  const std::vector<size_t>& runs() const { return runs_; }
 
   static const std::string& KeyOf(const ClientOp& op) {
     if (const auto* read = std::get_if<ReadOperation>(&op.operation)) return read->key.bytes;
@@ -119,6 +141,8 @@ class FakeCore {
   MemoryEngine engine_{MemoryOptions{}};
   Effects effects_;
   std::unique_ptr<Node> node_;
+  Now ready_at_;
+  std::vector<size_t> runs_;
   Server server_;
   std::vector<ClientOp> waiting_;
   std::map<std::string, std::string> values_;

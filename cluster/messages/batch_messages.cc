@@ -1,0 +1,44 @@
+// The messages of batches: how they are written and read.
+#include "cluster/messages/batch_messages.h"
+
+#include "cluster/messages/message_coding.h"
+
+namespace cartwheel {
+namespace coding {
+
+bool Layout(auto& frame, Is<BatchRequest> auto& m) {
+  return frame.Fixed(m.request)
+      .Number(m.epoch)
+      .Number(m.r)
+      .Number(m.w)
+      .Sent(m.stamp)
+      .Number(m.placement)
+      .End(m.commands);
+}
+
+bool Layout(auto& frame, Is<BatchResponse> auto& m) {
+  return frame.Fixed(m.request).Flags(m.sloppy).End(m.replies);
+}
+
+bool Layout(auto& frame, Is<MintsRequest> auto& m) {
+  return frame.Fixed(m.request)
+             .Number(m.epoch)
+             .Flags(m.may_pass)
+             .Micros(m.patience_us)
+             .Sent(m.stamp)
+             .End(m.puts) &&
+         m.request != 0 && m.request <= MintsRequest::kLastRequest;
+}
+
+bool Layout(auto& frame, Is<MintsResponse> auto& m) {
+  return frame.Fixed(m.request).Number(m.placement).End(m.heads);
+}
+
+}  // namespace coding
+
+template struct Codec<BatchRequest>;
+template struct Codec<BatchResponse>;
+template struct Codec<MintsRequest>;
+template struct Codec<MintsResponse>;
+
+}  // namespace cartwheel

@@ -1,0 +1,62 @@
+// The messages of batches: many commands on single keys, for one home or one minter
+// (docs/internals/runs.md). They exist from level 2 on. cluster/requests/in_place/batch_coding.h
+// and cluster/requests/writes/batched_put.h have their bodies.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "cluster/messages/transit.h"
+
+namespace cartwheel {
+
+// It means one ProgramRequest for each command. Command i has the request id and the name
+// `request + i`. Each gets its answer in a BatchResponse, or a ProgramResponse of its own.
+struct BatchRequest {
+  static constexpr uint8_t kType = 150;
+  static constexpr size_t kMostCommands = 256;
+  uint64_t request = 0;
+  uint64_t epoch = 0;
+  uint8_t r = 0;
+  uint8_t w = 0;
+  Stamp stamp;
+  uint64_t placement = 0;  // ProgramRequest::placement
+  std::string_view commands;
+};
+
+// It means a ProgramResponse with kDone for each of these commands.
+struct BatchResponse {
+  static constexpr uint8_t kType = 151;
+  uint64_t request = 0;
+  bool sloppy = false;
+  std::string_view replies;
+
+  std::string_view& body() { return replies; }
+};
+
+// It means one plain MintRequest of the first attempt for each SET. SET i has the request id and
+// the operation id `request + i`.
+struct MintsRequest {
+  static constexpr uint8_t kType = 152;
+  static constexpr size_t kMostPuts = 256;
+  // A request id is from 1 to this. So all ids of a batch lie below those of the repairs, which
+  // get MergeResponses, too (cluster/repair/object_sender.h).
+  static constexpr uint64_t kLastRequest = (uint64_t{1} << 62) - 2 * kMostPuts;
+  uint64_t request = 0;
+  uint64_t epoch = 0;
+  bool may_pass = false;    // as in MintRequest
+  int64_t patience_us = 0;  // likewise
+  Stamp stamp;
+  std::string_view puts;
+};
+
+struct MintsResponse {
+  static constexpr uint8_t kType = 153;
+  uint64_t request = 0;
+  uint64_t placement = 0;  // as the answering node knows it
+  // { head:bytes }, one for each SET. A head and the SET's value make the minted object. A SET with
+  // an empty head gets a MintResponse of its own.
+  std::string_view heads;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,50 @@
+// TakenKey: a key that somebody works on between Replica::Take and the end of that work. Its object
+// is with the taker, in one of three forms (docs/internals/runs.md):
+//
+// - A small string stays bytes. The taker's object is then empty, until it needs one.
+// - A large, plain collection is *lent*: the object is the engine's own, and changes in place.
+// - Anything else is a copy.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/replica/versions.h"
+#include "storage/cell.h"
+#include "storage/collection/journal.h"
+#include "storage/collection/open_record.h"
+
+namespace cartwheel {
+
+class Edit;
+
+struct TakenKey {
+  VersionHead head;
+  uint64_t mark = 0;
+  bool is_cell = false;
+  Loan loan;
+  Journal journal;
+  Cell cell;
+
+  bool is_lent() const { return loan.record != nullptr; }
+};
+
+// A version that was stored as bytes.
+struct StoredBytes {
+  std::string_view object;  // valid until the next write
+  uint64_t sequence = 0;
+};
+
+// A plain write over a cell.
+struct CellWrite {
+  uint64_t operation = 0;
+  uint64_t time = 0;
+  SiblingCopy* version = nullptr;  // nullptr: a tombstone. The write changes its counter.
+};
+
+struct EditOfKey {
+  KeyRef key;
+  const Edit* edit = nullptr;
+  View view = {};
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,372 @@
+#include "cluster/requests/in_place/runner.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "cluster/messages/written.h"
+#include "commands/programs.h"
+#include "storage/collection/edit.h"
+#include "storage/collection/liveness.h"
+#include "storage/shown.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kMostGroupKeys = 16;
+
+// Such commands can share a group: none uses another key, or shows a key's uses or stored form.
+bool IsSimple(const CommandRun::Command& command) {
+  const CommandRow& row = *command.row;
+  return command.keys.count == 1 && (row.flags & (kRunsScript | kPeeks)) == 0 &&
+         !HasReach(row.name);
+}
+
+// A script that gives up runs again in a round, so its work here is lost.
+uint64_t WorkOf(const ProgramCall& call, const ProgramSettings& settings) {
+  constexpr uint64_t kShareOfScripts = 4;
+  const bool may_be_long = call.transaction || (call.commands[0].row->flags & kRunsScript) != 0;
+  return may_be_long ? settings.inline_work / kShareOfScripts : settings.inline_work;
+}
+
+}  // namespace
+
+Runner::Runner(NodeContext* context) : context_(context) {
+  call_.commands.emplace_back();
+  workspace_.set_minter([this](const Workspace::Entry& entry) { return FirstEvents(entry); });
+  workspace_.set_loader([this](const KeyName& name) { return TakeLate(name); });
+}
+
+void Runner::Begin(const NodeStep& step, RunHost* host) {
+  step_ = &step;
+  host_ = host;
+  writes_ = host->writes();
+  after_ = 0;
+  workspace_.Seed(context_->random.Next());
+  const bool has_chunks = context_->state->Has(Feature::kChunks);
+  workspace_.set_chunks_from(has_chunks ? context_->options.chunks_from_bytes : UINT64_MAX);
+}
+
+Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
+  Begin(step, host);
+  call_.rights = run.rights;
+  size_t ran = 0;
+  for (bool goes_on = true;
+       goes_on && ran < run.commands.size() && !context_->replica.Refuses(true);) {
+    goes_on = IsSimple(run.commands[ran]) ? RunGroup(run, &ran) : RunOther(run, &ran);
+  }
+  StoreAll();
+  return {ran, after_};
+}
+
+// Takes the keys of the next simple commands, as far as that works.
+[[gnu::noinline]] void Runner::TakeGroup(const CommandRun& run, size_t first) {
+  std::array<uint64_t, kMostGroupKeys> lows;  // of the taken keys' positions
+  LookAhead(std::span(run.commands).subspan(first));
+  peeks_ = false;
+  group_.clear();
+  for (size_t index = first; index < run.commands.size() && IsSimple(run.commands[index]);
+       ++index) {
+    const CommandRun::Command& command = run.commands[index];
+    const KeyRef key{command.at, command.db, run.KeyOf(command)};
+    const size_t count = workspace_.entries().size();
+    size_t number = 0;
+    while (number < count && lows[number] != key.position.low) ++number;
+    if (number == count) {
+      if (count == kMostGroupKeys || !Take(key, index)) return;
+      lows[number] = key.position.low;
+    } else if (KeyName(workspace_.entries()[number].key) == KeyName(key.db, key.bytes)) {
+      UseAgain(key, number);
+    } else {
+      return;
+    }
+    group_.push_back(static_cast<uint8_t>(number));
+  }
+}
+
+// These two count the commands that they run, and return whether more may follow.
+[[gnu::flatten, gnu::noinline]] bool Runner::RunGroup(const CommandRun& run, size_t* ran) {
+  StoreAll();
+  TakeGroup(run, *ran);
+  const uint64_t work = context_->options.programs.inline_work;
+  for (size_t i = 0; i < group_.size(); ++i) {
+    if (i % BlockList::kMostLookedAhead == 0) LookAtElements(run, *ran, i);
+    const CommandRun::Command& command = run.commands[*ran];
+    SetCall(run, command);
+    slot_ = command.at.slot;
+    first_key_ = group_[i];
+    workspace_.Expect(&workspace_.entries()[first_key_], {command.db, run.KeyOf(command)});
+    if (!RunCall(call_, work, step_->now.wall_ms)) return false;
+    ++*ran;
+    if (!host_->OnRan(&outcome_)) return false;
+  }
+  return !group_.empty();
+}
+
+// Most commands on one element name it in their third word. ZADD names it last.
+[[gnu::noinline]] void Runner::LookAtElements(const CommandRun& run, size_t first,
+                                              size_t in_group) const {
+  const Boxed<Elements>& elements = workspace_.entries()[group_[in_group]].object.elements;
+  const BlockList* const blocks = elements ? elements->FindScattered() : nullptr;
+  if (blocks == nullptr) return;
+  const bool has_scores = elements->Find(ElementKind::kSortedSet) != nullptr;
+  std::array<uint64_t, BlockList::kMostLookedAhead> orders;
+  size_t count = 0;
+  for (size_t i = 0; i < orders.size() && in_group + i < group_.size(); ++i) {
+    const auto words = run.WordsOf(run.commands[first + i]);
+    if (group_[in_group + i] != group_[in_group] || words.size() < 3) continue;
+    orders[count++] = KeyOf(ElementKind::kHash, has_scores ? words.back() : words[2]).order;
+  }
+  if (count > 1) blocks->LookAhead(std::span(orders).first(count));
+}
+
+bool Runner::RunOther(const CommandRun& run, size_t* ran) {
+  const CommandRun::Command& command = run.commands[*ran];
+  const ProgramSettings& settings = context_->options.programs;
+  SetCall(run, command);
+  slot_ = command.at.slot;
+  peeks_ = (command.row->flags & kPeeks) != 0;
+  if (HasReach(command.row->name) && ReachOf(call_, settings) >= kLargeObjectBytes) return false;
+  if (command.keys.count > 1 && !NeedsOneSlot(*command.row, run.WordsOf(command))) slot_.reset();
+  if (command.keys.count > 1 && !MayUseAll(call_)) return false;
+  // The scripts of a job queue use the same keys again and again.
+  const bool is_script = (command.row->flags & kRunsScript) != 0;
+  if (!is_script || kept_slot_ != slot_ || workspace_.entries().size() > kMostGroupKeys) StoreAll();
+  if (is_script) kept_slot_ = slot_;
+  const KeyRef key{command.at, command.db, run.KeyOf(command)};
+  const Workspace::Entry* const kept = workspace_.FindAdded({key.db, key.bytes});
+  first_key_ = kept != nullptr ? kept->number : workspace_.entries().size();
+  if (kept != nullptr) UseAgain(key, kept->number);
+  if (kept == nullptr && !Take(key, *ran)) return false;
+  if (!RunCall(call_, WorkOf(call_, settings), step_->now.wall_ms)) return false;
+  ++*ran;
+  return host_->OnRan(&outcome_);
+}
+
+Ran Runner::RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot, RunHost* host) {
+  Begin(step, host);
+  slot_ = slot;
+  peeks_ = Peeks(call);
+  const ProgramSettings& settings = context_->options.programs;
+  bool has_run = !context_->replica.Refuses(true) && ReachOf(call, settings) < kLargeObjectBytes;
+  // As in a round, a call counts as a use of all keys that it names.
+  call.ForEachKey(
+      [&](const KeyName& key) { has_run = has_run && workspace_.FindLazily(key) != nullptr; });
+  has_run = has_run && RunCall(call, WorkOf(call, settings), step.now.wall_ms);
+  if (has_run) host->OnRan(&outcome_);
+  StoreAll();
+  return {has_run ? 1U : 0U, after_};
+}
+
+[[gnu::flatten, gnu::noinline]] const ProgramOutcome* Runner::Read(
+    const Now& now, const CommandRun& run, const CommandRun::Command& command,
+    std::string_view object) {
+  host_ = nullptr;
+  call_.rights = {};
+  SetCall(run, command);
+  if (taken_.empty()) taken_.emplace_back();
+  Cell& cell = taken_.front().cell;
+  Workspace::Entry& entry =
+      workspace_.Add({command.db, run.KeyOf(command)}, context_->ViewOf(command.db, now));
+  workspace_.Expect(&entry, {command.db, run.KeyOf(command)});
+  bool has_run = true;
+  if (!object.empty() && cell.Read(object)) {
+    entry.cell = &cell;
+  } else if (!object.empty()) {
+    has_run = DecodeIntactObject(object, &entry.object) && entry.object.siblings.size() < 2;
+  }
+  workspace_.Seed(context_->random.Next());
+  has_run = has_run && RunCall(call_, context_->options.programs.inline_work, now.wall_ms);
+  workspace_.Clear();
+  return has_run && !outcome_.changed ? &outcome_ : nullptr;
+}
+
+void Runner::CountSiblings(StatusCounters* counters) {
+  const Workspace::Entry& entry = workspace_.entries()[first_key_];
+  const size_t shown = entry.cell != nullptr ? 1 : entry.object.siblings.size();
+  if (shown > 0)
+    ++counters->reads_by_siblings[std::min(shown, counters->reads_by_siblings.size()) - 1];
+}
+
+void Runner::LookAhead(std::span<const CommandRun::Command> commands) const {
+  if (commands.size() == 1) return;
+  std::array<Position, kMostGroupKeys> places;
+  size_t count = 0;
+  for (const CommandRun::Command& command :
+       commands.first(std::min(commands.size(), kMostGroupKeys))) {
+    if (count == 0 || places[count - 1].low != command.at.low) places[count++] = command.at;
+  }
+  context_->replica.LookAhead(std::span(places).first(count));
+}
+
+void Runner::SetCall(const CommandRun& run, const CommandRun::Command& command) {
+  const auto words = run.WordsOf(command);
+  ProgramCall::Command& own = call_.commands[0];
+  own.db = command.db;
+  own.row = command.row;
+  own.words.resize(words.size());
+  std::ranges::copy(words, own.words.begin());
+  call_.resp = command.resp;
+}
+
+// A script may name many keys that it never uses.
+[[gnu::noinline]] bool Runner::MayUseAll(const ProgramCall& call) {
+  bool may = true;
+  call.ForEachKey([&](const KeyName& name) {
+    const KeyRef key{{context_->SlotOf(name), 0, 0}, name.db, name.bytes};
+    may = may && slot_.value_or(key.position.slot) == key.position.slot && host_->MayUse(key);
+  });
+  return may;
+}
+
+bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
+  const ProgramSettings& settings = context_->options.programs;
+  outcome_.Clear();
+  PageReader reader(settings.pages, PageReader::IfCold::kInterrupt);
+  const PageReader::Scope scope(&reader);
+  *workspace_.meter() = WorkMeter(work);
+  return cartwheel::RunCall(call, settings, wall_ms, reader, &workspace_, &outcome_);
+}
+
+[[gnu::flatten, gnu::noinline]] bool Runner::Take(const KeyRef& key,
+                                                  std::optional<size_t> command) {
+  Replica& replica = context_->replica;
+  if (!host_->MayUse(key) || replica.IsCold(key.position, Reach::kAll)) return false;
+  const size_t number = workspace_.entries().size();
+  if (number == taken_.size()) taken_.emplace_back();
+  Taken& taken = taken_[number];
+  Workspace::Entry& entry =
+      workspace_.Add({key.db, key.bytes}, context_->ViewOf(key.db, step_->now));
+  bool is_taken = replica.Take(key, writes_ != nullptr, &taken, &entry.object);
+  const uint64_t latest =
+      std::max(taken.is_cell ? taken.cell.hybrid_time() : entry.object.LatestTime(),
+               replica.FloorAt(key.position));
+  // All writes of the taken keys have one time. It must be later than the versions that they
+  // replace.
+  const bool is_late = time_ != 0 && time_ <= latest;
+  if (is_taken && (is_late || context_->waits.IsLarge(taken.head.record_bytes) ||
+                   (command && !host_->Trusts(*command, taken.head)))) {
+    replica.GiveBack(key, &taken, &entry.object, false);
+    is_taken = false;
+  }
+  if (!is_taken) {
+    workspace_.RemoveLast();
+    return false;
+  }
+  taken.position = key.position;
+  latest_ = std::max(latest_, latest);
+  after_ = std::max(after_, taken.head.sequence);
+  if (taken.is_cell) entry.cell = &taken.cell;
+  if (context_->expired_events.AreWanted()) {
+    entry.Inflate();
+    const int64_t at_ms = ExpiredAt(entry.object, entry.view);
+    if (at_ms != 0)
+      context_->expired_events.OnMet(*step_, {key.db, key.bytes}, at_ms, context_->self());
+  }
+  entry.use = replica.Use(key, peeks_);
+  if (entry.object.siblings.size() > 1) UniteCounters(&entry.object, entry.view);
+  return true;
+}
+
+bool Runner::TakeLate(const KeyName& name) {
+  constexpr size_t kMostKeys = 4096;
+  if (host_ == nullptr || workspace_.entries().size() >= kMostKeys || !MayName(name.db, name.bytes))
+    return false;
+  const KeyRef key = context_->Locate(name.db, name.bytes);
+  // Only the keys of a run's words are confirmed.
+  return writes_ == nullptr && slot_.value_or(key.position.slot) == key.position.slot &&
+         Take(key, std::nullopt);
+}
+
+void Runner::UseAgain(const KeyRef& key, size_t number) {
+  if (!context_->options.programs.in_memory) return;
+  Taken& taken = taken_[number];
+  taken.head.hash != 0 ? context_->replica.Touch(key) : void(++taken.later_uses);
+}
+
+uint64_t Runner::Time() {
+  if (time_ == 0) time_ = context_->replica.TimeAbove(latest_, step_->now.wall_ms);
+  return time_;
+}
+
+Events Runner::FirstEvents(const Workspace::Entry& entry) {
+  // Read drops whatever a command writes.
+  if (host_ == nullptr)
+    return {.next = {Workspace::kNobody, 1}, .time = entry.object.LatestTime() + 1};
+  Taken& taken = taken_[entry.number];
+  const Dot first = context_->replica.FirstDot(entry.object, taken.mark, step_->now.wall_ms);
+  return {.next = first,
+          .time = Time(),
+          .operation = context_->NewOperation(),
+          .level = context_->state->level,
+          .journal = taken.journal.Begin(entry.object, first) ? &taken.journal : nullptr};
+}
+
+[[gnu::flatten, gnu::noinline]] void Runner::StoreAll() {
+  if (workspace_.entries().empty() && !workspace_.misses()) return kept_slot_.reset();
+  for (Workspace::Entry& entry : workspace_.entries()) {
+    Taken& taken = taken_[entry.number];
+    const KeyRef key{taken.position, entry.key.db, entry.key.bytes};
+    after_ = std::max(after_, Store(key, &entry, &taken));
+    for (; taken.later_uses > 0; --taken.later_uses) context_->replica.Touch(key);
+    taken.journal.Reset(false, false);
+  }
+  workspace_.Clear();
+  if (taken_.size() > kMostGroupKeys) taken_.resize(kMostGroupKeys);
+  latest_ = time_ = 0;
+  kept_slot_.reset();
+}
+
+// Returns the sequence of the write, if there is one.
+uint64_t Runner::Store(const KeyRef& key, Workspace::Entry* entry, Taken* taken) {
+  Replica& replica = context_->replica;
+  const bool has_events = entry->events && !entry->events->empty();
+  if (entry->events) taken->mark = entry->events->next.actor.birth;
+  if (entry->changed) return StoreVersions(key, entry, taken);
+  if (has_events && entry->events->Journals()) return StoreJournal(key, entry, taken);
+  replica.GiveBack(key, taken, &entry->object, has_events);
+  if (!has_events) return 0;
+  if (writes_ != nullptr) {
+    const std::string stand_in = host_->StandIn(key, &*entry->events, entry->object);
+    AppendWritten({key.db, key.bytes}, entry->events->delta, stand_in, writes_);
+  }
+  return replica.Rewrite(key, {taken->head, std::move(entry->object), taken->mark}, entry->view);
+}
+
+uint64_t Runner::StoreVersions(const KeyRef& key, Workspace::Entry* entry, Taken* taken) {
+  Replica& replica = context_->replica;
+  Versions& versions = entry->versions;
+  const bool has_events = entry->events && !entry->events->empty();
+  if (versions.empty() && !entry->had_value && !has_events && taken->head.hash == 0) return 0;
+  const bool is_small = versions.empty() ||
+                        (versions.size() == 1 && versions[0].bytes.size() <= Cell::kMostValueBytes);
+  if (taken->is_cell && !has_events && is_small && replica.WritesInPlace(key)) {
+    const CellWrite write{context_->NewOperation(), Time(),
+                          versions.empty() ? nullptr : versions.data()};
+    const StoredBytes stored = replica.Overwrite(key, taken, write, step_->now.wall_ms);
+    if (writes_ != nullptr) AppendWritten({key.db, key.bytes}, stored.object, writes_->tail());
+    return stored.sequence;
+  }
+  entry->Inflate();
+  replica.GiveBack(key, taken, &entry->object, true);
+  const Minted minted =
+      replica.Overwrite(key, {taken->head, std::move(entry->object), taken->mark},
+                        {context_->NewOperation(), Time(), std::move(versions)}, entry->view);
+  if (writes_ != nullptr) AppendWritten({key.db, key.bytes}, minted.delta, minted.encoded, writes_);
+  return minted.sequence;
+}
+
+[[gnu::noinline]] uint64_t Runner::StoreJournal(const KeyRef& key, Workspace::Entry* entry,
+                                                Taken* taken) {
+  const uint64_t hash = VersionHash(key.position, entry->object);
+  if (writes_ != nullptr) {
+    const Events& events = *entry->events;
+    const DotRun dots{events.next.actor, taken->journal.first().counter, events.next.counter - 1};
+    AppendWrittenBy({key.db, key.bytes}, writes_->tail(), [&](std::string* out) {
+      Edit::Encode({taken->head.hash, hash, events.time, dots}, taken->journal, out);
+    });
+  }
+  return context_->replica.StoreEdited(key, taken, &entry->object, hash);
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,209 @@
+#include "cluster/requests/programs/program_batches.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/requests/in_place/batch_coding.h"
+
+namespace cartwheel {
+
+bool ProgramBatches::TryAdd(const NodeStep& step, uint64_t client, const CommandRun& run,
+                            const CommandRun::Command& command) {
+  constexpr size_t kMostBytes = 64 << 10;
+  const uint16_t slot = command.at.slot;
+  Batch* const batch = BatchFor(step, slot, context_->ROf(run.r), context_->WOf(run.w));
+  if (batch == nullptr || !forwarder_->TryEnterLane(slot, batch->home)) return false;
+  ++context_->counters.programs;
+  context_->counters.updates += (command.row->flags & kReadonly) == 0 ? 1 : 0;
+  timetable_->Count(1);
+  batch->items.push_back({.client = client, .serial = programs_->NextSerial(), .slot = slot});
+  AppendCommand(run, command, &batch->commands);
+  if (batch->items.size() == BatchRequest::kMostCommands || batch->commands.size() >= kMostBytes) {
+    Send(step, HashOfList(context_->ring->PreferenceList(slot)));
+  }
+  return true;
+}
+
+// Returns nullptr unless Forwarder::PassOn would simply send the slot's programs to their home.
+ProgramBatches::Batch* ProgramBatches::BatchFor(const NodeStep& step, uint16_t slot, uint8_t r,
+                                                uint8_t w) {
+  if (!unsent_.empty() &&
+      (unsent_.begin()->second.head.r != r || unsent_.begin()->second.head.w != w))
+    SendAll(step);
+  const uint64_t list = HashOfList(context_->ring->PreferenceList(slot));
+  if (const auto found = unsent_.find(list); found != unsent_.end()) return &found->second;
+  const NodeId home = context_->homes.Of(slot);
+  const bool is_ready = home == context_->self()
+                            ? !hand_over_->holds() && !context_->replica.disk().Full()
+                            : context_->liveness.IsAlive(home);
+  if (!is_ready || !context_->homes.MayBeHome(home) || !context_->Replicates(slot, home))
+    return nullptr;
+  Batch& batch = unsent_[list];
+  batch.head = {.from = context_->self(),
+                .slot = slot,
+                .r = r,
+                .w = w,
+                .sent_us = step.now.mono_us,
+                .placement = context_->placement()};
+  batch.home = home;
+  return &batch;
+}
+
+void ProgramBatches::SendAll(const NodeStep& step) {
+  while (!unsent_.empty()) Send(step, unsent_.begin()->first);
+}
+
+void ProgramBatches::Send(const NodeStep& step, uint64_t list) {
+  auto node = unsent_.extract(list);
+  if (node.mapped().items.empty()) return;
+  // No name is 0, and the last one does not wrap.
+  node.key() = context_->NewOperation() / 2 + 1;
+  Batch& batch = node.mapped();
+  ProgramHead& head = batch.head;
+  head.request = node.key();
+  head.sent_us = batch.started_us = step.now.mono_us;
+  batch.open = batch.items.size();
+  // That is ForwardedProgram::doubt_us, its first deadline.
+  batch.due_us = step.now.mono_us + context_->timeouts.ReplicaUs() / 2;
+  due_us_ = std::min(due_us_, batch.due_us);
+  CHECK(sent_.insert(std::move(node)).inserted);
+  if (batch.home == context_->self()) return RunHere(step, &batch);
+  head.name = head.request;
+  step.Request(batch.home,
+               BatchRequest{head.request, context_->epoch(), head.r, head.w,
+                            context_->StampOf(step.now), head.placement, batch.commands});
+}
+
+// The home may answer at once, and so end the batch.
+void ProgramBatches::RunHere(const NodeStep& step, Batch* batch) {
+  const bool is_current = std::exchange(batch->head.placement, 0) == context_->placement() &&
+                          context_->homes.Of(batch->head.slot) == context_->self();
+  const ProgramHead head = batch->head;
+  if (is_current && home_->Run(step, head, batch->commands)) return;
+  const size_t count = batch->items.size();
+  for (size_t i = 0; i < count; ++i) {
+    OnResponse(
+        step, head.from,
+        ProgramResponse{
+            .request = head.request + i, .status = ProgramStatus::kElsewhere, .outcome = {}});
+  }
+}
+
+void ProgramBatches::OnResponse(const NodeStep& step, NodeId from, const BatchResponse& response,
+                                uint64_t after) {
+  const auto found = sent_.find(response.request);
+  if (found == sent_.end() || found->second.home != from) return;
+  Batch& batch = found->second;
+  if (batch.has_unfolded) return AnswerUnfolded(step, batch, response, after);
+  std::vector<uint16_t> slots;
+  slots.reserve(batch.open);
+  for (Reader in(response.replies); !in.done();) {
+    const BatchReply reply = ReadReply(&in);
+    if (!in.ok() || reply.index >= batch.items.size()) {
+      ++context_->counters.messages_bad;
+      break;
+    }
+    Item& item = batch.items[reply.index];
+    if (std::exchange(item.is_answered, true)) continue;
+    step.effects->replies.Add(
+        {item.client, after, 0, reply.hits, reply.misses, reply.changed, response.sloppy},
+        reply.text);
+    context_->load.Note(step.now.mono_us - batch.head.sent_us, step.now.mono_us);
+    slots.push_back(item.slot);
+  }
+  timetable_->Count(-std::ssize(slots));
+  batch.open -= slots.size();
+  if (batch.open == 0) sent_.erase(found);
+  if (sent_.empty()) due_us_ = kNoDeadline;
+  // This may resume parked programs, and bring further answers.
+  for (const uint16_t slot : slots) forwarder_->LeaveLane(step, slot);
+}
+
+void ProgramBatches::AnswerUnfolded(const NodeStep& step, const Batch& batch,
+                                    const BatchResponse& response, uint64_t after) {
+  for (Reader in(response.replies); !in.done();) {
+    const BatchReply reply = ReadReply(&in);
+    if (!in.ok() || reply.index >= batch.items.size()) return;
+    ProgramResponse one{.request = batch.items[reply.index].program,
+                        .status = ProgramStatus::kDone,
+                        .sloppy = response.sloppy,
+                        .outcome = {}};
+    one.outcome.reply = reply.text;
+    one.outcome.changed = reply.changed;
+    one.outcome.hits = reply.hits;
+    one.outcome.misses = reply.misses;
+    if (one.request != 0) forwarder_->OnResponse(step, batch.home, std::move(one), after);
+  }
+}
+
+void ProgramBatches::OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& response,
+                                uint64_t after) {
+  if (auto found = sent_.upper_bound(response.request); found != sent_.begin()) {
+    Batch& batch = (--found)->second;
+    const uint64_t index = response.request - found->first;
+    if (index < batch.items.size() && batch.home == from) {
+      Unfold(step, &batch);
+      response.request = batch.items[index].program;
+      if (response.request == 0) return;
+    }
+  }
+  forwarder_->OnResponse(step, from, std::move(response), after);
+}
+
+void ProgramBatches::Unfold(const NodeStep& step, Batch* batch) {
+  if (std::exchange(batch->has_unfolded, true)) return;
+
+  timetable_->Count(-static_cast<ptrdiff_t>(batch->open));
+  const NodeStep then{{batch->started_us, step.now.wall_ms}, step.effects};
+  CommandRun run;
+  Reader in(batch->commands);
+  ProgramHead head = batch->head;
+  for (Item& item : batch->items) {
+    CHECK(ReadCommand(&in, &run));
+    if (!item.is_answered) {
+      const CommandRun::Command& command = run.commands.back();
+      ProgramOperation operation{
+          {command.db, std::string(run.KeyOf(command))}, CallOf(run, command), head.r, head.w};
+      item.program = forwarder_->Adopt(then, item.client, std::move(operation), head, batch->home,
+                                       item.serial);
+    }
+    if (head.name != 0) ++head.name;
+  }
+  std::string().swap(batch->commands);
+}
+
+void ProgramBatches::UnfoldAll(const NodeStep& step) {
+  SendAll(step);
+  for (auto& [request, batch] : sent_) Unfold(step, &batch);
+}
+
+void ProgramBatches::Tick(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
+  if (due_us_ > now_us) return;
+  due_us_ = kNoDeadline;
+  const auto is_open = [this](const Item& item) {
+    return item.program != 0 && programs_->Find(item.program) != nullptr;
+  };
+  for (auto at = sent_.begin(); at != sent_.end();) {
+    Batch& batch = at->second;
+    if (batch.due_us <= now_us) {
+      Unfold(step, &batch);
+      batch.due_us = now_us + context_->timeouts.ReplicaUs() / 2;
+    }
+    if (batch.has_unfolded && std::ranges::none_of(batch.items, is_open)) {
+      at = sent_.erase(at);
+    } else {
+      due_us_ = std::min(due_us_, batch.due_us);
+      ++at;
+    }
+  }
+}
+
+void ProgramBatches::Forgive(int64_t us) {
+  for (auto& [request, batch] : sent_) {
+    batch.due_us += us;
+    batch.started_us += us;
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,66 @@
+// Batched: the commands of a round that came in batches, in flat arrays (docs/internals/runs.md).
+// Such a round has no entries, until something unusual makes it unfold. Plain data.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/api/run.h"
+#include "cluster/requests/programs/program_head.h"
+
+namespace cartwheel {
+
+struct Batched {
+  // The commands of one batch. They follow each other.
+  struct Part {
+    ProgramHead head;                           // of the batch's first command
+    std::shared_ptr<const std::string> source;  // of their words
+    int64_t joined_us = 0;
+    size_t replies_end = 0;  // in `replies`; 0: none of them has run
+  };
+  // Beside each command.
+  struct Origin {
+    uint32_t part = 0;
+    uint32_t index = 0;  // in its batch
+    uint32_t key = 0;    // its index in Round::places
+  };
+
+  CommandRun run;
+  std::vector<Origin> origins;
+  std::vector<Part> parts;
+  std::vector<uint32_t> keys;  // for each of Round::places, a command that names it
+
+  size_t bytes = 0;     // of the sources
+  std::string replies;  // as in a BatchResponse
+
+  bool empty() const { return origins.empty(); }
+  size_t size() const { return origins.size(); }
+  ProgramHead HeadOf(size_t command) const {
+    const Origin& origin = origins[command];
+    ProgramHead head = parts[origin.part].head;
+    head.request += origin.index;
+    if (head.name != 0) head.name += origin.index;
+    head.slot = run.commands[command].at.slot;
+    return head;
+  }
+  // 0 if the command needs no witnesses.
+  uint64_t NameOf(size_t command) const {
+    const uint64_t first = parts[origins[command].part].head.name;
+    return first == 0 ? 0 : first + origins[command].index;
+  }
+  void Clear() {
+    constexpr size_t kKeptBytes = 64 << 10;
+    run.Clear();
+    origins.clear();
+    parts.clear();
+    keys.clear();
+    bytes = 0;
+    replies.clear();
+    if (replies.capacity() > kKeptBytes) replies.shrink_to_fit();
+    if (run.words.capacity() > kKeptBytes / sizeof(std::string_view)) run.words.shrink_to_fit();
+  }
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,373 @@
+#include "cluster/requests/writes/write_batches.h"
+
+#include <absl/container/inlined_vector.h>
+
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kMostPuts = MintsRequest::kMostPuts;
+
+}  // namespace
+
+BatchedPut WriteBatches::Batch::PutOf(const Item& item) const {
+  Reader in(std::string_view(puts).substr(item.put_begin));
+  return BatchedPut::Read(&in);
+}
+
+std::string_view WriteBatches::Batch::AddWrite(Item* item, const BatchedPut& put,
+                                               std::string_view head, std::string_view rest) {
+  constexpr size_t kUsualHeadBytes = 64;
+  if (writes.empty()) writes.reserve(puts.size() + items.size() * kUsualHeadBytes);
+  item->cell_bytes = static_cast<uint32_t>(head.size() + rest.size());
+  Writer out(&writes);
+  out.Varint(put.db);
+  out.Bytes(put.key);
+  out.Fixed32(item->cell_bytes);
+  out.Raw(head);
+  out.Raw(rest);
+  out.Flush();
+  item->cell_begin = static_cast<uint32_t>(writes.size()) - item->cell_bytes;
+  return std::string_view(writes).substr(item->cell_begin);
+}
+
+bool WriteBatches::TryAdd(const NodeStep& step, uint64_t client, const Position& position,
+                          const BatchedPut& put, uint8_t w) {
+  constexpr size_t kMostBytes = 64 << 10;
+  constexpr size_t kUsualPuts = 16;
+  constexpr size_t kUsualBytes = 1000;
+  if (put.value.size() > Cell::kMostValueBytes || context_->expired_events.AreWanted())
+    return false;
+  w = context_->WOf(w);
+  const auto replicas = context_->ring->Replicas(position.slot);
+  const auto [unsent, is_new] =
+      unsent_.try_emplace({NodeList(replicas.begin(), replicas.end()), w});
+  Batch& batch = unsent->second;
+  if (is_new) {
+    batch.w = w;
+    batch.replicas = unsent->first.first;
+    batch.items.reserve(kUsualPuts);
+    batch.puts.reserve(kUsualBytes);
+  }
+  batch.items.push_back({client, position, static_cast<uint32_t>(batch.puts.size())});
+  put.AppendTo(&batch.puts);
+  ++batch.open;
+  ++context_->counters.writes;
+  operations_->CountBatched(1);
+  if (batch.items.size() == kMostPuts || batch.puts.size() >= kMostBytes) Send(step, unsent);
+  return true;
+}
+
+void WriteBatches::SendAll(const NodeStep& step) {
+  while (!unsent_.empty()) Send(step, unsent_.begin());
+}
+
+bool WriteBatches::AreAllPrompt(const Batch& batch) const {
+  return std::ranges::all_of(batch.replicas,
+                             [this](NodeId node) { return context_->liveness.IsPrompt(node); });
+}
+
+// Whether Minting would ask the first replica, and Storing the others.
+bool WriteBatches::MayBegin(const Batch& batch) const {
+  const uint16_t slot = batch.items.front().position.slot;
+  if (!AreAllPrompt(batch) || context_->replica.is_cache()) return false;
+  if (context_->full_disks.LeaveTooFew(slot, batch.w)) return false;
+  return batch.minter() != context_->self() || !context_->expired_events.AreWanted();
+}
+
+void WriteBatches::Send(const NodeStep& step, Unsent::iterator unsent) {
+  auto node = unsent_.extract(unsent);
+  Batch& batch = node.mapped();
+  if (!MayBegin(batch)) {
+    for (Item& item : batch.items) BeginSingly(step, &batch, &item);
+    return;
+  }
+  batch.request = context_->NewOperation() % MintsRequest::kLastRequest + 1;
+  batch.started_us = step.now.mono_us;
+  batch.timeout_us = step.now.mono_us + context_->timeouts.ReplicaUs();
+  batch.write.Begin(batch.w);
+  if (sent_.empty()) due_us_ = kNoDeadline;
+  const bool is_minter = batch.minter() == context_->self();
+  is_minter ? MintHere(step, &batch) : AskMinter(step, &batch);
+  due_us_ = std::min(due_us_, batch.DueUs());
+  const uint64_t request = batch.request;
+  const auto [sent, is_new] = sent_.emplace(request, std::move(batch));
+  CHECK(is_new);
+  if (is_minter) Spread(step, sent);
+}
+
+// It grants the time that Minting::GrantTime would.
+void WriteBatches::AskMinter(const NodeStep& step, Batch* batch) {
+  int64_t patience_us = context_->timeouts.ReplicaUs();
+  const int64_t usual_us = context_->PatienceUs(batch->minter());
+  if (batch->may_pass() && usual_us < patience_us) {
+    patience_us = usual_us;
+    batch->refused_us = step.now.mono_us + patience_us;
+    batch->hedge_us = step.now.mono_us + patience_us / 2;
+  }
+  step.Request(batch->minter(),
+               MintsRequest{batch->request, context_->epoch(), batch->may_pass(), patience_us,
+                            context_->StampOf(step.now), batch->puts});
+}
+
+void WriteBatches::LookAhead(const Batch& batch) const {
+  absl::InlinedVector<Position, kMostPuts> places;
+  for (const Item& item : batch.items) places.push_back(item.position);
+  context_->replica.LookAhead(places);
+}
+
+void WriteBatches::MintHere(const NodeStep& step, Batch* batch) {
+  LookAhead(*batch);
+  for (size_t i = 0; i < batch->items.size(); ++i) {
+    Item& item = batch->items[i];
+    const BatchedPut put = batch->PutOf(item);
+    const uint16_t slot = item.position.slot;
+    std::optional<StoredBytes> minted;
+    if (context_->MintsPlain(slot) && !context_->HoldOf(slot, 0, step.now).waits) {
+      minted = context_->local_writes.MintCell({item.position, put.db, put.key}, batch->request + i,
+                                               {put.expires_at_ms, put.value}, step.now);
+    }
+    if (!minted) {
+      BeginSingly(step, batch, &item);
+      continue;
+    }
+    batch->AddWrite(&item, put, minted->object, {});
+    batch->after = std::max(batch->after, minted->sequence);
+  }
+}
+
+void WriteBatches::OnResponse(const NodeStep& step, NodeId from, const MintsResponse& response) {
+  absl::InlinedVector<std::string_view, kMostPuts> heads;
+  Reader in(response.heads);
+  while (in.ok() && !in.done() && heads.size() < kMostPuts) heads.push_back(in.Bytes());
+  const auto sent = sent_.find(response.request);
+  Batch* const batch = sent != sent_.end() ? &sent->second : nullptr;
+  if (batch != nullptr && (batch->minter() != from || batch->is_minted)) return;
+  if (!in.done() || (batch != nullptr && heads.size() != batch->items.size())) {
+    ++context_->counters.messages_bad;
+    return;
+  }
+  if (batch != nullptr) {
+    if (response.placement <= context_->placement() && AreAllPrompt(*batch) &&
+        !context_->replica.Refuses(true)) {
+      TakeCells(step, batch, heads);
+      return Spread(step, sent);
+    }
+    Unfold(sent);
+  }
+  for (size_t i = 0; i < heads.size(); ++i) {
+    PassOnCell(step, from, response.request + i, response.placement, heads[i]);
+  }
+}
+
+void WriteBatches::TakeCells(const NodeStep& step, Batch* batch,
+                             std::span<const std::string_view> heads) {
+  if (Contains(batch->replicas, context_->self())) {
+    LookAhead(*batch);
+    batch->write.Stored(context_->self());
+  }
+  for (size_t i = 0; i < heads.size(); ++i) {
+    if (batch->items[i].has_operation) continue;
+    const size_t size = batch->writes.size();
+    if (!heads[i].empty() && TakeCell(step, batch, i, heads[i])) continue;
+    batch->writes.resize(size);
+    GiveOperation(batch, i);
+    PassOnCell(step, batch->minter(), batch->request + i, context_->placement(), heads[i]);
+  }
+}
+
+// Adds the SET to the batch's writes, and stores it if this node is a replica.
+bool WriteBatches::TakeCell(const NodeStep& step, Batch* batch, size_t index,
+                            std::string_view head) {
+  Item& item = batch->items[index];
+  const BatchedPut put = batch->PutOf(item);
+  if (!cell_.ReadChecked(batch->AddWrite(&item, put, head, put.value)) ||
+      cell_.operation() != batch->request + index || cell_.value().size() != put.value.size())
+    return false;
+  if (!batch->write.HasStored(context_->self())) return true;
+  const auto merged =
+      context_->local_writes.Merge({item.position, put.db, put.key}, cell_, step.now);
+  if (merged) batch->after = std::max(batch->after, merged->sequence);
+  return merged.has_value();
+}
+
+void WriteBatches::Spread(const NodeStep& step, Batches::iterator sent) {
+  Batch& batch = sent->second;
+  if (batch.open == 0) {
+    sent_.erase(sent);
+    return;
+  }
+  batch.is_minted = true;
+  batch.minted_us = step.now.mono_us;
+  batch.hedge_us = kNoDeadline;
+  batch.write.Stored(batch.minter());
+  auto& sends = step.effects->outbox.sends;
+  bool has_frame = false;
+  for (const NodeId node : batch.replicas) {
+    if (batch.write.HasStored(node)) continue;
+    if (std::exchange(has_frame, true)) {  // all get the same frame
+      sends.push_back(sends.back());
+      sends.back().to = node;
+      continue;
+    }
+    step.Request(node, WritesRequest{.request = batch.WritesId(),
+                                     .epoch = context_->epoch(),
+                                     .stamp = context_->StampOf(step.now),
+                                     .writes = batch.writes,
+                                     .slot = batch.items.front().position.slot,
+                                     .is_plain = true});
+  }
+  CheckCopies(step, sent);
+}
+
+// As Storing::CheckWrite.
+void WriteBatches::CheckCopies(const NodeStep& step, Batches::iterator sent) {
+  Batch& batch = sent->second;
+  if (!batch.is_answered && batch.write.Enough(batch.replicas)) {
+    batch.is_answered = true;
+    const uint64_t after = batch.write.Enough(batch.replicas, context_->self()) ? 0 : batch.after;
+    for (const Item& item : batch.items) {
+      if (item.has_operation) continue;
+      step.effects->replies.Add({.id = item.client, .after = after, .changed = true}, "+OK\r\n");
+      context_->load.Note(step.now.mono_us - batch.started_us, step.now.mono_us);
+    }
+  }
+  if (batch.write.answered() < batch.replicas.size()) return;
+  operations_->CountBatched(-static_cast<ptrdiff_t>(batch.open));
+  sent_.erase(sent);
+}
+
+// It may overtake the response to its batch. The other SETs stay in the batch.
+void WriteBatches::OnResponse(const NodeStep& step, NodeId from, MintResponse response) {
+  if (auto sent = sent_.upper_bound(response.request); sent != sent_.begin()) {
+    Batch& batch = (--sent)->second;
+    const uint64_t index = response.request - batch.request;
+    if (index < batch.items.size() && batch.minter() == from && !batch.is_minted) {
+      GiveOperation(&batch, index);
+      if (batch.open == 0) sent_.erase(sent);
+    }
+  }
+  const Operation* const op = operations_->FindByAlias(response.request);
+  if (op == nullptr) return;
+  response.request = op->id;
+  minting_->OnResponse(step, from, response);
+}
+
+void WriteBatches::OnResponse(const NodeStep& step, NodeId from, const MergeResponse& response) {
+  if (const auto sent = sent_.find(response.request - kMostPuts); sent != sent_.end()) {
+    Batch& batch = sent->second;
+    if (!batch.is_minted || !Contains(batch.replicas, from)) return;
+    if (response.stored && response.placement <= context_->placement()) {
+      batch.write.Stored(from);
+      return CheckCopies(step, sent);
+    }
+    Unfold(sent);
+  }
+  for (size_t i = 0; i < kMostPuts; ++i) {
+    Operation* const op = operations_->FindByAlias(response.request + i);
+    if (op != nullptr && storing_->OnResponse(step, op, from, response))
+      storing_->CheckWrite(step, op);
+  }
+}
+
+// Takes the SET out of its batch. Its operation has no stage yet.
+Operation* WriteBatches::NewOperation(const Now& started, Batch* batch, Item* item) {
+  item->has_operation = true;
+  --batch->open;
+  operations_->CountBatched(-1);
+  const BatchedPut put = batch->PutOf(*item);
+  Operation* const op =
+      operations_->AllocateAt({started, nullptr}, OperationType::kPut, item->position);
+  op->key = {put.db, std::string(put.key)};
+  op->client = item->client;
+  op->w = batch->w;
+  op->version.plain = true;
+  op->version.kind = Kind::kValue;
+  op->version.expires_at_ms = put.expires_at_ms;
+  if (!batch->is_minted) op->version.bytes = put.value;
+  return op;
+}
+
+// No node has seen the SET.
+void WriteBatches::BeginSingly(const NodeStep& step, Batch* batch, Item* item) {
+  minting_->Begin(step, NewOperation(step.now, batch, item));
+}
+
+// Sends nothing, and reads no ring: the placement may have changed.
+void WriteBatches::GiveOperation(Batch* batch, size_t index) {
+  Item& item = batch->items[index];
+  if (item.has_operation) return;
+  const Now started{batch->started_us, 0};
+  Operation* const op = NewOperation(started, batch, &item);
+  op->cache.reset();  // the node was no cache when the write began
+  op->version.operation = batch->request + index;
+  operations_->EnterStage({started, nullptr}, op, Stage::kMinting);
+  if (!batch->is_minted) {
+    operations_->SetAlias(op, batch->request + index);
+    op->write.Begin(batch->w);
+    op->asked.push_back({.node = batch->minter(), .may_pass = batch->may_pass()});
+    op->hedge_us = batch->hedge_us;
+    op->refused_us = batch->refused_us;
+    op->timeout_us = op->again_us = batch->timeout_us;
+    return operations_->Schedule(*op);
+  }
+  operations_->EnterStage({{batch->minted_us, 0}, nullptr}, op, Stage::kStoring);
+  operations_->SetAlias(op, batch->WritesId() + index);
+  op->write = batch->write;
+  op->answered = batch->is_answered;
+  op->after = batch->after;
+  op->delta.tail()->append(batch->writes, item.cell_begin, item.cell_bytes);
+  for (const NodeId node : batch->replicas) {
+    if (node != batch->minter() && node != context_->self()) op->asked.push_back({.node = node});
+  }
+}
+
+WriteBatches::Batches::iterator WriteBatches::Unfold(Batches::iterator sent) {
+  for (size_t i = 0; i < sent->second.items.size(); ++i) GiveOperation(&sent->second, i);
+  return sent_.erase(sent);
+}
+
+// Gives the minter's answer to a SET that has its Operation.
+void WriteBatches::PassOnCell(const NodeStep& step, NodeId from, uint64_t alias, uint64_t placement,
+                              std::string_view head) {
+  const Operation* const op = operations_->FindByAlias(alias);
+  if (op == nullptr || head.empty()) return;
+  const std::string object = std::string(head).append(op->version.bytes.view());
+  minting_->OnResponse(step, from,
+                       {.request = op->id,
+                        .status = MintStatus::kMinted,
+                        .placement = placement,
+                        .object = object,
+                        .error = {}});
+}
+
+void WriteBatches::UnfoldSent() {
+  while (!sent_.empty()) Unfold(sent_.begin());
+}
+
+void WriteBatches::UnfoldAll(const NodeStep& step) {
+  UnfoldSent();
+  for (auto& [list, batch] : unsent_) {
+    for (Item& item : batch.items) BeginSingly(step, &batch, &item);
+  }
+  unsent_.clear();
+}
+
+void WriteBatches::UnfoldOverdue(const Now& now) {
+  if (due_us_ > now.mono_us) return;
+  due_us_ = kNoDeadline;
+  for (auto sent = sent_.begin(); sent != sent_.end();) {
+    if (sent->second.DueUs() <= now.mono_us) {
+      sent = Unfold(sent);
+    } else {
+      due_us_ = std::min(due_us_, sent->second.DueUs());
+      ++sent;
+    }
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,193 @@
+#include "tests/simulation/world/run_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "commands/program_call.h"
+#include "commands/programs.h"
+#include "storage/collection/chunks.h"
+#include "storage/collection/liveness.h"
+#include "storage/record.h"
+#include "storage/shown.h"
+
+namespace cartwheel::sim {
+
+size_t RunSender::Begin(const Turn& turn, std::span<const ClientOp> ops) {
+  const RunPlace place = in_four_ == 0 ? RunPlace::kNowhere : turn.node->PlaceOfRuns();
+  if (place == RunPlace::kNowhere) return 0;
+  std::vector<Asked> commands;
+  for (const ClientOp& op : ops.first(std::min(ops.size(), CommandRun::kMostCommands))) {
+    if (op.id == kNobody || !random_.Chance(in_four_, 4)) break;
+    std::optional<Asked> next = CommandOf(turn, op);
+    if (!next || !MayFollow(place, commands, *next)) break;
+    commands.push_back(*std::move(next));
+  }
+  if (commands.empty()) return 0;
+  if (place == RunPlace::kHere) return RunHere(turn, commands);
+  const CommandRun run = RunOf(commands);
+  turn.node->Step(turn.now, SentRun{next_id_, &run}, turn.effects);
+  for (Asked& asked : commands) sent_.emplace(next_id_++, std::move(asked));
+  return commands.size();
+}
+
+std::optional<RunSender::Asked> RunSender::CommandOf(const Turn& turn, const ClientOp& op) {
+  Asked asked{.id = op.id, .key = {}};
+  bool is_made = false;
+  if (const auto* read = std::get_if<ReadOperation>(&op.operation)) {
+    is_made = MakeRead(turn, *read, &asked);
+  } else if (const auto* put = std::get_if<PutOperation>(&op.operation)) {
+    is_made = MakePut(turn, *put, &asked);
+  } else if (const auto* program = std::get_if<ProgramOperation>(&op.operation)) {
+    is_made = MakeProgram(*program, &asked);
+  }
+  size_t bytes = 0;
+  for (const std::string& word : asked.words) bytes += word.size() + 1;
+  if (!is_made || bytes > CommandRun::kMostCommandBytes) return std::nullopt;
+  asked.at = turn.node->Place({asked.key.db, asked.key.bytes});
+  return asked;
+}
+
+bool RunSender::MakeRead(const Turn& turn, const ReadOperation& read, Asked* asked) {
+  const Position at = turn.node->Place({read.key.db, read.key.bytes});
+  if (read.explain || read.peeks || turn.engine->IsDamaged(at)) return false;
+  asked->way = CommandRun::Way::kGet;
+  asked->key = read.key;
+  asked->r = read.r;
+  const View view = turn.node->ViewOf(read.key.db, turn.now);
+  Object& copy = asked->copy;
+  if (const std::string_view image = turn.engine->Written(at); !image.empty()) {
+    copy = DecodeObject(ParseRecord(image).value().object).value();
+    Unchunk(&copy);
+  }
+  if (copy.siblings.size() > 1) {
+    UniteTwins(&copy);
+    UniteCounters(&copy, view);
+  }
+  asked->words = {copy.elements ? "exists" : "get", read.key.bytes};
+  if (copy.elements) {
+    asked->reply = TypeOf(copy, view) == KeyType::kNone ? ":0\r\n" : ":1\r\n";
+  } else if (const Sibling* const newest = copy.Newest(view)) {
+    const std::string value(newest->bytes);
+    asked->reply = "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+  } else {
+    asked->reply = "$-1\r\n";
+  }
+  return true;
+}
+
+bool RunSender::MakePut(const Turn& turn, const PutOperation& put, Asked* asked) {
+  if (put.context || put.kind != Kind::kValue) return false;
+  asked->way = CommandRun::Way::kPut;
+  asked->key = put.key;
+  asked->w = put.w;
+  asked->words = {"set", put.key.bytes, std::string(put.bytes)};
+  asked->reply = "+OK\r\n";
+  if (put.expires_at_ms == 0) return true;
+  asked->words.insert(asked->words.end(), {"pxat", std::to_string(put.expires_at_ms)});
+  // A SET that has expired already is a deletion.
+  return put.expires_at_ms > turn.now.wall_ms;
+}
+
+bool RunSender::MakeProgram(const ProgramOperation& program, Asked* asked) {
+  ProgramCall call;
+  if (!DecodeCall(program.call, &call) || call.transaction || call.may_wait) return false;
+  const ProgramCall::Command& command = call.commands[0];
+  // No client sends the programs whose names begin with a bar.
+  if (!MayTravelInRun(*command.row) || command.row->name.starts_with('|')) return false;
+  const NamedKeys keys = KeysOf(*command.row, command.words);
+  if (keys.count != 1) return false;
+  asked->key = {command.db, std::string(command.words[keys.first])};
+  asked->r = program.r;
+  asked->w = program.w;
+  asked->words = {command.words.begin(), command.words.end()};
+  return true;
+}
+
+// Only programs share a slot in a run: the checkers need the version of each put, and the copy of
+// each read.
+bool RunSender::MayFollow(RunPlace place, std::span<const Asked> earlier, const Asked& next) {
+  return std::ranges::all_of(earlier, [&](const Asked& other) {
+    if (other.r != next.r || other.w != next.w) return false;
+    if (other.way != next.way) return place == RunPlace::kHere && other.at.slot != next.at.slot;
+    return next.way != CommandRun::Way::kPut || other.at.slot != next.at.slot;
+  });
+}
+
+CommandRun RunSender::RunOf(std::span<const Asked> commands) {
+  CommandRun run;
+  run.r = commands[0].r;
+  run.w = commands[0].w;
+  for (const Asked& asked : commands) {
+    const size_t first_word = run.words.size();
+    run.words.insert(run.words.end(), asked.words.begin(), asked.words.end());
+    const CommandRow* const row = FindProgram(asked.words[0]);
+    CHECK(row != nullptr);
+    run.commands.push_back({.row = row,
+                            .at = asked.at,
+                            .db = asked.key.db,
+                            .first_word = static_cast<uint32_t>(first_word),
+                            .words = static_cast<uint32_t>(asked.words.size()),
+                            .keys = KeysOf(*row, std::span(run.words).subspan(first_word)),
+                            .way = asked.way});
+  }
+  return run;
+}
+
+size_t RunSender::RunHere(const Turn& turn, std::span<Asked> commands) {
+  std::vector<ProgramOutcome> outcomes;
+  const auto on_ran = [&](size_t index, ProgramOutcome* outcome) {
+    CHECK(index == outcomes.size());
+    outcomes.push_back(*outcome);
+    // The server ends a run when its client's output is full.
+    return !random_.Chance(1, 16);
+  };
+  const Ran ran = turn.node->RunHere(turn.now, RunOf(commands), on_ran, turn.effects);
+  CHECK(ran.commands == outcomes.size());
+  for (size_t i = 0; i < ran.commands; ++i) {
+    turn.effects->answers.push_back(AnswerOf(std::move(commands[i]), std::move(outcomes[i])));
+    turn.effects->answers.back().after = ran.after;
+  }
+  return ran.commands;
+}
+
+Answer RunSender::AnswerOf(Asked asked, ProgramOutcome outcome) {
+  if (asked.way == CommandRun::Way::kProgram)
+    return {asked.id, 0, ProgramAnswer{std::move(outcome)}};
+  if (outcome.reply != asked.reply && !failure_) {
+    failure_ = asked.words[0] + " " + asked.key.bytes + " in a run got " + outcome.reply +
+               " instead of " + asked.reply;
+  }
+  if (asked.way == CommandRun::Way::kPut) return {asked.id, 0, PutAnswer{}};
+  return {asked.id, 0, ReadAnswer{std::move(asked.copy), {}}};
+}
+
+std::optional<RunSender::Asked> RunSender::Take(uint64_t id) {
+  auto found = sent_.extract(id);
+  if (!found.empty()) return std::move(found.mapped());
+  if (!failure_) failure_ = "a command of a run was answered twice, or never sent";
+  return std::nullopt;
+}
+
+void RunSender::Translate(Effects* effects) {
+  for (Answer& answer : effects->answers) {
+    if (answer.id < kFirstId || answer.id >= next_id_) continue;
+    if (const auto asked = Take(answer.id)) answer.id = asked->id;
+  }
+  std::string_view bytes = effects->replies.bytes;
+  for (const Replies::Reply& reply : effects->replies.list) {
+    ProgramOutcome outcome;
+    outcome.reply = bytes.substr(0, reply.bytes);
+    outcome.changed = reply.changed;
+    outcome.hits = reply.hits;
+    outcome.misses = reply.misses;
+    bytes.remove_prefix(reply.bytes);
+    std::optional<Asked> asked = Take(reply.id);
+    if (!asked) continue;
+    Answer& answer = effects->answers.emplace_back(AnswerOf(*std::move(asked), std::move(outcome)));
+    answer.after = reply.after;
+    answer.sloppy = reply.sloppy;
+  }
+  effects->replies.Clear();
+}
+
+}  // namespace cartwheel::sim
