@@ -2,7 +2,7 @@
 // engine may have threads of its own. In a node, only cluster/replica/ sees the records. The other
 // parts get the engine's narrow views (storage/engine_views.h).
 //
-// A write is applied and visible at once. It has a sequence: 1, 2, 3 ... in this run. An answer, an
+// A write is applied and visible at once. It has a sequence, which rises in this run. An answer, an
 // acknowledgement or a read may depend on a write. It must not leave the node before
 // sequences().stored has reached that write's sequence. The engines are memory and lmdb. The suite
 // in tests/unit/storage/engine_test.cc runs over both.
@@ -56,8 +56,9 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
     return Put(position, image);
   }
   virtual uint64_t Drop(const Position& position) = 0;
-  // Ends a loop turn: hands the writes since the last Flush to the disk in one write(2). A failure
-  // is final for the process: the caller says why and exits.
+  // Ends a loop turn: hands the writes since the last Flush to the disk in one write(2). A crash
+  // takes all of them or none, except for large images. A failure is final for the process: the
+  // caller says why and exits.
   virtual Result<void> Flush() = 0;
 
   // Each is nullptr if the engine lacks it.

@@ -115,6 +115,12 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, const D
       std::min(active_since_, Clock::now() + kFullCheckpointDelay - options_.checkpoint_interval);
 }
 
+// A turn may store its keys in another order than that of its commands. So it is one group.
+uint64_t LmdbEngine::Append(const Position& position, std::string_view image) {
+  log_->BeginGroup();
+  return large_->SequenceOf(log_->Append(position, image));
+}
+
 [[gnu::flatten, gnu::noinline]] uint64_t LmdbEngine::Write(const Position& position,
                                                            std::string_view image,
                                                            const DueTimes& due) {
@@ -122,7 +128,7 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, const D
   if (!large_->empty()) large_->Replaced(position);
   const bool was_full = Full();
   turn_bytes_ += kLogHeadBytes + image.size();
-  const uint64_t sequence = large_->SequenceOf(log_->Append(position, image));
+  const uint64_t sequence = Append(position, image);
   Apply(position, image, due, sequence);
   if (was_full) AgeOnFullDisk();
   return sequence;
@@ -416,7 +422,8 @@ Sequences LmdbEngine::sequences() const {
   const uint64_t synced = synced_log_sequence();
   sequences.applied = large_->Applied(log_->last_sequence());
   sequences.synced = large_->SequenceOf(synced);
-  sequences.stored = large_->SequenceOf(options_.fsync == FsyncPolicy::kAlways ? synced : written_);
+  sequences.stored = large_->SequenceOf(
+      options_.fsync == FsyncPolicy::kAlways ? synced : log_->LastWhole(written_));
   return sequences;
 }
 
@@ -426,7 +433,7 @@ void LmdbEngine::SyncSoon(uint64_t sequence) {
 }
 
 uint64_t LmdbEngine::synced_log_sequence() const {
-  return std::max(syncer_->synced(), checkpointed_);
+  return std::max(log_->LastWhole(syncer_->synced()), checkpointed_);
 }
 
 EngineStats LmdbEngine::stats() const {

@@ -184,7 +184,9 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   void SetOpen(const Position& position, OpenRecord&& record);
   // `old` is the head that the lent record had.
   void SetLent(const Position& position, const Loan& loan, const RecordHead& old);
-  // Appends `change_` to the log, and returns its sequence.
+  // Appends a record to the log, and returns its sequence.
+  uint64_t Append(const Position& position, std::string_view image);
+  // The same for `change_`.
   uint64_t LogChange(const Position& position);
   // The memory that the next checkpoint will free, without large images.
   uint64_t UnsavedBytes() const {

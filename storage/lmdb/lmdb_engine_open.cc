@@ -53,7 +53,7 @@ std::optional<uint64_t> LmdbEngine::PutOpen(const Position& position, OpenRecord
 uint64_t LmdbEngine::LogChange(const Position& position) {
   turn_bytes_ += kLogHeadBytes + change_.size();
   auto sequence = large_->HoldChange(position, change_);
-  if (!sequence) sequence = large_->SequenceOf(log_->Append(kChangePosition, change_));
+  if (!sequence) sequence = Append(kChangePosition, change_);
   if (change_.capacity() > options_.part_bytes) std::string().swap(change_);
   return *sequence;
 }

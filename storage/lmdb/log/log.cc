@@ -83,7 +83,12 @@ uint64_t Log::Append(const Position& position, std::string_view image) {
   return last_sequence_;
 }
 
+void Log::EndGroup() {
+  if (std::exchange(is_in_group_, false)) Append(kGroupEnd, {});
+}
+
 Result<void> Log::Write() {
+  EndGroup();
   if ((batch_.empty() && !full_) || WriteOut({})) logged_ = written_ = last_sequence_;
   return state_;
 }
@@ -148,7 +153,10 @@ bool Log::Extend() {
 // them.
 Result<void> Log::Roll() {
   CHECK(has_spare());
+  EndGroup();
   if (!batch_.empty()) {
+    divided_after_ = written_;
+    divided_until_ = last_sequence_;
     if (auto done = active_.file->Truncate(offset_); !done) return done;
   }
   active_ = std::exchange(spare_, {});

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
 #include "storage/file.h"
@@ -59,6 +60,10 @@ class Log {
   // Adds a record to the batch, and returns its sequence, one above the last. An empty image is a
   // drop.
   uint64_t Append(const Position& position, std::string_view image);
+  // A replay takes the records from here to the next Write together, or not at all.
+  void BeginGroup() {
+    if (!std::exchange(is_in_group_, true)) Append(kGroupBegin, {});
+  }
   // Writes the batch: one write(2), unless images are large. Without room the batch waits for the
   // next call. After any other failure the log is unusable.
   Result<void> Write();
@@ -83,6 +88,10 @@ class Log {
   uint64_t written_sequence() const { return written_; }  // at the last Write that had room
   // The last record that is not in the batch.
   uint64_t logged_sequence() const { return logged_; }
+  // The last record that a replay takes if the disk has the log up to that sequence.
+  uint64_t LastWhole(uint64_t sequence) const {
+    return sequence > divided_after_ && sequence < divided_until_ ? divided_after_ : sequence;
+  }
   uint64_t segment() const { return active_.number; }
   uint64_t segment_offset() const { return offset_; }
   const std::shared_ptr<File>& file() const { return active_.file; }
@@ -94,6 +103,7 @@ class Log {
 
   // Writes the batch, and the image behind it. If it returns false, neither is in the log.
   bool WriteOut(std::string_view image);
+  void EndGroup();
   Result<void> TryToWrite(std::string_view image);
   Result<void> Reserve(uint64_t bytes);  // room in the active segment
   uint64_t Slack() const;
@@ -113,6 +123,10 @@ class Log {
   uint64_t synced_;
   uint64_t bytes_written_ = 0;
   std::string batch_;  // of whole records
+  bool is_in_group_ = false;
+  // Between these, Roll may have divided a group. A sync can end nowhere else within one.
+  uint64_t divided_after_ = 0;
+  uint64_t divided_until_ = 0;
   bool full_ = false;
   Result<void> state_;  // the first failure
 };

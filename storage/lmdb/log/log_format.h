@@ -13,6 +13,10 @@
 // to be on the disk when the record was written. A record without an image is a drop. A record at
 // slot kPartSlot, which has no keys, holds a part of a large image (large_writes.h). One at
 // kChangeSlot holds a change of a large collection (logged_changes.h).
+//
+// The records between one at kGroupBegin and one at kGroupEnd are a *group*. These two have no
+// image, so a release without groups skips them as broken parts. No record of a group says that the
+// group's beginning is synced.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +33,8 @@ inline constexpr unsigned kLogFormat = 1;
 inline constexpr size_t kSegmentHeaderBytes = 32;
 inline constexpr uint16_t kPartSlot = UINT16_MAX;
 inline constexpr uint16_t kChangeSlot = UINT16_MAX - 1;
+inline constexpr Position kGroupBegin{kPartSlot, 0, 1};
+inline constexpr Position kGroupEnd{kPartSlot, 0, 2};
 inline constexpr size_t kLogHeadBytes = 8 + 4 + 8 + 8 + kPositionBytes;
 
 struct LogRecord {

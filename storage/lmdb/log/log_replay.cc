@@ -1,8 +1,10 @@
 #include "storage/lmdb/log/log_replay.h"
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <optional>
+#include <utility>
 
 namespace cartwheel {
 namespace {
@@ -37,10 +39,22 @@ class Replay {
     size_t offset = 0;
   };
 
+  // The records of a group whose end has not come yet.
+  struct Group {
+    Place begin;
+    uint64_t sequence = 0;  // of its beginning
+    std::vector<LogRecord> records = {};
+    std::deque<std::string> segments = {};  // earlier ones, into which the records may point
+  };
+
   Result<void> ListSegments();
   Result<void> Load(size_t index);
   Result<void> FindSalt();
   Result<void> ReadSegment();
+  // Takes the record at place_.
+  Result<void> Take(const LogRecord& record);
+  Result<void> Visit(const LogRecord& record);
+  Result<void> VisitGroup();
   // Decides about a bad record (or a hole) at place_: moves place_ on, or ends the log there.
   Result<void> HandleBad();
   Result<void> LookBehind(bool* proven, std::optional<Place>* next);
@@ -67,6 +81,7 @@ class Replay {
   size_t loaded_ = SIZE_MAX;  // the segment in bytes_
   std::string bytes_;
   std::optional<Place> cut_;
+  std::optional<Group> group_;
   ReplayReport report_;
 };
 
@@ -75,6 +90,11 @@ Result<ReplayReport> Replay::Run() {
   if (auto done = FindSalt(); !done) return tl::unexpected(done.error());
   while (place_.index < numbers_.size() && !cut_.has_value()) {
     if (auto done = ReadSegment(); !done) return tl::unexpected(done.error());
+  }
+  // Nothing has left the node that depends on an unfinished group.
+  if (group_) {
+    cut_ = group_->begin;
+    expected_ = group_->sequence;
   }
   report_.last_sequence = expected_ - 1;
   return std::move(report_);
@@ -101,6 +121,7 @@ Result<void> Replay::ListSegments() {
 
 Result<void> Replay::Load(size_t index) {
   if (loaded_ == index) return {};
+  if (group_) group_->segments.push_back(std::move(bytes_));
   bytes_ = std::string();
   auto file = files_->Open(PathOf(index), OpenMode::kExisting);
   if (!file) return tl::unexpected(file.error());
@@ -142,13 +163,43 @@ Result<void> Replay::ReadSegment() {
       if (!record.has_value() && IsZero(std::string_view(bytes_).substr(place_.offset))) break;
       return HandleBad();
     }
-    if (auto done = visit_(*record); !done) return done;
-    holds_records_[place_.index] = true;
-    ++report_.replayed;
+    if (auto done = Take(*record); !done) return done;
     ++expected_;
     place_.offset += record->bytes();
   }
   place_ = Place{place_.index + 1, 0};
+  return {};
+}
+
+Result<void> Replay::Take(const LogRecord& record) {
+  // A release without groups may have gone on behind an unfinished one.
+  const bool ends = record.position == kGroupEnd || record.position == kGroupBegin ||
+                    (group_ && record.synced >= group_->sequence);
+  if (ends) {
+    if (auto done = VisitGroup(); !done) return done;
+  }
+  if (record.position == kGroupBegin) group_ = Group{place_, record.sequence};
+  if (!group_) holds_records_[place_.index] = true;
+  if (record.position == kGroupBegin || record.position == kGroupEnd) return {};
+  if (!group_) return Visit(record);
+  group_->records.push_back(record);
+  return {};
+}
+
+Result<void> Replay::Visit(const LogRecord& record) {
+  ++report_.replayed;
+  return visit_(record);
+}
+
+Result<void> Replay::VisitGroup() {
+  const std::optional<Group> group = std::exchange(group_, std::nullopt);
+  if (!group) return {};
+  for (size_t index = group->begin.index; index <= place_.index; ++index) {
+    holds_records_[index] = true;
+  }
+  for (const LogRecord& record : group->records) {
+    if (auto done = Visit(record); !done) return done;
+  }
   return {};
 }
 
@@ -168,6 +219,7 @@ Result<void> Replay::HandleBad() {
                                           ", which had been synced (see --recover)");
   }
   report_.damaged.push_back(Describe(bad));
+  if (auto done = VisitGroup(); !done) return done;
   place_ = *next;
   if (auto done = Load(place_.index); !done) return done;
   expected_ = LogRecordAt(bytes_, place_.offset, report_.salt)->sequence;

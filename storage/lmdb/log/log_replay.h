@@ -2,7 +2,8 @@
 // each bad record. If a later valid record says that the bad one was synced, it was damaged
 // afterwards. The replay then fails with file and offset, or skips the damage with `recover`. Any
 // other bad record is the tail of a crash, because unsynced pages reach a disk in any order. The
-// log ends there, and the rest is cut off. Runs before the engine has threads.
+// log ends there, and the rest is cut off. So is a group without its end. Runs before the engine
+// has threads.
 #pragma once
 
 #include <cstdint>

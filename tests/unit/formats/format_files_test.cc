@@ -356,6 +356,14 @@ TEST(FormatOfLog, StaysAsFrozen) {
   });
 }
 
+TEST(FormatOfLog, HasGroups) {
+  Samples samples(2, "log");
+  CheckLog(&samples, "group", RecordsAndHints(), [](Log* log) {
+    log->BeginGroup();
+    for (const auto& [position, image] : RecordsAndHints()) log->Append(position, image);
+  });
+}
+
 // --- small files ---
 
 // The note of the last run has its own inode, which differs from run to run. So this file system

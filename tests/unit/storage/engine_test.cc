@@ -69,14 +69,15 @@ TYPED_TEST(EngineTest, ShowsWhatWasPutAndNothingElse) {
   EXPECT_EQ(this->ImageAt(at), "");
   const std::string first = TestRecord("key", 1, "one");
   const std::string second = TestRecord("key", 2, "two");
-  EXPECT_EQ(this->engine().Put(at, first), 1u);
+  const uint64_t sequence = this->engine().Put(at, first);
+  EXPECT_GT(sequence, 0u);
   EXPECT_EQ(this->ImageAt(at), first);
-  EXPECT_EQ(this->engine().Put(at, second), 2u);
+  EXPECT_EQ(this->engine().Put(at, second), sequence + 1);
   EXPECT_EQ(this->ImageAt(at), second);
   EXPECT_EQ(this->ImageAt(TestPosition("other")), "");
-  EXPECT_EQ(this->engine().Drop(at), 3u);
+  EXPECT_EQ(this->engine().Drop(at), sequence + 2);
   EXPECT_EQ(this->ImageAt(at), "");
-  EXPECT_EQ(this->engine().sequences().applied, 3u);
+  EXPECT_EQ(this->engine().sequences().applied, sequence + 2);
 }
 
 TYPED_TEST(EngineTest, LooksAheadForAnyPositions) {
@@ -95,11 +96,13 @@ TYPED_TEST(EngineTest, LooksAheadForAnyPositions) {
 }
 
 TYPED_TEST(EngineTest, ReportsStoredOnlyWhatIsApplied) {
-  this->engine().Put(TestPosition("a"), TestRecord("a", 1, "x"));
+  const uint64_t sequence = this->engine().Put(TestPosition("a"), TestRecord("a", 1, "x"));
   EXPECT_LE(this->engine().sequences().stored, this->engine().sequences().applied);
   ASSERT_TRUE(this->harness_.FlushUntilStored());
-  EXPECT_EQ(this->engine().sequences().stored, 1u);
-  EXPECT_LE(this->engine().sequences().synced, 1u);
+  const Sequences sequences = this->engine().sequences();
+  EXPECT_GE(sequences.stored, sequence);
+  EXPECT_EQ(sequences.stored, sequences.applied);
+  EXPECT_LE(sequences.synced, sequences.stored);
 }
 
 TYPED_TEST(EngineTest, ScansInOrderBetweenBoundsUntilToldToStop) {

@@ -149,15 +149,23 @@ class EngineUnderFaults {
       waker_.FlushUntil(&engine, [&] { return engine.stats().checkpoints == 1; });
       files.FillUp();
     }
+    std::vector<uint64_t> sequences;
+    const auto count_stored = [&] {
+      return static_cast<uint64_t>(std::ranges::upper_bound(sequences, engine.sequences().stored) -
+                                   sequences.begin());
+    };
     for (int turn = 0; turn < turns && !testing::Test::HasFatalFailure(); ++turn) {
-      for (int i = 0; i < 6; ++i) WriteOne(&engine);
+      for (int i = 0; i < kWritesOfATurn; ++i) {
+        WriteOne(&engine);
+        sequences.push_back(engine.sequences().applied);
+      }
       const bool alive =
           turn % 4 == 3 ? waker_.FlushUntilStored(&engine) : engine.Flush().has_value();
       // At the very end, a client could have been told that these writes are stored.
-      stored_ = base_ + engine.sequences().stored;
+      stored_ = base_ + count_stored();
       if (!alive) break;
     }
-    stored_ = base_ + engine.sequences().stored;
+    stored_ = base_ + count_stored();
     closed_cleanly = engine.Close().has_value();
     if (closed_cleanly) stored_ = history_.size() - 1;
   }
@@ -217,14 +225,17 @@ class EngineUnderFaults {
     history_.push_back(std::move(next));
   }
 
-  // The state must match a prefix of the writes. The prefix includes all that were reported stored.
+  // The state must match a prefix of the turns. The prefix includes all that was reported stored.
   void CheckStart(const LmdbEngine& engine) {
     ASSERT_TRUE(engine.replay().damaged.empty());
     const RecordMap records = AllRecords(engine);
     CheckSums(engine, records);
     ASSERT_EQ(engine.stats().records, records.size());
     size_t length = history_.size();
-    while (length > stored_ && history_[length - 1] != records) --length;
+    const auto matches = [&](size_t writes) {
+      return writes % kWritesOfATurn == 0 && history_[writes] == records;
+    };
+    while (length > stored_ && !matches(length - 1)) --length;
     ASSERT_GT(length, stored_) << "what was reported stored is lost, or a state that never was";
     if (length <= acknowledged_) {
       ASSERT_NE(engine.may_have_lost(), "");
@@ -232,6 +243,8 @@ class EngineUnderFaults {
     history_.resize(length);
     base_ = stored_ = acknowledged_ = length - 1;
   }
+
+  static constexpr int kWritesOfATurn = 6;
 
   const FsyncPolicy fsync_;
   Random random_;

@@ -259,7 +259,7 @@ TEST_F(LmdbEngineTest, RefusesDamageAndRecoversAroundIt) {
   const fs::path segment = Segments(copy.path()).front();
   {
     std::fstream file(segment, std::ios::in | std::ios::out | std::ios::binary);
-    file.seekp(static_cast<std::streamoff>(kSegmentHeaderBytes + kLogHeadBytes + 5));
+    file.seekp(static_cast<std::streamoff>(kSegmentHeaderBytes + 2 * kLogHeadBytes + 5));
     file.put('!');
   }
   LmdbOptions options = Options();
@@ -267,7 +267,7 @@ TEST_F(LmdbEngineTest, RefusesDamageAndRecoversAroundIt) {
   const auto refused = LmdbEngine::Open(options);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kCorrupt);
-  EXPECT_EQ(refused.error().message.find(segment.string() + " at offset 32: damaged record 1"), 0u)
+  EXPECT_EQ(refused.error().message.find(segment.string() + " at offset 78: damaged record 2"), 0u)
       << refused.error().message;
   options.recover = true;
   const auto recovered = Open(options);
@@ -275,7 +275,7 @@ TEST_F(LmdbEngineTest, RefusesDamageAndRecoversAroundIt) {
   EXPECT_EQ(recovered->stats().records, 9u);
   EXPECT_EQ(recovered->replay().damaged.size(), 1u);
   EXPECT_EQ(recovered->stats().damaged_skipped, 1u);
-  EXPECT_NE(recovered->may_have_lost().find(" at offset 32"), std::string::npos);
+  EXPECT_NE(recovered->may_have_lost().find(" at offset 78"), std::string::npos);
   CheckSums(*recovered, AllRecords(*recovered));
   // The damage is gone with the checkpoint of that start.
   ASSERT_TRUE(recovered->Close());
@@ -455,8 +455,10 @@ TEST_F(LmdbEngineTest, ReportsSyncedWithinASecondOrTwoUnderEverySecond) {
   const auto engine = Open(Options());
   Put(engine.get(), 1, 1);
   ASSERT_TRUE(engine->Flush());
-  EXPECT_EQ(engine->sequences().stored, 1u);
-  EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return engine->sequences().synced == 1; }));
+  const uint64_t all = engine->sequences().applied;
+  EXPECT_GT(all, 0u);
+  EXPECT_EQ(engine->sequences().stored, all);
+  EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return engine->sequences().synced == all; }));
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)

@@ -58,10 +58,11 @@ TEST_F(LmdbFullDisk, StartsWithoutAnyRoomAndReads) {
   EXPECT_TRUE(engine->TakesNothing());
   EXPECT_EQ(AllRecords(*engine).size(), 20U);
   // The engine reports no write as stored before the disk has it.
-  engine->Drop(TestPosition("key1"));
+  const uint64_t dropped = engine->Drop(TestPosition("key1"));
   ASSERT_TRUE(engine->Flush());
   EXPECT_EQ(engine->sequences().stored, 0U);
-  EXPECT_EQ(engine->sequences().applied, 1U);
+  EXPECT_GT(dropped, 0U);
+  EXPECT_GE(engine->sequences().applied, dropped);
 
   files.SetCapacity(UINT64_MAX);
   EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return !engine->Full(); }));

@@ -317,6 +317,64 @@ TEST_F(LogTest, IsNotDeceivedByRecordsInsideValues) {
   EXPECT_EQ(Open().log, nullptr);
 }
 
+TEST_F(LogTest, TakesAGroupWholeOrNotAtAll) {
+  auto opened = Open();
+  Log* const log = opened.log.get();
+  WriteTo(log, 2);
+  log->BeginGroup();
+  for (const uint64_t sequence : {4U, 5U, 6U}) log->Append(TestPosition("k"), ImageOf(sequence));
+  ASSERT_TRUE(log->Write());
+  const std::string path = PathOf(log->segment());
+  const std::string whole = files_.Contents(path).substr(0, log->segment_offset());
+  EXPECT_EQ(Open().records, Images({1, 2, 4, 5, 6}));
+  for (size_t size = OffsetOf(1, 3); size < whole.size() - sizeof(uint64_t); ++size) {
+    files_.SetContents(path, whole.substr(0, size));
+    auto cut = Open();
+    ASSERT_EQ(cut.records, Images(UpTo(2))) << size;
+    // The group's first records must not come back among those that take their sequences.
+    WriteTo(cut.log.get(), 5);
+    ASSERT_EQ(Open().records, Images(UpTo(5))) << size;
+    ASSERT_TRUE(files_.Remove(PathOf(cut.log->segment())));
+  }
+}
+
+TEST_F(LogTest, CountsADividedGroupAsSyncedOnlyWithItsEnd) {
+  auto opened = Open();
+  Log* const log = opened.log.get();
+  WriteTo(log, 2);
+  log->BeginGroup();
+  const std::string large(300'000, 'x');
+  const uint64_t written_at_once = log->Append(TestPosition("a"), large);
+  log->Append(TestPosition("b"), "small");
+  ASSERT_EQ(log->logged_sequence(), written_at_once);
+  Roll(log);
+  ASSERT_TRUE(log->Write());
+  EXPECT_EQ(log->LastWhole(written_at_once), 2U);
+  EXPECT_EQ(log->LastWhole(log->last_sequence()), log->last_sequence());
+  const auto whole = Open();
+  ASSERT_EQ(whole.records.size(), 4U);
+  EXPECT_EQ(whole.records[2].second, large);
+
+  const std::string path = PathOf(log->segment());
+  files_.SetContents(path, files_.Contents(path).substr(0, kSegmentHeaderBytes));
+  const auto cut = Open();
+  EXPECT_EQ(cut.records, Images(UpTo(2)));
+  EXPECT_EQ(cut.log->report().cut, "");
+}
+
+// Such a release has replayed the group's records, and has gone on behind them.
+TEST_F(LogTest, KeepsWhatAReleaseWithoutGroupsWroteBehindAnUnfinishedOne) {
+  std::string segment = EncodeSegmentHeader({1, kSalt});
+  AppendLogHead({1, 0, kGroupBegin, {}}, kSalt, &segment);
+  for (const uint64_t sequence : {2U, 3U}) {
+    const std::string image = ImageOf(sequence);
+    AppendLogHead({sequence, sequence == 3 ? 2U : 0U, TestPosition("k"), image}, kSalt, &segment);
+    segment += image;
+  }
+  files_.SetContents(PathOf(1), segment);
+  EXPECT_EQ(Open().records, Images({2, 3}));
+}
+
 TEST_F(LogTest, IgnoresFilesThatAreNoSegments) {
   files_.SetContents("dir/tree.mdb", "x");
   files_.SetContents("dir/log-12", "x");
