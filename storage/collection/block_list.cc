@@ -117,7 +117,8 @@ BlockList::Spot BlockList::LastIn(const Held* held, Spot spot, size_t level) {
   return LastIn(PathTo(spot)[level], spot, level);
 }
 
-std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
+std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key,
+                                                 const BlockNode** found) const {
   if (empty() || !BeginsInTime(root_, {}, key)) return std::nullopt;
   Spot spot;
   const Held* held = &root_;
@@ -127,6 +128,7 @@ std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
     if (held->first_order == key.order) held = SearchEqualOrders(shelf, held, key);
     spot.on_shelf[level] = static_cast<uint8_t>(held - shelf.data());
   }
+  if (found != nullptr) *found = held->node.get();
   return spot;
 }
 
@@ -144,6 +146,12 @@ std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
       *held = LastNotBehind((*held)->node->shelf, order);
       PrefetchWhole((*held)->node.get());
     });
+  }
+  for (const Held* const held : std::span(found).first(orders.size())) {
+    const BlockNode& node = *held->node;
+    if (!node.is_absent) continue;
+    PrefetchRange(node.block.data(), node.block.data() + node.block.size());
+    if (node.additions != nullptr) PrefetchWhole(node.additions.get());
   }
   for_each([](const Held** held, uint64_t) {
     const char* const block = (*held)->node->block.data();
@@ -284,7 +292,7 @@ void BlockList::Splice(const Path<Held>& path, Spot spot, Several fresh, bool ap
 
 BlockNode* BlockList::Own(Held* held) {
   const BlockNode& node = PageReader::Open(*held);
-  if (held->node.use_count() > 1 || node.file != nullptr) {
+  if (held->node.use_count() > 1 || !node.IsPlain()) {
     held->node = node.shelf.empty() ? std::make_shared<BlockNode>(node.block)
                                     : std::make_shared<BlockNode>(node.shelf);
   }
@@ -312,8 +320,7 @@ bool BlockList::OwnBlock(Held* held, size_t most_bytes) {
   constexpr size_t kUsualGrowth = 256;
   const BlockNode& node = PageReader::Open(*held);
   const std::string& block = node.block;
-  if (held->node.use_count() == 1 && node.file == nullptr && block.capacity() >= most_bytes)
-    return false;
+  if (held->node.use_count() == 1 && node.IsPlain() && block.capacity() >= most_bytes) return false;
   auto copy = std::make_shared<BlockNode>();
   copy->block.reserve(std::max(
       {most_bytes, block.size(), std::min(block.size() + kUsualGrowth, ElementBlock::kMostBytes)}));
@@ -351,7 +358,7 @@ void BlockList::SummarizeEdit(const Path<Held>& path, const ElementSums& change,
     held->bytes += bytes;
     held->allocated += allocated;
     held->sums += change;
-    if (file != nullptr && level < height_) file->NoteAdded(held->node.get());
+    if (file != nullptr && level < height_) file->NoteAdded(*held);
   }
 }
 

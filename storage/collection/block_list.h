@@ -55,18 +55,19 @@ class BlockList {
   // The bytes that the allocator holds for a list without pages, including those that copies share.
   size_t allocated() const { return root_.allocated; }
 
-  ElementBlock operator[](Spot spot) const {
+  const BlockNode& NodeAt(Spot spot) const {
     const BlockNode* node = &PageReader::Open(root_);
     for (size_t level = height_; level-- > 0;) {
       node = &PageReader::Open(node->shelf[spot.on_shelf[level]], node->shelf);
     }
-    return ElementBlock(node->block);
+    return *node;
   }
+  ElementBlock operator[](Spot spot) const { return ElementBlock(NodeAt(spot).block); }
   Spot end() const { return empty() ? Spot() : Spot{{UINT8_MAX}}; }
   Spot After(Spot spot) const;
   Spot Before(Spot spot) const;
-  // The last block that does not begin behind the key.
-  std::optional<Spot> Search(const ElementKey& key) const;
+  // The last block that does not begin behind the key. `found` gets its node, which may be absent.
+  std::optional<Spot> Search(const ElementKey& key, const BlockNode** found = nullptr) const;
   // Prefetches the elements with these orders, at most kMostLookedAhead. Reads no page.
   static constexpr size_t kMostLookedAhead = 16;
   void LookAhead(std::span<const uint64_t> orders) const;
@@ -109,6 +110,10 @@ class BlockList {
   bool LoadRoot(PageFile* file, Reader* reader);
   // This list has taken the place of `old` as the newest version in the file.
   void Succeed(const BlockList& old, PageFile* file) const;
+  // Whether the block should take a new element as an addition. It must not be the block's first.
+  bool TakesAddition(Spot spot, const PackedElement& element) const;
+  // Reads no block. `file` is as for EditInPlace.
+  void Add(Spot spot, const PackedElement& element, PageFile* file);
   // Replaces each page by a plain copy. With `all`, the other nodes too.
   void Unpage(bool all);
   // Makes the pages absent. Returns false if one must stay, or if another list may have it.

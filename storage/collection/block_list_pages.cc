@@ -12,7 +12,7 @@ namespace {
 // Returns whether it has replaced the node.
 bool UnpageNode(Held* held, bool all) {
   const BlockNode& node = PageReader::Open(*held);
-  bool replaces = all || node.file != nullptr;
+  bool replaces = all || !node.IsPlain();
   std::vector<Held> shelf = node.shelf;
   for (Held& below : shelf) replaces = UnpageNode(&below, all) || replaces;
   if (!replaces) return false;
@@ -23,7 +23,7 @@ bool UnpageNode(Held* held, bool all) {
 
 bool DropPage(const Held& held) {
   BlockNode* const node = held.node.get();
-  return held.node.use_count() == 1 && node->file != nullptr &&
+  return held.node.use_count() == 1 && node->file != nullptr && node->additions == nullptr &&
          std::ranges::all_of(node->shelf, DropPage) && node->cache->Evict(node);
 }
 
@@ -61,13 +61,38 @@ void BlockList::Succeed(const BlockList& old, PageFile* file) const {
   const auto [gone, added] = Compare(old, *this);
   for (const auto* nodes : {&added.shelves, &added.blocks}) {
     for (const Held* const held : *nodes) {
-      if (held != &root_) file->NoteAdded(held->node.get());
+      if (held != &root_) file->NoteAdded(*held);
     }
   }
   for (const auto* nodes : {&gone.shelves, &gone.blocks}) {
     for (const Held* const held : *nodes) {
       if (held != &old.root_) file->NoteReplaced(*held);
     }
+  }
+}
+
+bool BlockList::TakesAddition(Spot spot, const PackedElement& element) const {
+  const Held& held = *PathTo(spot)[0];
+  const BlockNode& node = *held.node;
+  // Somebody has read a present block with additions, and is likely to do so again.
+  const bool gains = node.is_absent ? node.SurelyLacks(element.key.order)
+                                    : node.file != nullptr && node.cache->is_tight();
+  return gains && node.cache->takes_additions() &&
+         held.bytes + ElementBlock::BytesFor(element) <= shape_.block_bytes;
+}
+
+void BlockList::Add(Spot spot, const PackedElement& element, PageFile* file) {
+  const size_t bytes = ElementBlock::BytesFor(element);
+  const ElementSums sums = SumsOf(element);
+  Held next{WithAddition(PathTo(spot)[0]->node, element)};
+  if (file != nullptr) file->NoteAdded(next);
+  const Path<Held> path = OwnShelves(spot, file);
+  path[0]->node = std::move(next.node);
+  for (size_t level = 0; level <= height_; ++level) {
+    ++path[level]->elements;
+    path[level]->bytes += bytes;
+    path[level]->sums += sums;
+    if (file != nullptr && level > 0 && level < height_) file->NoteAdded(*path[level]);
   }
 }
 

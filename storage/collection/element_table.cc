@@ -1,6 +1,7 @@
 #include "storage/collection/element_table.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -29,10 +30,44 @@ void PutSplice(const PackedElement& old, const PackedElement& next, std::string*
   PutBytes(out, data);
 }
 
+// A block that two tables do not share. If both add to one page, only their additions can differ.
+struct Differing {
+  const Held* held;
+  bool only_additions = false;
+};
+using DifferingBlocks = absl::InlinedVector<Differing, 8>;
+
+std::array<DifferingBlocks, 2> FindDiffering(const BlockList& a, const BlockList& b) {
+  const auto [of_a, of_b] = BlockList::Compare(a, b);
+  std::array<std::span<const Held* const>, 2> left = {of_a.blocks, of_b.blocks};
+  std::array<DifferingBlocks, 2> differing;
+  const auto base_of = [&left](size_t side) {
+    const BlockNode* const node = left[side].front()->node.get();
+    return node->HasUnsavedAdditions() ? node->additions->base.get() : node;
+  };
+  const auto take = [&](size_t side, bool is_paired) {
+    const Held* const held = left[side].front();
+    if (!is_paired || held->node->HasUnsavedAdditions())
+      differing[side].push_back({held, is_paired});
+    left[side] = left[side].subspan(1);
+  };
+  while (!left[0].empty() || !left[1].empty()) {
+    if (left[0].empty() || left[1].empty()) {
+      take(left[0].empty() ? 1 : 0, false);
+    } else if (base_of(0) != base_of(1)) {
+      take(left[0].front()->first_order <= left[1].front()->first_order ? 0 : 1, false);
+    } else {
+      take(0, true);
+      take(1, true);
+    }
+  }
+  return differing;
+}
+
 // Walks the elements of some blocks.
 class BlocksCursor {
  public:
-  explicit BlocksCursor(std::span<const Held* const> blocks) : blocks_(blocks) { Enter(); }
+  explicit BlocksCursor(std::span<const Differing> blocks) : blocks_(blocks) { Enter(); }
 
   bool AtEnd() const { return blocks_.empty(); }
   PackedElement element() const { return block_.At(index_); }
@@ -49,10 +84,13 @@ class BlocksCursor {
  private:
   void Enter() {
     index_ = 0;
-    if (!AtEnd()) block_ = ElementBlock(PageReader::Open(*blocks_.front()).block);
+    if (AtEnd()) return;
+    const auto [held, only_additions] = blocks_.front();
+    block_ = ElementBlock(only_additions ? held->node->additions->elements
+                                         : PageReader::Open(*held).block);
   }
 
-  std::span<const Held* const> blocks_;
+  std::span<const Differing> blocks_;
   ElementBlock block_{{}};
   size_t index_ = 0;
 };
@@ -79,14 +117,33 @@ ElementTable ElementTable::Reshaped(BlockShape shape) const {
   }
 }
 
+ElementTable::Place ElementTable::LowerBoundIn(BlockList::Spot spot, const ElementKey& key) const {
+  const ElementBlock block = blocks_[spot];
+  const size_t index = block.LowerBound(key);
+  if (index == block.count()) return {blocks_.After(spot), 0};
+  return {spot, index};
+}
+
 [[gnu::flatten, gnu::noinline]] ElementTable::Place ElementTable::LowerBound(
     const ElementKey& key) const {
   const auto spot = blocks_.Search(key);
+  return spot ? LowerBoundIn(*spot, key) : Place();
+}
+
+[[gnu::flatten, gnu::noinline]] ElementTable::Place ElementTable::Find(
+    const ElementKey& key) const {
+  const BlockNode* node = nullptr;
+  const auto spot = blocks_.Search(key, &node);
   if (!spot) return {};
-  const ElementBlock block = blocks_[*spot];
-  const size_t index = block.LowerBound(key);
-  if (index == block.count()) return {blocks_.After(*spot), 0};
-  return {*spot, index};
+  return node->SurelyLacks(key.order) ? Place{*spot, kUnread} : LowerBoundIn(*spot, key);
+}
+
+[[gnu::noinline]] ElementTable::Place ElementTable::ReadyFor(Place place,
+                                                             const Element& element) const {
+  if (blocks_.TakesAddition(place.block, element)) return place;
+  place = LowerBoundIn(place.block, element.key);
+  if (place != end()) blocks_.NodeAt(place.block);
+  return place;
 }
 
 ElementTable::Place ElementTable::After(Place place) const {
@@ -114,7 +171,7 @@ uint64_t ElementTable::PrintBefore(Place place) const {
 }
 
 bool ElementTable::IsAt(Place place, const ElementKey& key) const {
-  return place != end() && At(place).key == key;
+  return place.index != kUnread && place != end() && At(place).key == key;
 }
 
 [[gnu::noinline]] void ElementTable::Restructure(PageFile* file, absl::FunctionRef<void()> change) {
@@ -128,17 +185,24 @@ bool ElementTable::IsAt(Place place, const ElementKey& key) const {
                                                          std::string_view data, PageFile* file) {
   const Element element{key, data};
   if (empty()) return blocks_.Append(BlockOf({&element, 1}));
+  if (place.index == kUnread) place = ReadyFor(place, element);
+  if (place.index == kUnread) return blocks_.Add(place.block, element, file);
   const bool is_first = place == Place();
   const bool is_last = place == end();
-  ElementBlock block = is_last ? ElementBlock({}) : blocks_[place.block];
-  const Element old = is_last ? Element() : block.At(place.index);
+  const BlockNode* node = is_last ? nullptr : &blocks_.NodeAt(place.block);
+  const Element old = is_last ? Element() : ElementBlock(node->block).At(place.index);
   const bool exists = !is_last && old.key == key;
   // Between two blocks, a new element goes to the end of the first.
-  if (!exists && place.index == 0 && !is_first) {
+  if (is_last || (!exists && place.index == 0 && !is_first)) {
     place.block = blocks_.Before(place.block);
-    block = blocks_[place.block];
-    place.index = block.count();
+    node = &blocks_.NodeAt(place.block);
+    place.index = ElementBlock(node->block).count();
   }
+  if (node->file != nullptr && !exists && !is_first &&
+      blocks_.TakesAddition(place.block, element)) {
+    return blocks_.Add(place.block, element, file);
+  }
+  const ElementBlock block(node->block);
   const size_t old_bytes = exists ? ElementBlock::BytesFor(old) : 0;
   const size_t new_size = block.bytes().size() - old_bytes + ElementBlock::BytesFor(element);
   if (new_size > most_block_bytes() || block.Contains(data) ||
@@ -247,9 +311,9 @@ bool ElementTable::Read(Reader* reader, bool checks) {
 
 bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::string* out,
                                  bool splices) const {
-  const auto [gone, added] = BlockList::Compare(old.blocks_, blocks_);
-  BlocksCursor now(added.blocks);
-  BlocksCursor was(gone.blocks);
+  const auto [gone, added] = FindDiffering(old.blocks_, blocks_);
+  BlocksCursor now(added);
+  BlocksCursor was(gone);
   while (out->size() <= most && (!now.AtEnd() || !was.AtEnd())) {
     const bool has_both = !now.AtEnd() && !was.AtEnd();
     if (has_both && now.IsAtSame(was)) {
@@ -279,7 +343,7 @@ bool ElementTable::ApplyChanges(Reader* reader, const Observer& observe) {
     const uint64_t offset = change == kSplice ? reader->Varint() : 0;
     std::string_view data = change != kErase ? reader->Bytes() : std::string_view();
     if (!reader->ok() || change > kSplice) return false;
-    const Place place = LowerBound(key);
+    const Place place = Find(key);
     const bool exists = IsAt(place, key);
     if (change != kPut && !exists) return false;
     const std::string_view old = exists ? At(place).data : std::string_view();

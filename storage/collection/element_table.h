@@ -33,6 +33,8 @@ class ElementTable {
     bool operator==(const Place&) const = default;
   };
   using Element = PackedElement;
+  // As an index: the block is absent, and lacks the key.
+  static constexpr size_t kUnread = SIZE_MAX;
 
   ElementTable() = default;
   // The elements must be sorted.
@@ -45,6 +47,10 @@ class ElementTable {
 
   // The first element at or behind the key; end() if there is none.
   Place LowerBound(const ElementKey& key) const;
+  // The same, or a place at kUnread. That serves only for IsAt, ReadyFor and PutAt.
+  Place Find(const ElementKey& key) const;
+  // Reads what a PutAt at an unread place needs, and returns the place for it.
+  Place ReadyFor(Place place, const Element& element) const;
   Place end() const { return {blocks_.end(), 0}; }
   // `place` is not the end.
   Place After(Place place) const;
@@ -66,9 +72,9 @@ class ElementTable {
 
   // With a `file`, the table is the newest version in that file, and keeps its accounts.
   void Put(const ElementKey& key, std::string_view data, PageFile* file = nullptr) {
-    PutAt(LowerBound(key), key, data, file);
+    PutAt(Find(key), key, data, file);
   }
-  // `place` is the key's LowerBound.
+  // `place` is from Find or LowerBound.
   void PutAt(Place place, const ElementKey& key, std::string_view data, PageFile* file = nullptr);
   // False if the element is not there.
   bool Erase(const ElementKey& key, PageFile* file = nullptr);
@@ -96,6 +102,7 @@ class ElementTable {
 
  private:
   size_t most_block_bytes() const { return blocks_.shape().block_bytes; }
+  Place LowerBoundIn(BlockList::Spot spot, const ElementKey& key) const;
   bool Read(Reader* reader, bool checks);
   void Exchange(BlockList::Spot spot, std::string fresh) { blocks_.Replace(spot, {&fresh, 1}); }
   // Calls change(), which may add and remove nodes.

@@ -70,8 +70,10 @@ Element Elements::At(ElementKind kind, ElementTable::Place place) const {
   if (likely && found.key == key) {
     located.place = *likely;
   } else {
-    located.place = table->LowerBound(key);
-    if (located.place == table->end()) return located;
+    located.place = table->Find(key);
+    if (located.place.index == ElementTable::kUnread || located.place == table->end()) {
+      return located;
+    }
     found = table->At(located.place);
   }
   if (found.key != key) return located;
@@ -225,7 +227,7 @@ void Elements::Restore(const Summary& summary) {
 
 void Elements::Store(const Located& old, const Element& element, std::string_view data,
                      PageFile* file) {
-  const auto& [kind, key, place, before, old_data] = old;
+  const auto& [kind, key, found_at, before, old_data] = old;
   Group* group = FindGroup(kind);
   if (group == nullptr) {
     if (element.empty()) return;
@@ -234,6 +236,9 @@ void Elements::Store(const Located& old, const Element& element, std::string_vie
     group = &*groups_.insert(behind, {.kind = kind, .table = ElementTable({}, shape_)});
   }
   const bool exists = !before.empty();
+  // No page may interrupt the change of the table once a derived order has changed.
+  const bool must_read = found_at.index == ElementTable::kUnread && !element.empty();
+  const auto place = must_read ? group->table.ReadyFor(found_at, {key, data}) : found_at;
   if (exists) Forget(group, key, before);
   if (kind == ElementKind::kSortedSet) MoveScore(key.rest, before, element, file);
   if (kind == ElementKind::kHash && (deadlines_ || DeadlineOf(element) != 0))

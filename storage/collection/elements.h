@@ -73,7 +73,7 @@ class Elements {
   struct Located {
     ElementKind kind;
     ElementKey key;
-    ElementTable::Place place = {};  // the key's LowerBound
+    ElementTable::Place place = {};  // from ElementTable::Find
     Element element = {};            // empty if it is not there
     std::string_view data = {};      // its bytes
   };

@@ -9,10 +9,10 @@
 namespace cartwheel {
 namespace {
 
-BlockNode::FirstRest ShortRestOf(const BlockNode& node) {
-  const auto [bytes, is_whole] = node.first_rest();
-  constexpr size_t kMost = BlockNode::FirstRest::kMostBytes;
-  return {bytes.substr(0, kMost), is_whole && bytes.size() <= kMost};
+// A node with additions counts for its base, too. Its contents, if present, count in the cache.
+size_t UnsavedWeight(const BlockNode& node) {
+  if (node.additions == nullptr) return node.Weight();
+  return sizeof(BlockNode) + sizeof(Additions) + node.additions->elements.size();
 }
 
 // Only among equal orders does a search need more than those.
@@ -37,19 +37,34 @@ void PageCache::Add(BlockNode* node) {
   bytes_ -= node->Weight();
 }
 
-bool PageCache::Load(BlockNode* node) {
-  if (source_ == nullptr) return false;
-  PageFile& file = *node->file;
-  const auto bytes = source_->ReadPage(file.position(), node->page);
-  if (bytes && node->level > 0) node->shelf = file.LoadShelf(*bytes, node->level);
-  if (!bytes || (node->level > 0 && node->shelf.empty())) {
-    file.NoteLostPage();
-    return false;
+std::optional<std::string_view> PageCache::Read(const BlockNode& node, std::string* room) {
+  if (!node.is_absent) return node.block;
+  if (const Additions* const additions = node.additions.get()) {
+    const auto base = additions->base
+                          ? Read(*additions->base, room)
+                          : source_->ReadPage(node.file->position(), additions->base_page);
+    if (base) return *room = additions->AppliedTo(*base);
+    if (node.file == nullptr) return std::nullopt;
+    // The checkpoint may have put the node's own page in the place of its base.
   }
-  // The room spares a second copy if a write follows.
-  constexpr size_t kRoomBytes = 128;
+  const auto bytes = source_->ReadPage(node.file->position(), node.page);
+  if (!bytes) node.file->NoteLostPage();
+  return bytes;
+}
+
+bool PageCache::Load(BlockNode* node) {
   std::string block;
-  if (node->level == 0) {
+  const auto bytes = source_ != nullptr ? Read(*node, &block) : std::nullopt;
+  if (!bytes) return false;
+  if (node->level > 0) {
+    node->shelf = node->file->LoadShelf(*bytes, node->level);
+    if (node->shelf.empty()) {
+      node->file->NoteLostPage();
+      return false;
+    }
+  } else if (block.empty()) {
+    // The room spares a second copy if a write follows.
+    constexpr size_t kRoomBytes = 128;
     block.reserve(bytes->size() + kRoomBytes);
     block.append(*bytes);
   }
@@ -68,12 +83,8 @@ bool PageCache::Evict(BlockNode* node) {
   };
   if (!node->in_cache || node->pins > 0 || !std::ranges::all_of(node->shelf, may_go)) return false;
   Remove(node);
-  const auto [rest, is_whole] = ShortRestOf(*node);
-  std::string(rest).swap(node->block);
-  std::vector<Held>().swap(node->shelf);
-  node->has_whole_rest = is_whole;
-  node->is_absent = true;
-  node->file->NoteAbsent();
+  node->BecomeAbsent(*node);
+  if (node->file != nullptr) node->file->NoteAbsent();
   return true;
 }
 
@@ -91,7 +102,9 @@ void PageCache::Trim(uint64_t most_bytes) {
 
 void PageCache::Settle(const PageChanges& changes) {
   for (const PageChanges::Page& page : changes.pages) {
-    if (page.node->file != nullptr && page.node->page == page.number) Add(page.node.get());
+    BlockNode* const node = page.node.get();
+    if (node->file == nullptr || node->page != page.number) continue;
+    page.additions != nullptr ? node->additions.reset() : Add(node);
   }
 }
 
@@ -142,21 +155,56 @@ void PageFile::NoteLostPage() {
   if (!std::exchange(has_lost_page_, true)) cache_->lost_.push_back(weak_from_this());
 }
 
-void PageFile::NoteAdded(BlockNode* node) {
-  if (node->cache == nullptr) node->cache = cache_;
-  unsaved_bytes_ += node->Weight();
+void PageFile::NoteAdded(const Held& held) {
+  BlockNode& node = *held.node;
+  if (node.cache == nullptr) node.cache = cache_;
+  if (node.HasUnsavedAdditions() && node.additions->base->file.get() == this) {
+    ++node.additions->base->heirs;
+  } else if (!node.IsPlain()) {
+    // It comes from an older version. If it is a page, its heir is about to end that.
+    PageReader::Open(held);
+    if (node.file == nullptr) DropAdditions(&node);
+  }
+  unsaved_bytes_ += node.file != nullptr ? node.Weight() : UnsavedWeight(node);
 }
 
 void PageFile::NoteReplaced(const Held& held) {
   BlockNode& node = *held.node;
-  if (node.file == nullptr) {
-    unsaved_bytes_ -= std::min<uint64_t>(unsaved_bytes_, node.Weight());
-    return;
+  if (node.file != nullptr) {
+    if (node.heirs > 0) return node.DropTags();
+    PageReader::Open(held);
+    return EndPage(&node);
   }
+  unsaved_bytes_ -= std::min<uint64_t>(unsaved_bytes_, UnsavedWeight(node));
+  if (!node.HasUnsavedAdditions()) return;
+  if (uint8_t& heirs = node.additions->base->heirs; heirs > 1) return void(--heirs);
   PageReader::Open(held);
-  changes_.dead.push_back(node.page);
-  cache_->Remove(&node);
-  node.file.reset();
+  EndBase(held.node);
+  DropAdditions(&node);
+}
+
+void PageFile::EndPage(BlockNode* node) {
+  changes_.dead.push_back(node->page);
+  DropAdditions(node);
+  node->heirs = 0;
+  node->file.reset();
+}
+
+void PageFile::EndBase(const std::shared_ptr<BlockNode>& node) {
+  Additions& additions = *node->additions;
+  const std::shared_ptr<BlockNode> base = std::move(additions.base);
+  // A lost page has interrupted the file's accounts. This node's page is then lost as well.
+  if (base->file.get() != this || additions.are_in_base) return;
+  additions.base_page = base->page;
+  EndPage(base.get());
+  if (base->is_absent && base.use_count() > 1) {
+    base->additions = std::make_shared<Additions>(Additions{node, 0, additions.elements, true});
+  }
+}
+
+void PageFile::DropAdditions(BlockNode* node) {
+  cache_->Remove(node);
+  node->additions.reset();
 }
 
 void PageFile::BeginSave(uint64_t next_page) {
@@ -169,21 +217,29 @@ PageChanges PageFile::EndSave() {
   return std::exchange(changes_, {});
 }
 
+void PageFile::SavePage(const Held& held, size_t level) {
+  BlockNode& node = *held.node;
+  if (node.additions != nullptr) {
+    EndBase(held.node);
+    if (!node.is_absent) DropAdditions(&node);
+  }
+  std::string shelf = SaveShelf(node.shelf, level);
+  if (node.cache == nullptr) node.cache = cache_;
+  node.file = shared_from_this();
+  node.page = end_++;
+  node.level = static_cast<uint8_t>(level);
+  if (node.is_absent) NoteAbsent();
+  changes_.pages.push_back({node.page, held.node, std::move(shelf), node.additions});
+}
+
 std::string PageFile::SaveShelf(std::span<const Held> shelf, size_t level) {
   std::string bytes;
   for (size_t index = 0; index < shelf.size(); ++index) {
     const Held& held = shelf[index];
-    BlockNode& node = *held.node;
-    if (node.file == nullptr) {
-      std::string below = SaveShelf(node.shelf, level - 1);
-      node.cache = cache_;
-      node.file = shared_from_this();
-      node.page = end_++;
-      node.level = static_cast<uint8_t>(level - 1);
-      changes_.pages.push_back({node.page, held.node, std::move(below)});
-    }
+    const BlockNode& node = *held.node;
+    if (node.file == nullptr) SavePage(held, level - 1);
     CHECK(node.file.get() == this);
-    const auto rest = SharesOrder(shelf, index) ? ShortRestOf(node) : BlockNode::FirstRest();
+    const auto rest = SharesOrder(shelf, index) ? node.short_rest() : BlockNode::FirstRest();
     Writer out(&bytes);
     out.Varint(node.page);
     out.Fixed64(held.first_order);

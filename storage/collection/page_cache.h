@@ -5,6 +5,8 @@
 // - Each page has at most one node in memory, which all versions share.
 // - A node is a page only while the key's newest version has it. When a write replaces it, the
 //   node keeps its contents and becomes a plain one. Only then may the page be deleted.
+// - A page also stays while the newest version has additions to it. Then old versions read it as
+//   the node with the additions, less those (storage/collection/additions.h).
 // - If the whole collection is replaced, its pages stay until no node refers to their file.
 //
 // The loop's thread.
@@ -51,7 +53,10 @@ struct PageChanges {
     uint64_t number = 0;
     std::shared_ptr<BlockNode> node;
     std::string shelf;  // encoded; empty for a block
+    // If set, the writer makes the page of these and their base page.
+    std::shared_ptr<const Additions> additions = {};
 
+    // Without additions.
     std::string_view bytes() const { return shelf.empty() ? node->block : shelf; }
   };
   uint64_t first_new = 0;   // no earlier checkpoint has used this number
@@ -71,6 +76,12 @@ class PageCache : public std::enable_shared_from_this<PageCache> {
   // A hint and another copy of its key may share blocks. No block may become a page of both.
   void set_has_hints(bool has) { has_hints_ = has; }
   bool has_hints() const { return has_hints_; }
+  // A checkpoint may write several times the memory of its additions, so they need a roomy disk.
+  void set_takes_additions(bool takes) { takes_additions_ = takes; }
+  bool takes_additions() const { return takes_additions_; }
+  // While memory is tight, even a present page takes additions instead of being copied.
+  void set_tight(bool is_tight) { is_tight_ = is_tight; }
+  bool is_tight() const { return is_tight_; }
   // The engine is gone. No page can be read from now on.
   void Close() { source_ = nullptr; }
 
@@ -98,12 +109,16 @@ class PageCache : public std::enable_shared_from_this<PageCache> {
   friend PageFile;
   friend PageReader;
   void Add(BlockNode* node);
+  // The node's bytes, which may lie in `room`. Nothing if a page is lost.
+  std::optional<std::string_view> Read(const BlockNode& node, std::string* room);
 
   PageSource* source_;
   const BlockShape shape_;
   PageReader* reader_ = nullptr;
   size_t pausing_readers_ = 0;
   bool has_hints_ = false;
+  bool takes_additions_ = true;
+  bool is_tight_ = false;
   std::list<BlockNode*> nodes_;  // Trim takes the first, and gives a used one another turn
   uint64_t bytes_ = 0;
   size_t loads_ = 0;  // since the last Trim
@@ -140,8 +155,9 @@ class PageFile : public std::enable_shared_from_this<PageFile> {
   // --- writes
   // The weight of the nodes that the next checkpoint must write.
   uint64_t unsaved_bytes() const { return unsaved_bytes_; }
-  // The key's newest version has gained the node, or has it no more.
-  void NoteAdded(BlockNode* node);
+  // The key's newest version has gained the node, or has it no more. A node with additions must
+  // come before the one that it replaces goes.
+  void NoteAdded(const Held& held);
   void NoteReplaced(const Held& held);
 
   // --- checkpoints
@@ -156,6 +172,13 @@ class PageFile : public std::enable_shared_from_this<PageFile> {
 
  private:
   void Begin(uint64_t first);
+  // The node is a page no more. The next checkpoint deletes that page.
+  void EndPage(BlockNode* node);
+  // Ends the page that the node adds to.
+  void EndBase(const std::shared_ptr<BlockNode>& node);
+  // The node is present, and needs its additions no more.
+  void DropAdditions(BlockNode* node);
+  void SavePage(const Held& held, size_t level);
 
   const std::shared_ptr<PageCache> cache_;
   const Position position_;

@@ -53,7 +53,8 @@ void PageReader::Unpin() {
   if (reader->pauses()) reader->Pin(held);
   if (!node.is_absent) return;
   if (reader->is_cancelled_) reader->Miss();
-  if (reader->if_cold_ != IfCold::kRead && node.file->IsCold(node.page)) {
+  const auto [file, page] = node.source();
+  if (reader->if_cold_ != IfCold::kRead && file != nullptr && file->IsCold(page)) {
     reader->AwaitPage(node, neighbours);
   }
   // Other work may have read it meanwhile.
@@ -63,13 +64,15 @@ void PageReader::Unpin() {
 void PageReader::AwaitPage(const BlockNode& node, std::span<const Held> neighbours) {
   // A look-up needs a page or two in each table. Work that needs more probably walks.
   constexpr uint64_t kWaitsOfALookUp = 6;
-  wanted_.push_back(node.file->StretchOf(node.page));
+  const auto want = [this](const BlockNode& wanted) {
+    const auto [file, page] = wanted.source();
+    if (file != nullptr) wanted_.push_back(file->StretchOf(page));
+  };
+  want(node);
   if (!pauses()) Miss();
   if (++waits_ <= kWaitsOfALookUp) neighbours = {};
   for (const Held& other : neighbours) {
-    if (other.node->is_absent && other.node.get() != &node) {
-      wanted_.push_back(node.file->StretchOf(other.node->page));
-    }
+    if (other.node.get() != &node) want(*other.node);
   }
   const uint64_t ticket = cache_->ReadAhead(TakeWanted());
   awaits_page_ = true;

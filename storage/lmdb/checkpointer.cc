@@ -246,7 +246,8 @@ Result<void> Checkpointer::WritePages(const CheckpointJob& job) {
     uint64_t bytes = 0;
     size_t count = 0;
     while (count < left.size() && count < options_.batch_records && bytes < kBatchBytes) {
-      bytes += left[count++].page->bytes().size();
+      const PageChanges::Page& page = *left[count++].page;
+      bytes += page.additions != nullptr ? ElementBlock::kMostBytes : page.bytes().size();
     }
     auto done = WriteOne([&] {
       return tree_->WritePages(left.first(count), job.next_page, options_.before_commit);

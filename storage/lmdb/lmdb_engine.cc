@@ -322,6 +322,7 @@ Result<void> LmdbEngine::RollLog() {
 void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
   auto retired = layers_.Freeze();
   limits_ = LimitsNow();
+  layers_.page_cache()->set_takes_additions(IsRoomy(options_.dir));
   frozen_last_ = log_->last_sequence();
   frozen_since_ = last_flush_ = Clock::now();
   frozen_flushes_ = swept_flushes_;

@@ -104,6 +104,7 @@ void OpenRecords::EndTurn(ObjectBuffer* buffer) {
   const uint64_t room = RoomBeside(bytes_);
   const uint64_t borrowed = Borrowed(unsaved_bytes_) + Borrowed(saving_bytes_);
   pages_->Trim(room - std::min(borrowed, room - room / 8));
+  pages_->set_tight(bytes() > most_bytes_ - most_bytes_ / 8);
 }
 
 void OpenRecords::Shrink(ObjectBuffer* buffer) {

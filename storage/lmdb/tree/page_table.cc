@@ -65,8 +65,28 @@ int PageTable::Open(MDB_txn* txn, MDB_dbi meta, uint64_t* next_page, bool* has_l
 }
 
 int PageTable::Put(MDB_txn* txn, const Position& position, const PageChanges::Page& page) const {
-  const Key key = KeyOf(position, page.number, ChecksumOfPage(page.number, page.bytes()));
-  return PutRow(txn, pages_, {key.data(), key.size()}, page.bytes());
+  std::string made;
+  if (page.additions != nullptr) {
+    if (const int error = Make(txn, position, *page.additions, &made); error != 0) return error;
+  }
+  const std::string_view bytes = page.additions != nullptr ? made : page.bytes();
+  // The damage of a base passes to the new page, where a read or the scrub finds it.
+  const uint32_t checksum = ChecksumOfPage(page.number, bytes) + (bytes.empty() ? 1 : 0);
+  const Key key = KeyOf(position, page.number, checksum);
+  return PutRow(txn, pages_, {key.data(), key.size()}, bytes);
+}
+
+int PageTable::Make(MDB_txn* txn, const Position& position, const Additions& additions,
+                    std::string* page) const {
+  MDB_cursor* opened = nullptr;
+  int error = mdb_cursor_open(txn, pages_, &opened);
+  const OwnedCursor closes(opened);
+  Cursor cursor(opened, position);
+  if (error == 0) error = cursor.Seek(additions.base_page);
+  if (error == 0 && cursor.number() == additions.base_page && cursor.IsIntact()) {
+    *page = additions.AppliedTo(cursor.bytes());
+  }
+  return error == MDB_NOTFOUND ? 0 : error;
 }
 
 int PageTable::PutNextPage(MDB_txn* txn, uint64_t next_page) const {

@@ -20,6 +20,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "storage/collection/page_cache.h"
@@ -72,6 +73,10 @@ class PageTable {
               const PageChanges* changes) const;
 
  private:
+  // Leaves `page` empty if the base is damaged.
+  int Make(MDB_txn* txn, const Position& position, const Additions& additions,
+           std::string* page) const;
+
   MDB_dbi pages_ = 0;
   MDB_dbi loose_ = 0;
   MDB_dbi meta_ = 0;

@@ -22,7 +22,8 @@ std::optional<OpenRecord> SimPages::Reopen(const Position& position) {
 void SimPages::EndTurn(Open* open) {
   if (!random_.Chance(1, 8)) return;
   frozen_.empty() ? BeginCheckpoint(open) : EndCheckpoint(*open);
-  if (random_.Chance(1, 2)) cache_->Trim(0);
+  cache_->set_tight(random_.Chance(1, 2));
+  if (cache_->is_tight()) cache_->Trim(0);
   std::erase_if(*open, [this](const auto& entry) {
     return heads_.contains(entry.first) && random_.Chance(1, 8) &&
            entry.second.object.elements->DropPages();
@@ -40,7 +41,12 @@ void SimPages::BeginCheckpoint(Open* open) {
 void SimPages::EndCheckpoint(const Open& open) {
   for (const auto& [position, changes] : frozen_) {
     auto& pages = pages_[position];
-    for (const PageChanges::Page& page : changes.pages) pages[page.number] = page.bytes();
+    for (const PageChanges::Page& page : changes.pages) {
+      const Additions* const additions = page.additions.get();
+      pages[page.number] = additions != nullptr
+                               ? additions->AppliedTo(pages.at(additions->base_page))
+                               : std::string(page.bytes());
+    }
     for (const uint64_t page : changes.dead) CHECK(pages.erase(page) == 1);
     cache_->Settle(changes);
   }

@@ -14,6 +14,7 @@
 #include "storage/collection/block_remains.h"
 #include "storage/collection/paged_record.h"
 #include "storage/lmdb/tree/tree_reader.h"
+#include "tests/unit/storage/collection/open_hash.h"
 #include "tests/unit/storage/collection/scores.h"
 #include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
@@ -97,6 +98,16 @@ class PagedCollectionsTest : public LmdbEngineTest {
       Settle(engine->get());
     }
     FAIL() << "the sweep does not end";
+  }
+
+  // Changes the first byte of the text, wherever the tree has it.
+  void Damage(const std::string& text) {
+    std::fstream tree(directory_.path() + "/" + kTreeName,
+                      std::ios::binary | std::ios::in | std::ios::out);
+    const std::string bytes{std::istreambuf_iterator<char>(tree), {}};
+    for (size_t at = 0; (at = bytes.find(text, at)) != std::string::npos; ++at) {
+      tree.seekp(static_cast<std::streamoff>(at)).put('!');
+    }
   }
 
   Random random_{1};
@@ -202,14 +213,7 @@ TEST_F(PagedCollectionsTest, ACrashBeforeAnyTransactionLosesNothing) {
 TEST_F(PagedCollectionsTest, ADamagedPageInterruptsItsReadersAndSparesTheOtherElements) {
   Change(OpenPaging(Options()).get(), "big", 5000, 1'000'000);
   const std::string name = models_["big"].rbegin()->first;
-  {
-    std::fstream tree(directory_.path() + "/" + kTreeName,
-                      std::ios::binary | std::ios::in | std::ios::out);
-    const std::string bytes{std::istreambuf_iterator<char>(tree), {}};
-    for (size_t at = 0; (at = bytes.find(name, at)) != std::string::npos; ++at) {
-      tree.seekp(static_cast<std::streamoff>(at)).put('!');
-    }
-  }
+  Damage(name);
   const auto engine = OpenPaging(Options());
   OpenRecord record = Load(engine.get(), "big");
   for (uint64_t page = FileOf(record)->CheckSome(0); page != 0;)
@@ -225,6 +229,37 @@ TEST_F(PagedCollectionsTest, ADamagedPageInterruptsItsReadersAndSparesTheOtherEl
   EXPECT_FALSE(rest.contains(name));
   EXPECT_LT(models_["big"].size() - rest.size(), 200U);
   ExpectScores(record.object, rest);
+}
+
+TEST_F(PagedCollectionsTest, ACheckpointPassesTheDamageOfAPageToTheOneWithItsAdditions) {
+  LmdbOptions options = Options();
+  options.open_bytes = 20'000;
+  const auto engine = OpenPaging(options);
+  uint64_t version = 0;
+  const auto add = [&](int count, std::string_view value) {
+    OpenHash hash(engine.get(), "big");
+    for (; count > 0; --count) {
+      ++version;
+      hash.Change(version, std::to_string(version), value);
+    }
+    Store(engine.get(), hash.record());
+    Settle(engine.get());
+  };
+  add(1000, "an old value");
+  const OpenRecord record = Load(engine.get(), "big");
+  const auto [all, none] =
+      BlockList::Compare(record.object.elements->Find(ElementKind::kHash)->blocks(), {});
+  for (const Held* const held : all.blocks) {
+    PageReader::Open(*held);
+    ASSERT_TRUE(cache_->Evict(held->node.get()));
+  }
+  Damage("an old value");
+  add(1, "new");
+
+  PageFile* const file = FileOf(record);
+  EXPECT_FALSE(file->has_lost_page());
+  file->CheckSome(file->end() - 1);
+  EXPECT_TRUE(file->has_lost_page());
 }
 
 TEST(BlockRemains, ALargeListGoesInSteps) {
