@@ -130,7 +130,7 @@ MUTANTS = [
      "  if (context_->catch_up.may_have_lost()) ForgetUnsynced();\n", "", CLUSTER),
     ("a joiner that lost a record is not behind", "cluster/node/node_finish.cc",
      "!context.Holds(slot, context.self())", "!context.Replicates(slot, context.self())",
-     ("cartwheel-sim", "--cold", "--seed", "1019686", "--seconds", "5")),
+     ("unit_simulation",)),
     ("a later attempt is taken by the clock", "storage/object.cc",
      "(twin.attempt == replaced->attempt && sibling.NewerThan(twin))", "sibling.NewerThan(twin)",
      STORAGE),

@@ -67,11 +67,8 @@ add_test(NAME simulation_gate_without_ticket
 # A read and a needless patch wait for the same version. The read must get that version.
 add_test(NAME simulation_read_beside_patch
          COMMAND cartwheel-sim --no-runs --cold --seed 1019104 --seconds 5)
-# A joiner loses a record that it has fetched. It must stay behind when reads switch to it.
-add_test(NAME simulation_joiner_loses_record
-         COMMAND cartwheel-sim --no-runs --cold --seed 1019686 --seconds 5)
 list(APPEND simulation_tests simulation_cold simulation_gate_without_ticket
-     simulation_read_beside_patch simulation_joiner_loses_record)
+     simulation_read_beside_patch)
 # Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
         nothing-repaired half-a-batch not-confirmed nobody-woken)
