@@ -219,16 +219,13 @@ PageChanges PageFile::EndSave() {
 
 void PageFile::SavePage(const Held& held, size_t level) {
   BlockNode& node = *held.node;
-  if (node.additions != nullptr) {
-    EndBase(held.node);
-    if (!node.is_absent) DropAdditions(&node);
-  }
+  if (node.additions != nullptr) EndBase(held.node);
   std::string shelf = SaveShelf(node.shelf, level);
   if (node.cache == nullptr) node.cache = cache_;
   node.file = shared_from_this();
   node.page = end_++;
   node.level = static_cast<uint8_t>(level);
-  if (node.is_absent) NoteAbsent();
+  if (node.additions != nullptr) NoteAbsent();
   changes_.pages.push_back({node.page, held.node, std::move(shelf), node.additions});
 }
 

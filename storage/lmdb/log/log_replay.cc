@@ -93,6 +93,7 @@ Result<ReplayReport> Replay::Run() {
   }
   // Nothing has left the node that depends on an unfinished group.
   if (group_) {
+    if (cut_) report_.cut = Describe(group_->begin);
     cut_ = group_->begin;
     expected_ = group_->sequence;
   }

@@ -72,6 +72,11 @@ void PageGuard::ReadAhead(std::string_view bytes) {
   }
 }
 
+void PageGuard::AskFor(std::string_view bytes) {
+  const size_t before = reinterpret_cast<uintptr_t>(bytes.data()) % kPageBytes;
+  madvise(const_cast<char*>(bytes.data()) - before, bytes.size() + before, MADV_WILLNEED);
+}
+
 void PageGuard::Touch(std::string_view bytes) {
   const volatile char* const at = bytes.data();
   for (size_t i = 0; i < bytes.size(); i += kPageBytes) (void)at[i];

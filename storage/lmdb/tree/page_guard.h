@@ -38,6 +38,8 @@ class PageGuard {
   // Reads all pages from the disk at once. LMDB's map would read them one by one. The bytes may be
   // gone by now. This pays only for large values.
   static void ReadAhead(std::string_view bytes);
+  // Has the disk begin to read a small value, and does not wait.
+  static void AskFor(std::string_view bytes);
 
  private:
   // The jump may have left the signals blocked: ThreadSanitizer installs handlers that block all.

@@ -67,7 +67,10 @@ int PageTable::Open(MDB_txn* txn, MDB_dbi meta, uint64_t* next_page, bool* has_l
 int PageTable::Put(MDB_txn* txn, const Position& position, const PageChanges::Page& page) const {
   std::string made;
   if (page.additions != nullptr) {
-    if (const int error = Make(txn, position, *page.additions, &made); error != 0) return error;
+    const int error = WithBase(txn, position, *page.additions, [&](const Cursor& base) {
+      if (base.IsIntact()) made = page.additions->AppliedTo(base.bytes());
+    });
+    if (error != 0) return error;
   }
   const std::string_view bytes = page.additions != nullptr ? made : page.bytes();
   // The damage of a base passes to the new page, where a read or the scrub finds it.
@@ -76,17 +79,23 @@ int PageTable::Put(MDB_txn* txn, const Position& position, const PageChanges::Pa
   return PutRow(txn, pages_, {key.data(), key.size()}, bytes);
 }
 
-int PageTable::Make(MDB_txn* txn, const Position& position, const Additions& additions,
-                    std::string* page) const {
+template <typename Use>
+int PageTable::WithBase(MDB_txn* txn, const Position& position, const Additions& additions,
+                        const Use& use) const {
   MDB_cursor* opened = nullptr;
   int error = mdb_cursor_open(txn, pages_, &opened);
   const OwnedCursor closes(opened);
   Cursor cursor(opened, position);
   if (error == 0) error = cursor.Seek(additions.base_page);
-  if (error == 0 && cursor.number() == additions.base_page && cursor.IsIntact()) {
-    *page = additions.AppliedTo(cursor.bytes());
-  }
+  if (error == 0 && cursor.number() == additions.base_page) use(cursor);
   return error == MDB_NOTFOUND ? 0 : error;
+}
+
+int PageTable::ReadAhead(MDB_txn* txn, const Position& position,
+                         const PageChanges::Page& page) const {
+  if (page.additions == nullptr) return 0;
+  return WithBase(txn, position, *page.additions,
+                  [](const Cursor& base) { PageGuard::AskFor(base.bytes()); });
 }
 
 int PageTable::PutNextPage(MDB_txn* txn, uint64_t next_page) const {

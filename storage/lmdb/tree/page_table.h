@@ -20,7 +20,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <string>
 #include <string_view>
 
 #include "storage/collection/page_cache.h"
@@ -62,6 +61,8 @@ class PageTable {
   MDB_dbi pages() const { return pages_; }
   MDB_dbi loose() const { return loose_; }
 
+  // Has the disk begin to read what Put will need.
+  int ReadAhead(MDB_txn* txn, const Position& position, const PageChanges::Page& page) const;
   int Put(MDB_txn* txn, const Position& position, const PageChanges::Page& page) const;
   int PutNextPage(MDB_txn* txn, uint64_t next_page) const;
   int SetLoose(MDB_txn* txn, const Position& position, bool is_loose) const;
@@ -73,9 +74,10 @@ class PageTable {
               const PageChanges* changes) const;
 
  private:
-  // Leaves `page` empty if the base is damaged.
-  int Make(MDB_txn* txn, const Position& position, const Additions& additions,
-           std::string* page) const;
+  // Calls use(const Cursor&), unless the base is missing.
+  template <typename Use>
+  int WithBase(MDB_txn* txn, const Position& position, const Additions& additions,
+               const Use& use) const;
 
   MDB_dbi pages_ = 0;
   MDB_dbi loose_ = 0;

@@ -99,6 +99,9 @@ Result<Tree::BatchOutcome> Tree::WritePages(std::span<const NewPage> pages, uint
   tree.has_loose = true;
   return tree.WriteBeside(tree.due_state, [&](MDB_txn* txn) {
     int error = tree.pages.PutNextPage(txn, next_page);
+    for (const auto& [position, page] : pages) {
+      if (error == 0) error = tree.pages.ReadAhead(txn, position, *page);
+    }
     for (size_t i = 0; i < pages.size() && error == 0; ++i) {
       const Position& position = pages[i].position;
       if (i == 0 || pages[i - 1].position != position) {
