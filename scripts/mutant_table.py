@@ -471,6 +471,8 @@ MUTANTS = [
      "    object->context.Subtract(minted);\n", "", COMMANDS),
     ("a journal takes back all but the first step", "storage/collection/journal.cc",
      "steps_.size() > mark.steps)", "steps_.size() > mark.steps + 1)", COMMANDS),
+    ("a node that was alone stays a home", "cluster/requests/home/home_duty.cc",
+     "std::ranges::none_of(members, is_other_home)", "true", ("unit_simulation",)),
     ("a turn is no group", "storage/lmdb/lmdb_engine.cc", "  log_->BeginGroup();\n", "", STORAGE),
     ("an old version shows a page's additions", "storage/collection/page_cache.cc",
      "base->is_absent && base.use_count() > 1", "false", STORAGE),

@@ -8,6 +8,7 @@
 // write, and no fallback keeps hints for it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -38,6 +39,11 @@ class Liveness {
   int64_t PatienceUs(NodeId peer) const;
 
   bool IsAlive(NodeId peer) const;
+  // Whether the node has peers, and all of them are down.
+  bool IsAlone() const {
+    const auto is_down = [](const Peer& peer) { return peer.suspect || peer.silent; };
+    return !peers_.empty() && std::ranges::all_of(peers_, is_down);
+  }
   // When the peer's last message arrived.
   int64_t HeardUs(NodeId peer) const;
   // It is alive and does not stall.

@@ -164,6 +164,9 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
     if constexpr (kTellsPlacement<Message>) {
       membership.SawPlacement(step.now, from, message.placement, step.effects);
     }
+    if constexpr (!std::is_same_v<Message, Ping> && !std::is_same_v<Message, Pong>) {
+      if (membership.ready()) duty.NoticePeers(step);
+    }
     On(step, from, message);
   });
   context.pulls.EndMessage();

@@ -25,6 +25,12 @@ void Hearsay::AskAbout(const NodeStep& step, NodeId member) {
   if (one.silent.empty()) Decide(member, 0);
 }
 
+void Hearsay::AskAnew(const NodeStep& step) {
+  for (const auto& [member, one] : std::exchange(cases_, {})) context_->homes.ForgetVerdict(member);
+  has_news_ = true;
+  FollowLiveness(step);
+}
+
 void Hearsay::Decide(NodeId member, NodeId hearer) {
   has_news_ = context_->homes.NoteVerdict(member, hearer) || has_news_;
 }

@@ -23,6 +23,8 @@ class Hearsay {
   // Asks now, unless a question is open. The member may still count as alive: a request is about
   // to time out, and the verdict should be ready by then.
   void AskAbout(const NodeStep& step, NodeId member);
+  // Drops all verdicts, and asks about each member that is down.
+  void AskAnew(const NodeStep& step);
   void OnRequest(const NodeStep& step, NodeId from, const ReachRequest& request);
   void OnResponse(const NodeStep& step, NodeId from, const ReachResponse& response);
   void OnPong(const NodeStep& step, NodeId from, const Pong& pong);

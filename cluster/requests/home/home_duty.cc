@@ -42,16 +42,39 @@ void HomeDuty::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {
   if (step.now.mono_us - counted_pong_us_ < timeout_us / 7) return;
   counted_pong_us_ = step.now.mono_us;
   if (++pongs_since_ping_ <= kLeastPongs) return;
-  state_ = DutyState::kOff;
-  next_us_ = step.now.mono_us;
-  pongs_since_ping_ = 0;
-  askers_.clear();
-  SetOffDuty(context_->self(), true);
+  GoOff(step);
   const Member& self = context_->options.self;
   step.effects->log.push_back(
       {LogLevel::kWarning,
        "no peer reaches this node at " + ToString({self.host, self.bus_port}) +
            ", so it is no home: check the firewall and the options `announce-*`"});
+}
+
+void HomeDuty::GoOff(const NodeStep& step) {
+  state_ = DutyState::kOff;
+  next_us_ = step.now.mono_us;
+  pongs_since_ping_ = 0;
+  askers_.clear();
+  SetOffDuty(context_->self(), true);
+}
+
+// The others have had homes of their own, unless they have only just started.
+void HomeDuty::EndSolitude(const NodeStep& step) {
+  was_alone_ = false;
+  if (state_ != DutyState::kOn || !context_->homes.AsksPeers() || context_->ring->n() == 1) return;
+  const std::vector<NodeId> members = context_->state->MemberIds();
+  const auto is_other_home = [this](NodeId node) {
+    return node != context_->self() && context_->liveness.IsAlive(node) &&
+           !context_->homes.IsOffDuty(node);
+  };
+  if (std::ranges::none_of(members, is_other_home)) return;
+  GoOff(step);
+  Announce(step, true);
+  coordinator_->hearsay().AskAnew(step);
+  for (const NodeId node : members) {
+    if (node == context_->self()) continue;
+    coordinator_->YieldRoundsTo(step, node, coordinator_->hand_over().last_round());
+  }
 }
 
 void HomeDuty::Leave(const NodeStep& step) {

@@ -4,6 +4,7 @@
 //   - A starting node announces its return. It begins when its peers have finished the rounds
 //     that they began in its place. It waits only briefly, so a peer passes a stuck round to it.
 //   - A node that no peer can dial goes off duty, and returns as a starting node does.
+//   - So does a node that was cut off from all peers, once it hears one again.
 // Programs that arrive meanwhile wait. During a network partition each side has a home of its own.
 #pragma once
 
@@ -32,9 +33,16 @@ class HomeDuty {
   void OnPing(NodeId from, const Ping& ping);
   void OnPong(const NodeStep& step, NodeId from, const Pong& pong);
 
+  // Before any message that could let a round run, and after a ping or a pong.
+  void NoticePeers(const NodeStep& step) {
+    if (was_alone_ && !context_->liveness.IsAlone()) EndSolitude(step);
+  }
+
   void Tick(const NodeStep& step);
   // At the end of each step.
   void Finish(const NodeStep& step) {
+    NoticePeers(step);
+    was_alone_ = context_->liveness.IsAlone();
     if (state_ != DutyState::kOn || !owed_.empty()) GoOn(step);
   }
   int64_t NextDeadline() const;
@@ -59,6 +67,8 @@ class HomeDuty {
 
   // A peer's message says whether the peer is off duty.
   void Note(NodeId peer, bool off_duty, const Stamp& stamp);
+  void GoOff(const NodeStep& step);
+  void EndSolitude(const NodeStep& step);
   void GoOn(const NodeStep& step);
   // Whether this node has finished its rounds in the peer's place.
   bool HasHandedBack(const NodeStep& step, Owed* owed);
@@ -72,6 +82,7 @@ class HomeDuty {
   NodeContext* context_;
   Coordinator* coordinator_;
   DutyState state_;
+  bool was_alone_ = false;
   int64_t deadline_us_ = 0;  // of kComes
   int64_t next_us_ = 0;
   int pongs_since_ping_ = 0;

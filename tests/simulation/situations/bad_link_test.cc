@@ -218,6 +218,39 @@ TEST(BadLinkAtLevelZero, MakesASecondHome) {
   EXPECT_GT(rivals.twice(), 0);
 }
 
+// The links return one by one, so the node has a quorum again before it hears the other home.
+TEST(EndOfAPartition, MakesNoSecondHomeOfTheNodeThatWasAlone) {
+  WorldOptions options = RingOf(3);
+  for (int round = 0; round < 18; ++round) {
+    SCOPED_TRACE(round);
+    ++options.seed;
+    SmallWorld ring(options);
+    Network& network = ring.world.network();
+    const int alone = round % 3;
+    const int late = (alone + 1 + round / 3 % 2) % 3;
+    const auto cut = [&](int other) {
+      network.Cut(alone, other, FaultKind::kTwoWayCut);
+      network.Cut(other, alone, FaultKind::kTwoWayCut);
+    };
+    cut(late);
+    cut(3 - alone - late);
+    ring.Run(4000 + round * 137 % 500);
+    Rivals rivals(&ring);
+    rivals.Play(1000);
+    network.Heal();
+    cut(late);
+    rivals.Play(round / 6 * 700);
+    network.Heal();
+    rivals.Play(2000);
+    const int64_t healed_us = ring.world.now_us();
+    rivals.Play(1000);
+    rivals.Finish();
+    EXPECT_EQ(rivals.twice(), 0);
+    EXPECT_LT(rivals.last_failed_us(), healed_us);
+    EXPECT_FALSE(ring.world.node(alone).VitalsOf(World::IdOf(alone)).catches_up);
+  }
+}
+
 class LostHome : public testing::TestWithParam<int> {
  protected:
   // How long the slot's last node waits for its first INCR after the home's end.
