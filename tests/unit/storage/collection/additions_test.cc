@@ -125,6 +125,15 @@ TEST_F(AdditionsTest, ANewElementReadsItsPageOnlyToDivideIt) {
   ExpectNoSparePage();
 }
 
+TEST_F(AdditionsTest, AnAddedElementIsFoundInItsAbsentBlock) {
+  for (int i = 0; i < 40; ++i) Put(&newest_, file_.get());
+  const ElementTable& table = newest_.table;
+  for (const auto& [order, data] : newest_.model) {
+    DropBlocks();
+    ASSERT_TRUE(table.IsAt(table.Find({order, "name"}), {order, "name"})) << order;
+  }
+}
+
 TEST_F(AdditionsTest, ATightDiskTakesNone) {
   cache_->set_takes_additions(false);
   for (int i = 0; i < 40; ++i) Put(&newest_, file_.get());
