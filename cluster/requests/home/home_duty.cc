@@ -68,13 +68,16 @@ void HomeDuty::EndSolitude(const NodeStep& step) {
            !context_->homes.IsOffDuty(node);
   };
   if (std::ranges::none_of(members, is_other_home)) return;
-  GoOff(step);
-  Announce(step, true);
+  state_ = DutyState::kYields;
+  coordinator_->Hold(step);
   coordinator_->hearsay().AskAnew(step);
+  // Rounds that have not run go to the next home. That must not begin before the others have ended.
+  SetOffDuty(context_->self(), true);
   for (const NodeId node : members) {
     if (node == context_->self()) continue;
     coordinator_->YieldRoundsTo(step, node, coordinator_->hand_over().last_round());
   }
+  SetOffDuty(context_->self(), false);
 }
 
 void HomeDuty::Leave(const NodeStep& step) {
@@ -187,6 +190,10 @@ void HomeDuty::GoOn(const NodeStep& step) {
   });
   if (state_ == DutyState::kLeaves && !coordinator_->HasRounds()) {
     state_ = DutyState::kLeft;
+    Announce(step, true);
+    coordinator_->GoOn(step);
+  } else if (state_ == DutyState::kYields && !coordinator_->HasRounds()) {
+    GoOff(step);
     Announce(step, true);
     coordinator_->GoOn(step);
   } else if (state_ == DutyState::kComes && (deaf_.empty() || step.now.mono_us >= deadline_us_)) {

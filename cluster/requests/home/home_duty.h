@@ -52,6 +52,7 @@ class HomeDuty {
     kOn,
     kOff,     // started, and waits for the peers' pings
     kComes,   // waits for the rounds of others
+    kYields,  // was alone, and waits for its own rounds
     kLeaves,  // waits for its own rounds
     kLeft,    // tells the others
   };

@@ -50,14 +50,14 @@ class Rivals {
   explicit Rivals(SmallWorld* ring) : ring_(*ring) {}
   static Key Counter() { return {0, "{tag}"}; }
 
-  void Play(int64_t ms) {
-    for (; ms > 0; ms -= kBeatMs) {
+  void Play(int64_t ms, int64_t beat_ms = kBeatMs) {
+    for (; ms > 0; ms -= beat_ms) {
       const std::string lock = Counter().bytes + std::to_string(++beats_);
       for (int node = 0; node < ring_.world.size(); ++node) {
         Begin(node, {"incr", Counter().bytes});
         Begin(node, {"setnx", lock, "mine"});
       }
-      ring_.Run(kBeatMs);
+      ring_.Run(beat_ms);
       Collect();
     }
   }
@@ -239,7 +239,7 @@ TEST(EndOfAPartition, MakesNoSecondHomeOfTheNodeThatWasAlone) {
     rivals.Play(1000);
     network.Heal();
     cut(late);
-    rivals.Play(round / 6 * 700);
+    rivals.Play(round / 6 * int64_t{700});
     network.Heal();
     rivals.Play(2000);
     const int64_t healed_us = ring.world.now_us();
@@ -248,6 +248,26 @@ TEST(EndOfAPartition, MakesNoSecondHomeOfTheNodeThatWasAlone) {
     EXPECT_EQ(rivals.twice(), 0);
     EXPECT_LT(rivals.last_failed_us(), healed_us);
     EXPECT_FALSE(ring.world.node(alone).VitalsOf(World::IdOf(alone)).catches_up);
+  }
+}
+
+// For a moment the node takes all peers for down, while they hear it. It may have writes under way.
+TEST(EndOfAPartition, MakesNoSecondHomeOfANodeThatOnlyLostItsConnections) {
+  WorldOptions options = RingOf(3);
+  for (size_t round = 0; round < 100; ++round) {
+    ++options.seed;
+    SmallWorld ring(options);
+    const int node = ListOf(ring.world, Rivals::Counter())[round % 5 == 0 ? 1 : 0];
+    Rivals rivals(&ring);
+    rivals.Play(10, 1);
+    for (const int step : {1, 2}) {
+      ring.world.network().HangUp(ring.world.now_us(), node, (node + step) % 3);
+    }
+    rivals.Play(40, 1);
+    rivals.Play(1000);
+    rivals.Finish();
+    EXPECT_EQ(rivals.twice(), 0) << round;
+    EXPECT_EQ(rivals.last_failed_us(), 0) << round;
   }
 }
 
