@@ -22,6 +22,7 @@ std::optional<std::string> CacheHistory::Violation() const {
     }
     for (const Write& later : writes) {
       if (later.began_us <= source->acknowledged_us + kClockStepUs) continue;
+      if (source->stays && source->is_only_a_hint && !later.stays) continue;
       if ((source->stays ? later.noted_us : later.binds_us) >= read.began_us) continue;
       return say(fmt::format("which was {} between {} and {} us",
                              later.left.empty() ? "deleted" : "overwritten", later.began_us,

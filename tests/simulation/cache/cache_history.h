@@ -22,6 +22,8 @@ struct CacheHistory {
     // it only with a key note.
     bool stays = false;
     int64_t noted_us = kNever;  // like binds_us, for the versions that stay
+    // No replica had it, so none could note it. It may return after a later version is evicted.
+    bool is_only_a_hint = false;
   };
   struct Read {
     int64_t began_us = 0;
