@@ -281,6 +281,11 @@ class Node:
         with open(self.log_path, encoding="utf-8", errors="replace") as log:
             return log.read()
 
+    def await_log(self, text, times=1):
+        """Returns the log once it has the text. A line may come later than its event shows."""
+        wait_until(lambda: self.log().count(text) >= times, lambda: f"'{text}' in:\n{self.log()}")
+        return self.log()
+
     def kill(self):
         """kill -9, as a crash."""
         if self.process is not None:

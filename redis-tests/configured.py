@@ -31,8 +31,9 @@ class Configured(unittest.TestCase):
     def log(self) -> str:
         return (self.folder / "log").read_text(encoding="utf-8", errors="replace")
 
-    def await_log(self, text: str) -> None:
+    def await_log(self, text: str) -> str:
         wait_until(lambda: text in self.log(), lambda: f"'{text}' in:\n{self.log()}")
+        return self.log()
 
     def connect(self) -> Connection:
         client = Connection(self.port, PATIENT_SECONDS)

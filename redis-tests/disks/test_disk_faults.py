@@ -126,7 +126,8 @@ class RotTest(unittest.TestCase):
                 self.assertEqual(status(connection)["records-set-aside"], 2)
                 self.assertEqual(status(connection)["leaf-sums-mended"], 0)
                 self.assertEqual(connection.call("GET", low), b"what was written to " + low.encode())
-            self.assertEqual(nodes.nodes[0].log().count("is damaged and set aside"), 2)
+            line = "is damaged and set aside"
+            self.assertEqual(nodes.nodes[0].await_log(line, 2).count(line), 2)
             self.settle(nodes, ("read", low))
 
     def settle(self, nodes, keys):

@@ -87,7 +87,7 @@ class LostControlFiles(unittest.TestCase):
             self.start(node, recover="yes")
             self.assertNotEqual(node.id(), old)
             self.assert_has_keys(node)
-        self.assertIn("`default` needs no password now", node.log())
+        node.await_log("`default` needs no password now")
         node.stop()
         self.start(node, recover="no")
         self.assertEqual(ask(node, "INCR", "counter"), 4)

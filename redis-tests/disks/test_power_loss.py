@@ -221,7 +221,8 @@ class PowerLossTest(unittest.TestCase):
             speed.at_most("seconds of writes that everysec lost",
                           killed - (self.first_lost or killed), WEAK_SECONDS)
             self.assertEqual(missing, [], "seed %d round %d" % (SEED, rounds))
-            self.assertEqual(node.log().count("acknowledged writes may be missing here"), rounds)
+            line = "acknowledged writes may be missing here"
+            self.assertEqual(node.await_log(line, rounds).count(line), rounds)
         print("everysec: %d rounds, %d writes acknowledged, %d sectors and sizes lost" % (
             rounds, model.count, lost))
 

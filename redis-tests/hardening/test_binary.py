@@ -43,6 +43,7 @@ class Protection(unittest.TestCase):
 
     def test_a_node_that_runs_as_root_says_so(self):
         with Cluster(1) as cluster:
+            cluster.nodes[0].stop()  # the log is whole then
             warned = "warning: this node runs as root" in cluster.nodes[0].log()
         self.assertEqual(warned, os.geteuid() == 0)
 

@@ -89,7 +89,7 @@ class StrangersTest(unittest.TestCase):
                     if first.log().count(line) > before:
                         break
                 connection.ask("DYN.PUT", "k", "", "v", "W", 3)
-            self.assertEqual(first.log().count(line), before + 1)
+            self.assertEqual(first.await_log(line, before + 1).count(line), before + 1)
 
     def test_connections_without_end_do_not_hold_up_the_ring(self):
         with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster, \

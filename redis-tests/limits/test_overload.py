@@ -163,7 +163,7 @@ class ClientsThatDoNotRead(unittest.TestCase):
             with self.fill(node):
                 wait_until(lambda: info(node, "stats", closed) == 1)
                 self.assertIsNone(self.greedy_line(node))
-            self.assertIn("past its limit", node.log())
+            node.await_log("past its limit")
             with node.connect() as other:
                 other.call("CONFIG", "SET", "client-output-buffer-limit", "normal 0 1mb 1")
                 with self.fill(node):
@@ -200,7 +200,7 @@ class PeersThatStandStill(unittest.TestCase):
                 most = write(3 * self.MOST_QUEUED // len(value))
             finally:
                 still.process.send_signal(signal.SIGCONT)
-            self.assertIn("its queue is full", writer.log())
+            writer.await_log("its queue is full")
             # Each queued write also keeps its delta, for a fallback. Allocations are rounded up.
             self.assertLess(most[0] - before[0], 2.75 * self.MOST_QUEUED)
             self.assertLess(most[1] - before[1], self.MOST_QUEUED / 8)

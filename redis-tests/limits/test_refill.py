@@ -40,12 +40,12 @@ class Refill(unittest.TestCase):
         uses = [self.client.call("OBJECT", "FREQ", key) for key in (0, 1)]
         self.restart(transfer_rate="1kb")
         wait_until(lambda: self.returning.status("keys-brought-back") > 0, self.returning.log)
-        self.assertIn("stop no node until that ends", self.returning.log())
+        self.returning.await_log("stop no node until that ends")
         self.assertTrue(pairs(self.client.call("DYN.HEALTH"))["not-safe-to-stop"])
         with self.returning.connect() as client:
             client.call("CONFIG", "SET", "transfer-rate", "64mb")
             self.wait()
-            self.assertIn(f"has got {KEYS} keys, and is done", self.returning.log())
+            self.returning.await_log(f"has got {KEYS} keys, and is done")
             self.assertEqual([self.client.call("OBJECT", "FREQ", key) for key in (0, 1)], uses)
             client.call("DYN.QUORUM", "R", 1)  # only this node's copies answer
             self.assertEqual([client.call("OBJECT", "FREQ", key) for key in (0, 1)], uses)
@@ -53,7 +53,7 @@ class Refill(unittest.TestCase):
     def test_a_smaller_node_takes_what_fits_and_evicts_nothing(self):
         self.restart(maxmemory="12mb")
         self.wait()
-        self.assertIn("has no room for more", self.returning.log())
+        self.returning.await_log("has no room for more")
         self.assertGreater(self.returning.status("keys-brought-back"), KEYS / 4)
         self.assertEqual([info(node, "evicted_keys") for node in self.cluster.nodes], [0, 0, 0])
 

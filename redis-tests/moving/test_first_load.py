@@ -41,10 +41,10 @@ class Loading(Configured):
                 "user default on nopass ~* +dbsize +del +info\n")
         client = self.start(conf)
         self.assertEqual(client.call("DEL", "0000001"), 1)
-        self.assertIn("loaded 5 keys", self.log())
+        self.await_log("loaded 5 keys")
         self.crash()
         self.assertEqual(self.start(conf).call("DBSIZE"), 4)
-        self.assertIn("other.rdb is not loaded", self.log())
+        self.await_log("other.rdb is not loaded")
 
     def test_a_load_resumes_after_a_kill_and_admits_nobody_meanwhile(self):
         self.put("dump.rdb", rdb_of(MANY))
@@ -63,7 +63,8 @@ class Loading(Configured):
                 self.process.send_signal(signal.SIGCONT)
                 time.sleep(0.002)
                 self.process.send_signal(signal.SIGSTOP)
-                return "still loading" in joiner.log() and mark.read_text()[:2] not in ("", "0 ")
+                return ("still loading" in joiner.log() and " %" in self.log() and
+                        mark.read_text()[:2] not in ("", "0 "))
             wait_until(has_marked, self.log, 3 * PATIENT_SECONDS)
             self.crash()
             self.assertIsInstance(refusal, ReplyError)
@@ -71,7 +72,7 @@ class Loading(Configured):
             self.assertRegex(self.log(), r"(checking|loading) .*dump.rdb: \d+ %")
             joiner.stop()
             self.assertEqual(self.start("").call("DBSIZE"), MANY)
-            self.assertRegex(self.log(), "the load resumes at offset [1-9]")
+            self.assertRegex(self.await_log("the load resumes"), "the load resumes at offset [1-9]")
             self.assertFalse(mark.exists())
 
     def test_a_founder_that_returns_to_another_ring_discards_its_load_and_joins(self):
@@ -96,7 +97,7 @@ class Loading(Configured):
             wait_until(lambda: other.ready(2), self.log)
             self.await_log("dump.rdb is not loaded")
             wait_until(lambda: self.connect().ask("KEYS", "*") == [b"theirs"], self.log)
-            self.assertIn("discards what it has loaded", self.log())
+            self.await_log("discards what it has loaded")
             self.assertTrue((self.data / "dump.rdb").exists())
             self.process.terminate()
             self.assertEqual(self.process.wait(PATIENT_SECONDS), 0)
@@ -107,7 +108,8 @@ class Loading(Configured):
             client = self.start(f"seeds 127.0.0.1:{ring.nodes[0].bus_port}\n"
                                 f"cluster-secret \"{ring.nodes[0].options['cluster_secret']}\"")
             self.assertEqual(client.call("DBSIZE"), 0)
-        self.assertRegex(self.log(), "dump.rdb is not loaded.* joins a ring.*cartwheelctl import")
+        self.assertRegex(self.await_log("dump.rdb is not loaded"),
+                         "dump.rdb is not loaded.* joins a ring.*cartwheelctl import")
 
     def test_a_refused_file_writes_nothing_and_a_good_one_loads_afterwards(self):
         self.put("dump.rdb", rdb_of(1000)[:5000])
@@ -137,7 +139,7 @@ class Loading(Configured):
         self.assertIn("has only a part of Redis's data", self.refusal(""))
         self.put_log(("INCR", "n"), ("MULTI",), ("INCR", "n"), tail=b"*1\r\n$4\r\nEX")
         self.assertEqual(self.start("").call("GET", "n"), b"1")
-        self.assertIn("the rest is left out", self.log())
+        self.await_log("the rest is left out")
 
     def test_appendonly_chooses_the_files_or_else_their_age(self):
         for conf, newer, key in [("appendonly yes", "dump.rdb", b"log"),

@@ -128,7 +128,8 @@ class RingOfOne(Configured):
 
     def test_a_wrong_line_gets_a_warning(self):
         self.start("engine memory\nsave 60")
-        self.assertRegex(self.log(), "redis.conf:2: option 'save'.*saves nothing")
+        self.assertRegex(self.await_log("saves nothing"),
+                         "redis.conf:2: option 'save'.*saves nothing")
 
     def test_lmdb_ignores_even_a_wrong_line(self):
         client = self.start("save 1 0\nsave 60")

@@ -88,7 +88,7 @@ class EmptiedCacheNode(unittest.TestCase):
             node.start()
             cluster.wait_ready()
             self.assertNotEqual(node.id(), before)
-            self.assertIn("member %s has this node's address" % before, node.log())
+            node.await_log("member %s has this node's address" % before)
 
     def test_without_a_majority_it_waits_and_names_the_way_out(self):
         with Cluster(3, **CACHE) as cluster:

@@ -159,7 +159,7 @@ class Bounds(unittest.TestCase):
     def test_names_count_for_maxmemory_clients(self):
         with Cluster(1, maxmemory_clients="5mb") as ring, ring.nodes[0].connect() as client:
             self.assertRaises(ConnectionError, self.fill, client)
-            self.assertIn("past maxmemory-clients", ring.nodes[0].log())
+            ring.nodes[0].await_log("past maxmemory-clients")
 
     def test_a_smaller_peer_keeps_its_bound_and_still_sends_messages(self):
         with Cluster(2, maxmemory=[0, "20mb"], **PATIENT) as ring, \

@@ -189,8 +189,7 @@ class FileTest(unittest.TestCase):
         second.stop()
         second.start()
         self.ring.wait_ready()
-        self.assertIn("'aclfile' differs from the ring's users, which hold: app; ACL LOAD",
-                      second.log())
+        second.await_log("'aclfile' differs from the ring's users, which hold: app; ACL LOAD")
         self.assertFalse(logs_in(second, "app", "b"))
         with second.connect() as admin:
             self.assertEqual(admin.call("ACL", "LOAD"), "OK")

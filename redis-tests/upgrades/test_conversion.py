@@ -169,7 +169,7 @@ class ConversionTest(unittest.TestCase):
         ring.start()
         del sample["keys"]["7 key 4 of 7"]
         self.assertEqual(keys_of(node), sample["keys"])
-        self.assertIn("acknowledged writes may be missing", node.log())
+        node.await_log("acknowledged writes may be missing")
 
     def kill_at(self, step, node, journal):
         """Runs the node up to this change of its disk. Returns whether its start came before."""

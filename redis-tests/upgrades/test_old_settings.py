@@ -56,7 +56,7 @@ class PasswordWithoutSecret(WithNodes):
         with node.connect() as stranger:
             self.assertIn("NOAUTH", str(stranger.ask("GET", "k")))
         self.assertFalse(listens(node.bus_port))
-        self.assertIn("the bus is closed", node.log())
+        node.await_log("the bus is closed")
 
         joiner = self.lone()
         joiner.seeds = "127.0.0.1:%d" % node.bus_port

@@ -75,7 +75,8 @@ class ReleasedDirectories(unittest.TestCase):
         for level in LEVELS:
             with self.subTest(level.name), self.opened(level, "lmdb", end) as (ring, answers):
                 node = ring.nodes[0]
-                self.assertEqual("writes from the log" in node.log(), end == "killed", node.log())
+                log = node.await_log(", data in ")  # this line follows the replay
+                self.assertEqual("writes from the log" in log, end == "killed", log)
                 with node.connect() as connection:
                     self.assertEqual(samples.read_keys(connection.call), answers["keys"])
                     self.check_token_and_dumps(connection.call, answers)
