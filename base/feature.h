@@ -37,6 +37,7 @@ enum class Feature : uint32_t {
   kLaterDumps = 2,          // RESTORE judges a dump by its type, whatever its version
   kPollingConsumers = 2,    // an empty poll of a stream lists its consumer
   kBatches = 2,             // commands travel in batches, and collections' writes as edits
+  kStrict = 2,              // a database may be strict
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -290,6 +290,8 @@ uint64_t WatchedVersion(const Object& object, const View& view) {
   return live != 0 ? live : object.LatestTime() + 1;
 }
 
+bool IsLiveVersion(uint64_t watched) { return (watched & kLiveBit) != 0; }
+
 // A dead key may lose its tombstone meanwhile. That is no change.
 bool HasChangedSince(uint64_t version, const Object& object, const View& view) {
   const uint64_t live = LiveVersion(object, view);

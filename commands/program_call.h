@@ -114,6 +114,7 @@ bool DecodeCall(std::string_view bytes, ProgramCall* call);
 uint64_t LiveVersion(const Object& object, const View& view);
 // For WATCH: the same, but a dead key's version comes from the time of its last write.
 uint64_t WatchedVersion(const Object& object, const View& view);
+bool IsLiveVersion(uint64_t watched);
 // Takes either kind of version.
 bool HasChangedSince(uint64_t version, const Object& object, const View& view);
 

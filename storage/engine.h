@@ -74,6 +74,9 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
   virtual uint64_t PutLarge(const Position& position, RecordDraft&& draft) {
     return Put(position, draft.Finish());
   }
+  // If that write is a large one that still waits, puts it into this turn's Flush. That may take
+  // long. A crash then takes it together with the turn's other writes.
+  virtual void FinishLargeWrite(uint64_t /*sequence*/) {}
   // After Get: the image, if it can outlast the turn without a copy. Otherwise nothing.
   virtual Bytes Share(const Position&) { return {}; }
 

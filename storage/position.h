@@ -65,6 +65,11 @@ inline constexpr Position HintPosition(uint64_t node, const Position& key) {
   return {static_cast<uint16_t>(key.slot + kSlotCount), node, key.low};
 }
 
+// The place of node 0 has the notes of strict databases (cluster/replica/strict_records.h).
+inline constexpr bool IsNote(const Position& position) {
+  return IsHint(position) && position.high == 0;
+}
+
 // Encoded, a position is 18 big-endian bytes that order as positions do.
 inline constexpr size_t kPositionBytes = 18;
 

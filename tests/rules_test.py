@@ -57,11 +57,12 @@ BELOW = {
     "cache": ("api", "ring", "messages", "replica", "context"),
     "requests": ("api", "ring", "messages", "replica", "context", "cache"),
     "repair": ("api", "ring", "messages", "replica", "context"),
-    "backup": ("api", "ring", "messages", "replica", "context", "repair"),
+    "strict": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair"),
+    "backup": ("api", "ring", "messages", "replica", "context", "repair", "strict"),
     "rebalance": ("api", "ring", "messages", "replica", "context", "membership", "requests",
-                  "repair"),
+                  "repair", "strict"),
     "node": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
-             "rebalance", "cache", "backup"),
+             "rebalance", "cache", "backup", "strict"),
 }
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():

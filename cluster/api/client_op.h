@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/strict.h"
 #include "cluster/api/tool_note.h"
 #include "cluster/api/types.h"
 #include "commands/execution.h"
@@ -31,7 +32,8 @@ struct ReadOperation {
   Key key;
   uint8_t r = 0;
   bool explain = false;
-  bool peeks = false;  // the read counts as no use, and its answer reports the uses
+  bool peeks = false;    // the read counts as no use, and its answer reports the uses
+  bool watches = false;  // the answer may have `watched` in the place of the object
 };
 
 // A write that needs no read. Without a context it is a plain SET, which replaces all of the
@@ -67,6 +69,8 @@ struct ProgramOperation {
   // For a call that may wait: the same call for its keys in other slots. The coordinator tries them
   // in order, until one finds something.
   std::vector<std::pair<Key, std::string>> others = {};
+  // If not 0, the client has waited since then, under the other mode of its database.
+  int64_t asked_us = 0;
 };
 // Ends a program's wait. The program answers at once, unless it has just found something. This
 // operation has no answer of its own.
@@ -174,7 +178,7 @@ struct ClientOp {
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
                ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
-               UsersOperation, SyncOperation, BackupOperation, ToolNote>
+               UsersOperation, SyncOperation, BackupOperation, ToolNote, StrictOperation>
       operation;
 };
 
@@ -200,6 +204,7 @@ struct ReadAnswer {
   Object object;                        // empty context: nothing there
   std::vector<ReplicaAnswer> replicas;  // with explain only
   KeyUse use = {};                      // with peeks only
+  uint64_t watched = 0;                 // if not 0, the WatchedVersion
 };
 struct PutAnswer {
   CausalContext context;  // the given context plus the new dot; empty for a plain write
@@ -261,7 +266,7 @@ struct SavedBackup {
 struct Done {};
 // Fewer replicas than needed answered in time. For a write the outcome is unknown, not undone.
 struct NoQuorum {
-  char which = 'R';  // 'R' or 'W'
+  char which = 'R';  // 'R', 'W' or kOfMajority
   uint8_t needed = 0;
   uint8_t answered = 0;
 };

@@ -49,6 +49,9 @@ struct StatusCounters {
   uint64_t hints_delivered = 0;     // hints dropped because their replica, and W in all, hold them
   uint64_t hints_bytes_sent = 0;    // handoff of hints and left-overs, questions included
   uint64_t hints_given_up = 0;      // too old or too many; W replicas hold them
+  uint64_t strict_elections = 0;    // that this node has won
+  uint64_t strict_copies = 0;       // that this node has completed as a follower
+  uint64_t strict_mismatches = 0;   // writes that did not fit an intact record
   uint64_t tombstones_dropped = 0;  // dead versions that all replicas had and nobody needs
   uint64_t contexts_pruned = 0;
   uint64_t left_overs_moved = 0;  // left-overs that were handed over and dropped

@@ -34,6 +34,7 @@ void BackupSource::Serve(const NodeStep& step, const BackupRequest& request, Ask
   const auto end = [&](BackupStatus status, std::string reason) {
     response.status = status;
     asker->bytes = std::move(reason);
+    asker->gate.reset();
     asker->dump.reset();
   };
   response.work = kBackupSliceWork;
@@ -49,11 +50,21 @@ void BackupSource::Serve(const NodeStep& step, const BackupRequest& request, Ask
     const Result<bool> caught_up = HasCaughtUp(step, request, asker);
     if (!caught_up) return end(BackupStatus::kRefused, caught_up.error().message);
     if (!*caught_up) return;
+    if (!asker->gate || asker->partition != request.partition)
+      asker->gate.emplace(step, *context_, strict_, request.partition);
+    asker->partition = request.partition;
+    const Result<bool> may_begin = asker->gate->MayBegin(step);
+    if (!may_begin) return end(BackupStatus::kRefused, may_begin.error().message);
+    if (!*may_begin) return;
+    asker->is_behind = asker->is_behind || asker->gate->has_holes();
     const RdbFamily family = request.for_valkey ? RdbFamily::kValkey : RdbFamily::kRedis;
     asker->dump = std::make_unique<PartitionDump>(context_, request.partition, family, step.now);
-    asker->partition = request.partition;
     asker->offset = 0;
   }
+  const Result<bool> is_chosen = asker->gate ? asker->gate->IsChosen(step) : true;
+  if (!is_chosen) return end(BackupStatus::kRefused, is_chosen.error().message);
+  if (!*is_chosen) return;
+  asker->gate.reset();
   auto slice = asker->dump->Next();
   // Before its first byte, a partition can begin again.
   const BackupStatus failure = request.offset == 0 ? BackupStatus::kRefused : BackupStatus::kFailed;

@@ -18,6 +18,7 @@
 #include "cluster/context/node_context.h"
 #include "cluster/messages/backup_messages.h"
 #include "cluster/repair/anti_entropy.h"
+#include "cluster/strict/snapshot_gate.h"
 
 namespace cartwheel {
 
@@ -26,8 +27,8 @@ inline constexpr int64_t kBackupIdleUs = 60'000'000;
 
 class BackupSource {
  public:
-  BackupSource(NodeContext* context, AntiEntropy* anti_entropy)
-      : context_(context), anti_entropy_(anti_entropy) {}
+  BackupSource(NodeContext* context, AntiEntropy* anti_entropy, strict::Databases* strict)
+      : context_(context), anti_entropy_(anti_entropy), strict_(strict) {}
 
   // Returns nothing for a request without an answer. The bytes last until the next call.
   std::optional<BackupResponse> Answer(const NodeStep& step, NodeId from,
@@ -57,6 +58,7 @@ class BackupSource {
     std::optional<CatchingUp> catching_up;
     uint32_t partition = 0;
     uint64_t offset = 0;
+    std::optional<strict::SnapshotGate> gate;  // until the first bytes of the dump
     std::unique_ptr<PartitionDump> dump;
     bool is_behind = false;   // the dump may lack acknowledged writes
     BackupResponse response;  // the last one
@@ -75,6 +77,7 @@ class BackupSource {
 
   NodeContext* const context_;
   AntiEntropy* const anti_entropy_;
+  strict::Databases* const strict_;
   uint64_t doubts_ = 0;
   std::map<std::pair<NodeId, uint64_t>, Asker> askers_;  // by node and backup
 };

@@ -19,6 +19,7 @@ class FullDisks {
       : self_(self), disk_(disk), known_(known), liveness_(liveness) {}
 
   bool IsOwnFull() const { return disk_ != nullptr && disk_->Full(); }
+  bool IsFull(NodeId peer) const { return Contains(full_peers_, peer); }
   void Note(NodeId peer, bool is_full) {
     std::erase(full_peers_, peer);
     if (is_full) full_peers_.push_back(peer);

@@ -32,6 +32,10 @@ struct KnownRing {
   uint16_t SlotOf(const KeyName& key) const {
     return state->settings.keys.SlotOf(key.db, key.bytes);
   }
+  // Whether a round of that slot may use the key.
+  bool IsInRoundsOf(uint16_t slot, const KeyName& key) const {
+    return SlotOf(key) == slot && !state->IsStrict(key.db);
+  }
   View ViewOf(uint32_t db, const Now& now) const { return state->ViewOf(db, now.wall_ms); }
 
   // The R or W of an operation whose client has asked for `wanted`. 0 means the ring's default.

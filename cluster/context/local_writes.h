@@ -1,6 +1,7 @@
 // LocalWrites passes writes to this node's Replica. It decides whether the write goes to the node's
 // own copy or to a hint, and whether there is room. It notes left-overs for handoff, and changed
-// keys for waiting clients. Each function writes the copy for key.hint_for, if that is set.
+// keys for waiting clients. It refuses the keys of strict databases. Each function writes the copy
+// for key.hint_for, if that is set.
 #pragma once
 
 #include <string>
@@ -24,6 +25,7 @@ class LocalWrites {
       : options_(options), known_(known), replica_(replica), counters_(counters) {}
 
   Result<Minted> Mint(KeyRef key, NewVersion&& version, const Now& now) {
+    if (replica_->IsStrict(key.db)) return OnlyByBatch();
     const View view = known_->ViewOf(key.db, now);
     NoteChanged(key);
     if (!IsKept(&key)) return replica_->Mint(key, std::move(version), view);
@@ -34,7 +36,7 @@ class LocalWrites {
   // Replica::MintCell, for this node's own copy.
   std::optional<StoredBytes> MintCell(KeyRef key, uint64_t operation, SiblingCopy&& version,
                                       const Now& now) {
-    if (IsKept(&key)) return std::nullopt;
+    if (IsKept(&key) || replica_->IsStrict(key.db)) return std::nullopt;
     NoteChanged(key);
     return replica_->MintCell(key, operation, std::move(version), known_->ViewOf(key.db, now));
   }
@@ -83,9 +85,14 @@ class LocalWrites {
   bool has_changed() const { return !changed_.empty(); }
   std::vector<Key> TakeChanged() { return std::exchange(changed_, {}); }
 
+  [[gnu::noinline]] static tl::unexpected<Status> OnlyByBatch() {
+    return Error(ErrorCode::kInvalid, "the database has become strict: nothing is written");
+  }
+
  private:
   // Before a merge.
   Result<void> Admit(KeyRef* key, bool has_value) {
+    if (replica_->IsStrict(key->db)) return OnlyByBatch();
     if (IsKept(key)) {
       if (auto room = RoomForHint(); !room) return room;
     }

@@ -94,7 +94,8 @@ bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
   frame.Number(settings.n).Number(settings.r).Number(settings.w).Number(settings.partitions);
   frame.Number(settings.placement, UINT8_MAX).Number(settings.keys.partitioner, UINT8_MAX);
   frame.Number(settings.tokens).Flags(m.refused_for_good);
-  if (frame.GoesOn(m.occupant != 0)) frame.Fixed(m.occupant);
+  if (frame.GoesOn(m.occupant != 0 || m.has_strict)) frame.Fixed(m.occupant);
+  if (frame.GoesOn(m.has_strict)) frame.Flags(m.has_strict);
   return frame.End(m.asked, m.refusal,
                    Packed(settings.keys.together, PackTogether, UnpackTogether)) &&
          IsLine(m.asked) && IsLine(m.refusal);

@@ -104,7 +104,8 @@ struct SeedAnswer {
   ClusterSettings settings;
   std::string_view refusal;       // why this ring would not take the asker; empty: it would
   bool refused_for_good = false;  // the ring will never take the asker
-  NodeId occupant = 0;  // another member with the asker's address; a node of level 0 names none
+  NodeId occupant = 0;      // another member with the asker's address; a node of level 0 names none
+  bool has_strict = false;  // the ring has a strict database
 };
 
 struct JoinRequest {

@@ -244,4 +244,11 @@ void Membership::Depart(Now now, Effects* effects) {
   decider_.Submit(step, {.kind = Wish::Kind::kDepart});
 }
 
+void Membership::SetStrictMode(Now now, uint32_t db, StrictMode mode, Effects* effects) {
+  if (decider_.Wishes(Wish::Kind::kStrict)) return;
+  decider_.Submit(
+      {now, effects},
+      {.kind = Wish::Kind::kStrict, .db = db, .mode = mode, .state_hash = ring_.hash()});
+}
+
 }  // namespace cartwheel

@@ -83,6 +83,8 @@ class Membership {
   }
   // This node knows that the phase of this placement version is over.
   void EndPhase(Now now, uint64_t placement_version, Effects* effects);
+  // Proposes that as the very next change. Any other change ends the proposal.
+  void SetStrictMode(Now now, uint32_t db, StrictMode mode, Effects* effects);
   // This node is leaving, and holds nothing any more.
   void Depart(Now now, Effects* effects);
   // The members that are down and so block the departure. Empty if this node may depart.

@@ -117,7 +117,7 @@ class FrameWriter : public CommonParts<FrameWriter> {
 
   std::string* const out_;
   size_t size_ = 0;
-  char head_[144];
+  char head_[240];
 };
 
 // See FrameWriter for the methods. End returns whether all parts were there and in range.

@@ -26,6 +26,7 @@
 #include "cluster/messages/part_messages.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
+#include "cluster/messages/strict_messages.h"
 #include "cluster/messages/sync_messages.h"
 #include "cluster/messages/transit.h"
 #include "cluster/messages/tree_coding.h"
@@ -404,7 +405,9 @@ using DataMessage = std::variant<
     FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer, PopsSettled,
     SilenceRequest, SilenceResponse, ReachRequest, ReachResponse, AudienceUpdate, AudienceHeard,
     ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse,
-    BackupRequest, BackupResponse, BatchRequest, BatchResponse, MintsRequest, MintsResponse>;
+    BackupRequest, BackupResponse, BatchRequest, BatchResponse, MintsRequest, MintsResponse,
+    SerialRequest, SerialResponse, FeedRequest, FeedResponse, CallsRequest, CallsResponse,
+    PieceRequest, PieceResponse, SwitchRequest, SwitchResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -19,7 +19,8 @@ std::string EncodeControlImage(const ControlImage& image) {
   PutFixed64(&bytes, image.births);
   bytes.push_back(image.may_have_lost ? 1 : 0);
   PutBytes(&bytes, image.membership);
-  if (!image.users.empty()) PutBytes(&bytes, image.users);
+  if (!image.users.empty() || !image.strict.empty()) PutBytes(&bytes, image.users);
+  if (!image.strict.empty()) PutBytes(&bytes, image.strict);
   return bytes;
 }
 
@@ -46,6 +47,7 @@ Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& r
   image.may_have_lost = in.Byte() != 0;
   image.membership = in.Bytes();
   if (Has(image.level, Feature::kUsers) && in.ok() && !in.done()) image.users = in.Bytes();
+  if (Has(image.level, Feature::kStrict) && in.ok() && !in.done()) image.strict = in.Bytes();
   if (!in.ok()) return Error(ErrorCode::kCorrupt, "the node's control image is damaged");
   return image;
 }

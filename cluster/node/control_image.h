@@ -1,7 +1,8 @@
 // ControlImage: a node's durable state apart from its data. The driver stores its bytes.
 //
 //   image := 4:byte births:8 may_have_lost:byte membership:bytes                 at level 0
-//          | 5:byte level:varint births:8 may_have_lost:byte membership:bytes [users:bytes]
+//          | 5:byte level:varint births:8 may_have_lost:byte membership:bytes [users:bytes
+//            [strict:bytes]]
 //
 // A binary opens an image only if it supports the image's level. So a format inside the image may
 // change with a new level, and the image's own format stays.
@@ -20,8 +21,9 @@ struct ControlImage {
   uint32_t level = 0;   // the ring's level, or a higher one that this node has pledged
   uint64_t births = 0;  // the bound of cluster/replica/births.h
   bool may_have_lost = false;
-  std::string membership;  // cluster/membership/membership_image.h
-  std::string users = {};  // cluster/context/ring_users.h
+  std::string membership;   // cluster/membership/membership_image.h
+  std::string users = {};   // cluster/context/ring_users.h
+  std::string strict = {};  // cluster/strict/databases.h
 };
 
 std::string EncodeControlImage(const ControlImage& image);

@@ -94,7 +94,7 @@ std::string HealthWatch::NameOf(NodeId member) const {
   return found != nullptr ? ToString({found->host, found->port}) : FormatNodeId(member);
 }
 
-Health HealthWatch::Judge() const {
+Health HealthWatch::Judge(std::span<const StrictStatus> strict) const {
   const Ring& ring = *context_.ring;
   Health health;
   JudgeServing(&health);
@@ -114,6 +114,7 @@ Health HealthWatch::Judge() const {
     if (health.why_not_safe.empty()) health.why_not_safe = WhoCatchesUp();
     if (health.why_not_safe.empty()) health.why_not_safe = WhoStopsFirst();
   }
+  for (const StrictStatus& database : strict) JudgeStrict(database, &health);
   health.stops_with_all = AreAllAskedToStop();
   return health;
 }
@@ -154,6 +155,31 @@ void HealthWatch::JudgeServing(Health* health) const {
             ? "this node is getting the cache's keys back from its peers"
             : "this node waits until its peers reach it, and hand its slots back";
   }
+}
+
+// A database without a home leaves the node ready, because its other databases may serve.
+void HealthWatch::JudgeStrict(const StrictStatus& database, Health* health) const {
+  const bool is_behind = Contains(database.behind, context_.self());
+  const bool is_on = database.state == StrictStatus::State::kOn && database.home != 0;
+  if (is_on && is_behind && health->why_not_ready.empty()) {
+    health->why_not_ready =
+        fmt::format("this node is catching up in strict database {}", database.db);
+  }
+  if (!health->why_not_safe.empty()) return;
+  const auto object = [&](std::string_view why) {
+    health->why_not_safe = fmt::format("strict database {} {}", database.db, why);
+  };
+  if (database.state == StrictStatus::State::kSwitching) return object("is switching: wait for it");
+  if (!is_behind && !Contains(database.counting, context_.self())) return;
+  if (context_.ring->n() < 3) {
+    health->is_never_safe = true;
+    return object("needs all its replicas: add nodes, or see DYN.SETTINGS");
+  }
+  if (!is_on) return object("has no majority: see `cartwheelctl status`");
+  const size_t others = database.counting.size() - (is_behind ? 0 : 1);
+  if (2 * others > context_.ring->n() || database.behind.empty()) return;
+  object(fmt::format("needs this node while {} is behind: wait for it",
+                     NameOf(database.behind.front())));
 }
 
 // Only replicas count here: a quorum with fallbacks may miss a write.

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <map>
+#include <span>
 #include <string>
 
 #include "cluster/api/health.h"
+#include "cluster/api/strict.h"
 #include "cluster/context/node_context.h"
 
 namespace cartwheel {
@@ -26,7 +28,7 @@ class HealthWatch {
   Vitals Of(NodeId member) const;
 
   // These need a known ring.
-  Health Judge() const;
+  Health Judge(std::span<const StrictStatus> strict) const;
   // The first node for the slot that this node reaches and that is on duty, or else this node.
   NodeId HomeInReach(uint16_t slot) const;
 
@@ -40,6 +42,7 @@ class HealthWatch {
   ptrdiff_t CountAlive() const;
   std::string NameOf(NodeId member) const;
   void JudgeServing(Health* health) const;
+  void JudgeStrict(const StrictStatus& database, Health* health) const;
   std::string WhyTooFewWithoutSelf() const;
   std::string WhoCatchesUp() const;
   std::string WhoStopsFirst() const;

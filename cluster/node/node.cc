@@ -17,7 +17,8 @@ std::string Node::Parts::EncodedControl() {
                              .births = context.replica.births()->bound(),
                              .may_have_lost = context.catch_up.may_have_lost(),
                              .membership = membership.Durable(),
-                             .users = context.users.Durable()});
+                             .users = context.users.Durable(),
+                             .strict = strict.Durable()});
 }
 
 Result<void> Node::CheckControl(std::string_view control) {
@@ -53,6 +54,9 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   if (!restored) return tl::unexpected(restored.error());
   if (!parts->context.users.Restore(parsed->users)) {
     return Error(ErrorCode::kCorrupt, "the users in the node's control image are damaged");
+  }
+  if (!parts->strict.Restore(parsed->strict, parts->context.options.may_have_lost)) {
+    return Error(ErrorCode::kCorrupt, "the promises in the node's control image are damaged");
   }
   if (auto found = parts->context.replica.FindHints(); !found) {
     return tl::unexpected(found.error());
@@ -117,8 +121,11 @@ void Node::Step(const Now& now, ClientOp&& op, Effects* effects) {
   const Replica& replica = parts_->context.replica;
   if (!reads || replica.HasNews() || replica.notes_changes()) parts_->Finish(step);
 }
-RunPlace Node::PlaceOfRuns() const {
-  return ready() ? parts_->coordinator.runs().Place() : RunPlace::kNowhere;
+RunPlace Node::PlaceOfRuns(uint32_t db) const {
+  if (!ready()) return RunPlace::kNowhere;
+  const StrictMode mode = state().StrictModeOf(db);
+  if (mode == StrictMode::kOff) return parts_->coordinator.runs().Place();
+  return mode == StrictMode::kOn ? RunPlace::kAtReplicas : RunPlace::kNowhere;
 }
 
 Ran Node::RunHere(const Now& now, const CommandRun& run, OnRan on_ran, Effects* effects) {
@@ -132,7 +139,8 @@ Ran Node::RunHere(const Now& now, const CommandRun& run, OnRan on_ran, Effects* 
 void Node::Step(const Now& now, const SentRun& sent, Effects* effects) {
   const NodeStep step{now, effects};
   parts_->NoticePause(step);
-  parts_->coordinator.runs().Start(step, sent);
+  state().IsStrict(sent.run->commands[0].db) ? parts_->strict.Start(step, sent)
+                                             : parts_->coordinator.runs().Start(step, sent);
   parts_->Finish(step);
 }
 
@@ -187,6 +195,7 @@ void Node::NoteIfCold(const KeyName& key, Reach reach, std::vector<Stretch>* col
 
 bool Node::ReadsBetterAtHome(const KeyName& key, KeyNeed wanted) const {
   NodeContext& context = parts_->context;
+  if (serves() && state().strict.contains(key.db)) return true;
   return ready() &&
          cartwheel::ReadsBetterAtHome(&context, context.Locate(key.db, key.bytes), wanted);
 }
@@ -198,6 +207,10 @@ void Node::EndTurn(const Now& now, Effects* effects) {
     parts_->coordinator.EndTurn(step);
     parts_->Finish(step);
   }
+  while (parts_->strict.HasWork() && serves()) {
+    parts_->strict.EndTurn(step);
+    parts_->Finish(step);
+  }
   parts_->coordinator.reads().batches().SendAll(step);
   parts_->reporter.Flush(step);
   parts_->coordinator.keeper().EndTurn(step);
@@ -206,7 +219,8 @@ void Node::EndTurn(const Now& now, Effects* effects) {
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
 
 bool Node::MayEnd() const {
-  return !ready() || (parts_->duty.HasLeft() && parts_->coordinator.keeper().HasToldAll());
+  return !ready() || (parts_->duty.HasLeft() && parts_->coordinator.keeper().HasToldAll() &&
+                      parts_->strict.MayEnd());
 }
 
 std::string Node::Opening(const Now& now) const {
@@ -233,7 +247,7 @@ int64_t Node::NextDeadline() const {
       std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
                 audience()->NextDeadline(), users()->NextDeadline(), parts_->backups.NextDeadline(),
                 parts_->backup_source.NextDeadline(), parts_->context.offers.NextDeadline(),
-                parts_->context.pulls.NextDeadline()});
+                parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline()});
   if (!ready()) return serving;
   return std::min(
       {serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
@@ -285,7 +299,7 @@ bool Node::IsFirstLiveReplica(const KeyName& key) const {
 Slicer* Node::slicer() const { return &parts_->context.slicer; }
 const StatusCounters& Node::counters() const { return parts_->context.counters; }
 Health Node::JudgeHealth() const {
-  if (ready()) return parts_->health.Judge();
+  if (ready()) return parts_->health.Judge(StrictDatabases());
   Health health;
   health.why_not_serving = health.why_not_ready =
       serves()
@@ -297,7 +311,14 @@ Vitals Node::VitalsOf(NodeId member) const { return parts_->health.Of(member); }
 void Node::SetUsage(const Usage& usage) { parts_->health.SetUsage(usage); }
 const Notices& Node::notices() const { return parts_->health.notices(); }
 void Node::SetNotices(const Notices& notices) { parts_->health.SetNotices(notices); }
-NodeId Node::HomeInReach(uint16_t slot) const { return parts_->health.HomeInReach(slot); }
+NodeId Node::HomeInReach(uint16_t slot) const {
+  const NodeId elected = parts_->strict.WayTo(slot);
+  return elected != 0 ? elected : parts_->health.HomeInReach(slot);
+}
+
+std::vector<StrictStatus> Node::StrictDatabases() const {
+  return serves() ? parts_->strict.Status() : std::vector<StrictStatus>();
+}
 void Node::SetFollowing(bool following) {
   parts_->follower.SetActive(following);
   if (following) parts_->context.replica.set_notes_changes(true);

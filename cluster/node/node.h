@@ -69,7 +69,7 @@ class Node {
   // One input each: a client's operation, a peer's message, the time, news of a link.
   void Step(const Now& now, ClientOp&& op, Effects* effects);
   // Runs (docs/internals/runs.md). Ask PlaceOfRuns just before each of the other two.
-  RunPlace PlaceOfRuns() const;
+  RunPlace PlaceOfRuns(uint32_t db) const;
   // Runs the first commands at once, perhaps none. `on_ran` must not call the node.
   Ran RunHere(const Now& now, const CommandRun& run, OnRan on_ran, Effects* effects);
   void Step(const Now& now, const SentRun& sent, Effects* effects);
@@ -148,6 +148,7 @@ class Node {
   // A live node that runs the slot's programs, as far as this node knows. Only while it serves.
   NodeId HomeInReach(uint16_t slot) const;
 
+  std::vector<StrictStatus> StrictDatabases() const;
   // The subscribers of the ring.
   Audience* audience() const;
   RingUsers* users() const;

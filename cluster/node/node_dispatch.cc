@@ -43,6 +43,7 @@ void SpreadPublish(const NodeStep& step, Audience* audience, uint64_t client,
 }  // namespace
 
 void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
+  if (strict.is_in_use() && Serves() && strict.Take(step, &op)) return;
   if (auto* join = std::get_if<JoinOperation>(&op.operation)) {
     NoteData();
     membership.Join(step.now, op.id, *join, step.effects);
@@ -84,6 +85,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           ranges.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, ScriptsOperation>) {
           survey.Start(step, op.id, operation);
+        } else if constexpr (std::is_same_v<Type, StrictOperation>) {
+          strict.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, SyncOperation>) {
           syncs.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, RepairOperation>) {
@@ -197,6 +200,8 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   backup_source.Tick(step);
   context.offers.Tick(step);
   context.pulls.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
+  strict.Tick(step);
+  AdoptState(step);  // a ring of one decides a switch at once
   if (!membership.ready()) return;
   duty.Tick(step);
   handoff.Tick(step);
@@ -224,6 +229,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
 void Node::Parts::Dispatch(const NodeStep& step, const Ending&) {
   coordinator.waiting_clients().EndAll();
   context.slicer.End();
+  strict.OnEnding(step);
   duty.Leave(step);
 }
 
@@ -250,6 +256,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   health.OnPeerLost(link.peer);
   coordinator.OnPeerLost(step, link.peer);
   ranges.OnPeerLost(step, link.peer);
+  strict.OnPeerLost(step, link.peer);
   anti_entropy.OnPeerLost(step, link.peer);
   transfer.OnPeerLost(step, link.peer);
 }

@@ -39,6 +39,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.replica.AllowPages(state.Has(Feature::kPages));
   context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
   context.liveness.SetMembers(state.members, step.now.mono_us);
+  strict.OnState(step);
   if (moved && context.replica.is_cache()) MoveCache(step, before ? &*before : nullptr);
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
@@ -47,6 +48,10 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   const bool has_joined = membership.TakeJoined();
   context.users.OnState(step, has_joined, membership.NeededLevel());
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
+  for (ClientOp& op : strict.TakeReleased()) {
+    Dispatch(step, std::move(op));
+    AdoptState(step);
+  }
 }
 
 void Node::Parts::MoveCache(const NodeStep& step, const Ring* before) {
@@ -98,6 +103,7 @@ void Node::Parts::PassOnChanges(const NodeStep& step) {
 void Node::Parts::Finish(const NodeStep& step) {
   if (context.replica.HasNews()) {
     context.replica.MendLostPages();
+    strict.OnDamage(step);
     replica_log.LogSalvaged(step);
     if (replica_log.LogSetAside(step) && membership.ready()) NoteLost(step);
     replica_log.LogManySiblings(step);
@@ -123,6 +129,7 @@ void Node::Parts::Finish(const NodeStep& step) {
     control_dirty = true;
   }
   if (membership.TakeDirty()) control_dirty = true;
+  if (strict.TakeDirty()) control_dirty = true;
   if (context.users.TakeDirty()) control_dirty = true;
   context.counters.states_refused = membership.refused_states();
   context.counters.foreign_rings = membership.sightings().foreign_rings();

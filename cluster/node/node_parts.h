@@ -39,6 +39,7 @@
 #include "cluster/requests/replica_service.h"
 #include "cluster/requests/script_survey.h"
 #include "cluster/requests/sync_survey.h"
+#include "cluster/strict/databases.h"
 
 namespace cartwheel {
 
@@ -56,10 +57,11 @@ struct Node::Parts {
         handoff(&context),
         reaper(&context, &handoff),
         anti_entropy(&context),
-        backup_source(&context, &anti_entropy),
+        strict(&context, &membership, {&coordinator, &anti_entropy, &flushes}),
+        backup_source(&context, &anti_entropy, &strict),
         backups(&context, &backup_source),
         transfer(&context),
-        motion(&context, &membership, &transfer, &coordinator.hand_over()),
+        motion(&context, &membership, &transfer, &coordinator.hand_over(), &strict),
         reporter(&context),
         follower(&context),
         cache(&context),
@@ -82,6 +84,9 @@ struct Node::Parts {
   void Dispatch(const NodeStep& step, const LinkLost& link);
 
   // The data messages, one overload each.
+  void On(const NodeStep& step, NodeId from, const StrictMessage auto& m) {
+    strict.On(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const Publish& m) {
     context.audience.OnPublish(step, from, m);
   }
@@ -352,6 +357,7 @@ struct Node::Parts {
   Handoff handoff;
   Reaper reaper;
   AntiEntropy anti_entropy;
+  strict::Databases strict;
   BackupSource backup_source;
   BackupReader backups;
   Transfer transfer;

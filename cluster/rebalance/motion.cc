@@ -23,7 +23,7 @@ bool Motion::HasPart() const {
 
 bool Motion::HasDonePart() {
   if (context_->state->phase == MotionPhase::kSwitch) return hand_over_->HasHandedOver();
-  return transfer_->complete() && !context_->catch_up.refills();
+  return transfer_->complete() && !context_->catch_up.refills() && strict_->HaveFetched();
 }
 
 void Motion::Note(NodeId node) {
@@ -45,7 +45,7 @@ bool Motion::IsOver() const {
                                           [this](NodeId node) { return HasReported(node); }));
     if (know < switchers.needed) return false;
   }
-  return true;
+  return strict_->HaveSwitched();
 }
 
 void Motion::OnReport(const NodeStep& step, NodeId from, const MotionReport& report) {

@@ -4,6 +4,9 @@
 //           In a cache, its refill has ended, too (cluster/cache/refill.h).
 //   switch  Enough old replicas of each moving partition know of the switch, and have finished
 //           their earlier rounds. Every read quorum of the old ring then includes one of them.
+// Gainers also need their copies of strict databases. The switch also needs a batch of each such
+// database that both placements have chosen.
+//
 // A node repeats its report to a few members until the phase is over. Of the members with all
 // reports, the one with the lowest id proposes the end. Finally, a leaving member departs once it
 // holds nothing.
@@ -17,14 +20,19 @@
 #include "cluster/messages/messages.h"
 #include "cluster/rebalance/transfer.h"
 #include "cluster/requests/home/hand_over.h"
+#include "cluster/strict/databases.h"
 
 namespace cartwheel {
 
 class Motion {
  public:
   Motion(NodeContext* context, Membership* membership, const Transfer* transfer,
-         const HandOver* hand_over)
-      : context_(context), membership_(membership), transfer_(transfer), hand_over_(hand_over) {}
+         const HandOver* hand_over, strict::Databases* strict)
+      : context_(context),
+        membership_(membership),
+        transfer_(transfer),
+        hand_over_(hand_over),
+        strict_(strict) {}
 
   void OnPlacementChanged(const NodeStep& step);
   void OnReport(const NodeStep& step, NodeId from, const MotionReport& report);
@@ -53,6 +61,7 @@ class Motion {
   Membership* membership_;
   const Transfer* transfer_;
   const HandOver* hand_over_;
+  strict::Databases* strict_;
   std::vector<NodeId> gainers_;
   std::vector<NodeId> reported_;  // the nodes that have reported in this placement version
   int64_t report_us_ = 0;

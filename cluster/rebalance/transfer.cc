@@ -116,6 +116,7 @@ void Transfer::Give(const NodeStep& step, const std::vector<SlotSums>& slots,
     context_->counters.transfer_bytes_sent += bytes;
   };
   const Replica::Visitor append = [&](const Position& position, ScannedRecord& met) {
+    if (replica.IsStrict(met)) return true;
     // A cache gives only the keys that must stay.
     const Object* const outline = replica.is_cache() ? met.Outline() : nullptr;
     if (outline != nullptr && replica.MayEvict(met.Head()->db, *outline)) return true;

@@ -165,6 +165,7 @@ std::optional<Position> LeftOvers::CollectCopies(const Replica& replica, const P
                                                  WalkBudget* budget, std::vector<Found>* found) {
   const auto add = [&](const Position& place, ScannedRecord& met) {
     if (found->size() >= most) return false;
+    if (!IsHint(place) && replica.IsStrict(met)) return true;
     if (met.open() != nullptr) {
       found->push_back({place, {}, *met.open()});
       return true;

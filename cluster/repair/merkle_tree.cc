@@ -112,6 +112,7 @@ Result<std::optional<Position>> MerkleTree::List(const Position& first, const Po
   return replica_->Walk(first, last, &budget, [&](const Position& position, ScannedRecord& met) {
     if (limit == 0) return false;
     --limit;
+    if (replica_->IsStrict(met)) return true;
     // A damaged record counts as none, so the peer sends its own.
     if (const auto& record = met.Head()) versions->push_back({position, record->version_hash});
     return true;

@@ -35,7 +35,7 @@ std::string MissedWrites::Give(const MerkleTree& tree, NodeId peer, const Positi
   if (absence == absences_.end()) return objects;
   absence->second.given = true;
   const auto visit = [&](const Position&, ScannedRecord& met) {
-    if (met.ByteSize() > kMostObjectBytes) return true;
+    if (met.ByteSize() > kMostObjectBytes || context_->replica.IsStrict(met)) return true;
     if (!IsWrittenSince(met.Outline(), absence->second.since_ms)) return true;
     if (const auto record = met.Whole()) AppendObject(*record, &objects);
     return true;

@@ -48,6 +48,15 @@ std::optional<KeyOutline> VersionOf(ScannedRecord* met, uint64_t hash) {
 
 }  // namespace
 
+bool PruneContext(Object* object) {
+  if (!CanBePruned(*object)) return false;
+  object->context = PrunedContext(*object);
+  if (object->siblings.size() == 1 && object->siblings[0].counter) {
+    object->siblings[0].counter->AddUp();
+  }
+  return true;
+}
+
 // entries := { position:18 version_hash:fixed64 }
 void Reaper::Encode(const std::vector<Entry>& entries, std::string* out) {
   for (const Entry& entry : entries) {
@@ -229,6 +238,7 @@ void Reaper::Find(const NodeStep& step) {
 void Reaper::Consider(const Now& now, const Due& due) {
   const auto record = context_->replica.RecordAt(due.position);
   if (!record || !MayGo(now, record->key.db, record->object)) return;
+  if (context_->replica.LeaveToHome(record->key)) return PutOff({due.position, 0, due.at_ms});
   const bool lives = !AllDead(record->object, context_->ViewOf(record->key.db, now));
   found_.push_back({due.position, record->version_hash, due.at_ms, lives});
 }
@@ -331,11 +341,7 @@ void Reaper::Apply(const NodeStep& step, const std::vector<Entry>& entries) {
     if (AllDead(object, context_->ViewOf(key.db, step.now))) {
       context_->replica.Drop(key, entry.hash);
       ++context_->counters.tombstones_dropped;
-    } else if (CanBePruned(object)) {
-      object.context = PrunedContext(object);
-      if (object.siblings.size() == 1 && object.siblings[0].counter) {
-        object.siblings[0].counter->AddUp();
-      }
+    } else if (PruneContext(&object)) {
       context_->replica.Replace(key, object);
       ++context_->counters.contexts_pruned;
     }

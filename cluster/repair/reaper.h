@@ -122,4 +122,7 @@ class Reaper {
   int64_t next_us_ = 0;
 };
 
+// Shortens the long context of a string. Returns false if there is nothing to gain.
+bool PruneContext(Object* object);
+
 }  // namespace cartwheel

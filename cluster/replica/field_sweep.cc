@@ -26,7 +26,7 @@ std::vector<Key> FieldSweep::Tick(const Now& now, absl::FunctionRef<bool(uint16_
   }
   // The removal may fail, or the home may change. So every entry needs a second pass.
   const auto wants = [&](const Due& due) {
-    if (is_home(due.position.slot)) return true;
+    if (is_home(due.position.slot) || replica_->HasStrictIn(due.position.slot)) return true;
     walk_.PutOff(due);
     return false;
   };
@@ -60,7 +60,7 @@ void FieldSweep::Meet(const Due& due, int64_t wall_ms, Found* found) {
   const size_t expired = CountExpiredInMemory(elements, wall_ms);
   found->work += kKeyWork + std::min(expired, Collection::kSweptTogether);
   found->leaves_some = found->leaves_some || expired > Collection::kSweptTogether;
-  found->keys.push_back(std::move(record->key));
+  if (!replica_->LeaveToHome(record->key)) found->keys.push_back(std::move(record->key));
 }
 
 }  // namespace cartwheel

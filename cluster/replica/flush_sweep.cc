@@ -55,11 +55,12 @@ void FlushSweep::Tick(const Now& now) {
 void FlushSweep::Slice() {
   if (!replica_->snapshots_.empty()) return;  // they may be older than the flush
   Sweep& sweep = sweeps_.back();
-  const auto forget_hint = [this](const Position& position, size_t record_bytes) {
-    if (IsHint(position)) replica_->CountHint(position, record_bytes, 0);
+  const auto before_drop = [this](const Position& position, const ScannedRecord& met) {
+    if (IsHint(position)) replica_->CountHint(position, met.ByteSize(), 0);
+    return IsHint(position) || !replica_->IsStrict(met);
   };
   if (SweepFlushed(replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
-                   sweep.last, SliceTimer(stopwatch_), forget_hint)) {
+                   sweep.last, SliceTimer(stopwatch_), before_drop)) {
     return;
   }
   replica_->since_flush()->End(sweep.db);

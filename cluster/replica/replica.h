@@ -28,6 +28,7 @@
 #include "cluster/replica/key_notes.h"
 #include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
+#include "cluster/replica/strict_findings.h"
 #include "cluster/replica/sweeps.h"
 #include "cluster/replica/taken_key.h"
 #include "cluster/replica/values_since_flush.h"
@@ -168,6 +169,16 @@ class Replica {
   bool notes_changes() const { return notes_changes_; }
   void set_notes_changes(bool notes) { notes_changes_ = notes; }
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
+
+  // --- strict databases (cluster/replica/strict_records.h)
+  // Repairs, transfers and sweeps must leave their records alone.
+  bool IsStrict(uint32_t db) const { return !strict_.empty() && strict_.contains(db); }
+  bool IsStrict(const ScannedRecord& met) const {
+    return !strict_.empty() && IsStrict(met.LeafShare().db);
+  }
+  bool HasStrictIn(uint16_t slot) const;
+  // For a sweep. If the key's database is strict, leaves the key to its home and returns true.
+  bool LeaveToHome(const Key& key);
 
   // --- pages (replica_pages.cc)
   // Whether the ring's level allows them, and open hints. An empty node may move to an older ring.
@@ -329,6 +340,7 @@ class Replica {
   friend class FlushSweep;
   friend class Scrub;
   friend class Snapshot;
+  friend class StrictRecords;
   friend class ValueCensus;
 
   bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 || opens_hints_; }
@@ -432,6 +444,7 @@ class Replica {
   MissNotes miss_notes_;
   KeyNotes key_notes_;
   ValuesSinceFlush since_flush_;
+  std::map<uint32_t, StrictFindings> strict_;  // by database
   bool notes_changes_ = false;
   std::vector<KeyChange> changes_;
   std::vector<Snapshot*> snapshots_;  // each enters and removes itself

@@ -238,7 +238,25 @@ Result<void> Replica::LoadExcerpt(const KeyRef& key, std::span<const StringRange
   } else if (missing_.size() < kMostMissing) {
     missing_.insert(place);  // not for hints: nothing repairs a hint
   }
+  const auto sum = [&] { return IsHint(place) ? 0 : engine_->LeafSum(place.leaf()); };
+  const uint64_t sum_before = sum();
   engine_->Drop(place);
+  for (auto& [db, findings] : strict_) {
+    if (place.slot == findings.slot) findings.damaged.emplace_back(place, sum_before - sum());
+    if (IsNote(place)) findings.has_damaged_note = true;
+  }
+}
+
+bool Replica::HasStrictIn(uint16_t slot) const {
+  return std::ranges::any_of(strict_, [slot](const auto& one) { return one.second.slot == slot; });
+}
+
+bool Replica::LeaveToHome(const Key& key) {
+  const auto found = strict_.find(key.db);
+  if (found == strict_.end()) return false;
+  std::vector<std::string>& due = found->second.due;
+  if (due.size() < StrictFindings::kMostDue) due.push_back(key.bytes);
+  return true;
 }
 
 Result<void> Replica::FindHints() {
@@ -252,6 +270,7 @@ Result<void> Replica::FindHints() {
 
 void Replica::CountHint(const Position& place, size_t bytes_before, size_t bytes_after,
                         bool is_open) {
+  if (IsNote(place)) return;
   const bool may_open = is_open || (bytes_after != 0 && engine_->KeepsOpen(bytes_after));
   hints_.Replace(place, bytes_before, bytes_after, may_open);
   if (PageCache* const pages = page_cache()) pages->set_has_hints(hints_.records() != 0);
@@ -295,7 +314,7 @@ void Replica::DropLeftOver(const Position& position) {
 }
 
 KeyCount Replica::CountKeys(uint32_t db, uint16_t first, uint16_t last) const {
-  if (!since_flush_.FlushOf(db)) return engine_->CountKeys(db, first, last);
+  if (!since_flush_.FlushOf(db) || IsStrict(db)) return engine_->CountKeys(db, first, last);
   return since_flush_.Count(db, first, last,
                             [&](uint16_t slot) { return engine_->ValueCount(db, slot); });
 }

@@ -30,7 +30,7 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
     if (outline == nullptr) return true;
     const Object& object = *outline;
     if (AllFlushed(object, flushed_before)) {
-      if (before_drop) before_drop(position, met.ByteSize());
+      if (before_drop && !before_drop(position, met)) return true;
       dead.push_back(position);
       budget -= std::min(budget, kDropCost - 1);
     }

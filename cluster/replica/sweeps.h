@@ -10,7 +10,8 @@
 
 namespace cartwheel {
 
-using BeforeDrop = std::function<void(const Position& position, size_t record_bytes)>;
+// Returns false if the record must stay.
+using BeforeDrop = std::function<bool(const Position& position, const ScannedRecord& record)>;
 
 // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`. Looks at
 // up to `budget` records from `*from` to `last`. A dropped record counts as ten, because it takes

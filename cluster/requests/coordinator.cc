@@ -159,6 +159,18 @@ void Coordinator::GoOn(const NodeStep& step) {
   forwarder_.ResumeAll(step);
 }
 
+bool Coordinator::HasWorkIn(const NodeStep& step, uint32_t db) {
+  puts_.UnfoldAll(step);
+  batches_.UnfoldAll(step);
+  bool has_work = lost_pops_.HasAnyIn(db) || lines_.Has(context_->SlotOf({db, {}}));
+  operations_.ForEach(
+      [&](const Operation* op) { has_work = has_work || (!op->is_round() && op->key.db == db); });
+  programs_.ForEach([&](const ForwardedProgram* program) {
+    has_work = has_work || (program->is_own && program->key.db == db);
+  });
+  return has_work;
+}
+
 void Coordinator::YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last) {
   const auto waits = [last](const Operation& op) {
     return op.is_round() && op.HasNotRun() && op.round->number <= last;

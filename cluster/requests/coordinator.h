@@ -132,6 +132,8 @@ class Coordinator {
   void GoOn(const NodeStep& step);
   // Sends back the programs of the rounds up to `last` that have not run, if `home` is their home.
   void YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last);
+  // Whether a write, program or round in the slot of this database is under way.
+  bool HasWorkIn(const NodeStep& step, uint32_t db);
   bool HasRounds() const { return !lines_.empty() || !gates_.empty(); }
   // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const { return peer_programs_.ServesPeers(); }

@@ -271,10 +271,11 @@ void EncodeState(const ClusterState& state, std::string* out) {
     PutFixed64(out, change.proposer);
     PutBytes(out, change.what);
   }
-  if (state.imports.empty() && state.backup_ms == 0) return;
+  if (state.imports.empty() && state.backup_ms == 0 && state.strict.empty()) return;
   CHECK(state.Has(Feature::kImports));
   PutVarint(out, static_cast<uint64_t>(state.backup_ms));
   EncodeImports(state.imports, out);
+  if (!state.strict.empty()) EncodeStrictTable(state.strict, out);
 }
 
 uint32_t LevelOfState(std::string_view bytes) {
@@ -305,7 +306,8 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
   good = good && lowest_w >= 1 && lowest_w <= kMaxReplicas && DecodeMembers(&in, &state.members) &&
          DecodePlacements(&in, &state) && DecodeRemoved(&in, &state.removed) &&
          DecodeFlushes(&in, &state.flushed_before) && DecodeHistory(&in, &state.history) &&
-         DecodeToolNotes(&in, &state);
+         DecodeToolNotes(&in, &state) &&
+         (!state.Has(Feature::kStrict) || in.done() || DecodeStrictTable(&in, &state.strict));
   if (!good) return Error(ErrorCode::kInvalid, "malformed cluster state");
   state.lowest_w = static_cast<uint8_t>(lowest_w);
   if (const Result<void> sound = CheckSound(state); !sound) return tl::unexpected(sound.error());

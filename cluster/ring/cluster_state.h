@@ -14,6 +14,7 @@
 #include "cluster/api/types.h"
 #include "cluster/ring/imports.h"
 #include "cluster/ring/placement.h"
+#include "cluster/ring/strict_table.h"
 #include "storage/context_token.h"
 #include "storage/object.h"
 #include "storage/position.h"
@@ -94,9 +95,18 @@ struct ClusterState {
   // These two need Feature::kImports.
   std::vector<Import> imports;
   int64_t backup_ms = 0;  // of a recent backup (cluster/context/tool_watch.h); 0: none
+  StrictTable strict;     // needs Feature::kStrict
 
   bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
   bool in_motion() const { return phase != MotionPhase::kSettled; }
+  StrictMode StrictModeOf(uint32_t db) const {
+    const auto found = strict.find(db);
+    return found == strict.end() ? StrictMode::kOff : found->second.mode;
+  }
+  // Whether only batches may change the database.
+  bool IsStrict(uint32_t db) const {
+    return !strict.empty() && StrictModeOf(db) >= StrictMode::kOn;
+  }
   // The placement that reads use.
   const Placement& reading() const { return phase == MotionPhase::kSwitch ? target : serving; }
   const Member* Find(NodeId id) const;

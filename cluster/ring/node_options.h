@@ -22,6 +22,10 @@ inline constexpr std::string_view kStandaloneNeedsTogether =
     "`redis-mode standalone` needs database 0 in one slot, and this ring spreads it: use database "
     "1 with `redis-mode both`, or make a new ring";
 
+inline constexpr std::string_view kStrictForbidsEviction =
+    "the ring has strict databases, so no node may evict keys: use `maxmemory-policy noeviction`, "
+    "or first turn them off with DYN.STRICT";
+
 struct NodeOptions : LiveOptions {
   NodeId id = 0;
   Release release = kThisRelease;  // tests play other releases
@@ -31,6 +35,7 @@ struct NodeOptions : LiveOptions {
   NodeId replaces = 0;  // at a first start: the member whose place it takes
   std::string cluster_name = "cartwheel";
   ClusterSettings settings;  // for a ring that this node makes
+  TogetherSet strict;        // likewise
   ContextKey context_key{};  // likewise: random bytes that nobody can guess
   // Which of the settings were given explicitly: a join checks these against the ring's.
   bool partitions_given = false;

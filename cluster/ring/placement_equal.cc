@@ -14,7 +14,7 @@
 namespace cartwheel {
 namespace {
 
-constexpr uint32_t kNobody = PlacementCircle::kNobody;
+constexpr uint32_t kNoSeat = PlacementCircle::kNobody;
 
 // Returns the shares by weight, in whole partitions. The largest remainders round up. Ties favour
 // seats that can then keep a partition, and next newcomers. So a replacement gets the full share of
@@ -51,14 +51,14 @@ std::vector<uint32_t> Quotas(uint32_t partitions, const std::vector<Seat>& seats
   return quotas;
 }
 
-// Maps each seat of `from` to its index in `to`, or to kNobody.
+// Maps each seat of `from` to its index in `to`, or to kNoSeat.
 std::vector<uint32_t> Renumber(const std::vector<Seat>& from, const std::vector<Seat>& to) {
   std::vector<uint32_t> numbers;
   for (const Seat& seat : from) {
     const auto at = std::lower_bound(to.begin(), to.end(), seat.id,
                                      [](const Seat& s, NodeId id) { return s.id < id; });
     const bool stays = at != to.end() && at->id == seat.id;
-    numbers.push_back(stays ? static_cast<uint32_t>(at - to.begin()) : kNobody);
+    numbers.push_back(stays ? static_cast<uint32_t>(at - to.begin()) : kNoSeat);
   }
   return numbers;
 }
@@ -111,7 +111,7 @@ Reseating::Reseating(const PlacementRule& rule, const std::vector<Seat>& seats,
   const std::vector<bool> returned = TakeOver(present, serving);
   std::vector<uint32_t> held(seat_count_);
   for (const uint32_t owner : circle_.owners()) {
-    if (owner != kNobody) held[owner] += 1;
+    if (owner != kNoSeat) held[owner] += 1;
   }
   quotas_ = Quotas(count_, seats, held);
   for (uint32_t seat = 0; seat < seat_count_; ++seat) {
@@ -122,7 +122,7 @@ Reseating::Reseating(const PlacementRule& rule, const std::vector<Seat>& seats,
   for (uint32_t p = 0; p < count_; ++p) {
     if (!returned[p] || surplus_[circle_.owner(p)] == 0) continue;
     surplus_[circle_.owner(p)] -= 1;
-    circle_.Give(p, kNobody);
+    circle_.Give(p, kNoSeat);
   }
 }
 
@@ -134,7 +134,7 @@ std::vector<bool> Reseating::TakeOver(const Placement& present, const Placement&
   const std::vector<uint32_t> serving_numbers = Renumber(serving.seats, seats_);
   uint32_t gone = seat_count_;
   for (uint32_t i = 0; i < numbers.size(); ++i) {
-    if (numbers[i] != kNobody) continue;
+    if (numbers[i] != kNoSeat) continue;
     circle_.AddGone(present.seats[i]);
     numbers[i] = gone++;
   }
@@ -143,7 +143,7 @@ std::vector<bool> Reseating::TakeOver(const Placement& present, const Placement&
     circle_.SetBefore(p, owner);
     if (owner < seat_count_) {
       circle_.Give(p, owner);
-    } else if (p < serving.owners.size() && serving_numbers[serving.owners[p]] != kNobody) {
+    } else if (p < serving.owners.size() && serving_numbers[serving.owners[p]] != kNoSeat) {
       circle_.Give(p, serving_numbers[serving.owners[p]]);
       circle_.SetBefore(p, circle_.owner(p));
       returned[p] = true;
@@ -154,23 +154,23 @@ std::vector<bool> Reseating::TakeOver(const Placement& present, const Placement&
 
 bool Reseating::MayGive(uint32_t partition) const {
   const uint32_t owner = circle_.owner(partition);
-  return owner == kNobody || surplus_[owner] > 0;
+  return owner == kNoSeat || surplus_[owner] > 0;
 }
 
 void Reseating::Give(uint32_t partition, uint32_t seat) {
-  if (const uint32_t owner = circle_.owner(partition); owner != kNobody) surplus_[owner] -= 1;
+  if (const uint32_t owner = circle_.owner(partition); owner != kNoSeat) surplus_[owner] -= 1;
   room_[seat] -= 1;
   moves_ += 1;
   circle_.Give(partition, seat);
 }
 
 uint32_t Reseating::RoomiestFor(uint32_t partition) const {
-  uint32_t best = kNobody;
+  uint32_t best = kNoSeat;
   int64_t best_crowd = 0;
   for (uint32_t seat = 0; seat < seat_count_; ++seat) {
     if (room_[seat] == 0) continue;
     const int64_t crowd = circle_.Crowd(partition, seat);
-    const bool better = best == kNobody || crowd < best_crowd ||
+    const bool better = best == kNoSeat || crowd < best_crowd ||
                         (crowd == best_crowd && uint64_t{room_[seat]} * quotas_[best] >
                                                     uint64_t{room_[best]} * quotas_[seat]);
     if (!better) continue;
@@ -182,9 +182,9 @@ uint32_t Reseating::RoomiestFor(uint32_t partition) const {
 
 void Reseating::GiveOrphans() {
   for (uint32_t p = 0; p < count_; ++p) {
-    if (circle_.owner(p) != kNobody) continue;
+    if (circle_.owner(p) != kNoSeat) continue;
     const uint32_t seat = RoomiestFor(p);
-    CHECK(seat != kNobody);
+    CHECK(seat != kNoSeat);
     Give(p, seat);
   }
 }
@@ -240,18 +240,18 @@ void Reseating::TakeRest(uint32_t seat) {
 std::vector<uint32_t> Reseating::HomeColumns() const {
   std::vector<std::vector<uint32_t>> held(seat_count_, std::vector<uint32_t>(n_));
   for (uint32_t p = 0; p < count_; ++p) {
-    if (circle_.owner(p) != kNobody) held[circle_.owner(p)][p % n_] += 1;
+    if (circle_.owner(p) != kNoSeat) held[circle_.owner(p)][p % n_] += 1;
   }
-  std::vector<uint32_t> columns(n_, kNobody);
+  std::vector<uint32_t> columns(n_, kNoSeat);
   std::vector<bool> housed(seat_count_);
   for (uint32_t i = 0; i < seat_count_; ++i) {
-    uint32_t seat = kNobody;
+    uint32_t seat = kNoSeat;
     uint32_t best = 0;
     for (uint32_t s = 0; s < seat_count_; ++s) {
       if (housed[s]) continue;
       for (uint32_t column = 0; column < n_; ++column) {
-        if (columns[column] != kNobody) continue;
-        if (seat != kNobody && held[s][column] <= held[seat][best]) continue;
+        if (columns[column] != kNoSeat) continue;
+        if (seat != kNoSeat && held[s][column] <= held[seat][best]) continue;
         seat = s;
         best = column;
       }
@@ -265,15 +265,15 @@ std::vector<uint32_t> Reseating::HomeColumns() const {
 void Reseating::GiveColumns(const std::vector<uint32_t>& columns) {
   for (uint32_t p = 0; p < count_; ++p) {
     const uint32_t seat = columns[p % n_];
-    if (seat == kNobody || circle_.owner(p) == seat) continue;
+    if (seat == kNoSeat || circle_.owner(p) == seat) continue;
     if (room_[seat] > 0 && MayGive(p)) Give(p, seat);
   }
   // Take from a shared column at even steps first, so that its rest is spread evenly too.
   for (const uint32_t stride : {seat_count_, 1U}) {
     for (uint32_t p = 0; p < count_; ++p) {
-      const bool shared = columns[p % n_] == kNobody && p / n_ % stride == 0;
+      const bool shared = columns[p % n_] == kNoSeat && p / n_ % stride == 0;
       if (!MayGive(p) || !(shared || stride == 1)) continue;
-      if (const uint32_t seat = RoomiestFor(p); seat != kNobody) Give(p, seat);
+      if (const uint32_t seat = RoomiestFor(p); seat != kNoSeat) Give(p, seat);
     }
   }
 }
@@ -288,7 +288,7 @@ void Reseating::SortColumns(const std::vector<uint32_t>& columns) {
   for (uint32_t p = 0; p < count_; ++p) {
     const uint32_t seat = columns[p % n_];
     const uint32_t owner = circle_.owner(p);
-    if (seat == kNobody || owner == seat) continue;
+    if (seat == kNoSeat || owner == seat) continue;
     std::vector<uint32_t>& mine = strays[seat];
     while (!mine.empty() && circle_.owner(mine.back()) != seat) mine.pop_back();
     if (mine.empty()) continue;

@@ -57,6 +57,16 @@ class Ring {
     if (other_.lists.empty() || same_[PartitionOf(slot)]) return {};
     return other_.Replicas(PartitionOf(slot));
   }
+  // The replicas of a slot in one placement. `count` includes removed ones.
+  struct Seats {
+    std::span<const NodeId> nodes;
+    size_t count = 0;
+  };
+  Seats ServingSeats(uint16_t slot) const { return serving().SeatsOf(PartitionOf(slot)); }
+  // In a settled ring, these are the serving ones.
+  Seats TargetSeats(uint16_t slot) const {
+    return (in_motion_ ? target() : serving()).SeatsOf(PartitionOf(slot));
+  }
   bool in_motion() const { return in_motion_; }
   MotionPhase phase() const { return phase_; }
   uint64_t placement_version() const { return placement_version_; }
@@ -97,6 +107,7 @@ class Ring {
     std::vector<uint8_t> lengths;   // of its list
     std::vector<uint8_t> nominal;   // the number of replicas, removed ones included
 
+    Seats SeatsOf(uint32_t partition) const { return {Replicas(partition), nominal[partition]}; }
     std::span<const NodeId> List(uint32_t partition) const {
       return {&lists[partition * stride], lengths[partition]};
     }

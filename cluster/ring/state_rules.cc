@@ -203,6 +203,9 @@ Result<void> CheckSound(const ClusterState& state) {
   for (const auto& [db, time] : state.flushed_before) {
     if (time > kLastHybridTime) return Wrong("the time of its flush is too large");
   }
+  for (const auto& [db, entry] : state.strict) {
+    if (!state.settings.keys.together.Contains(db)) return Wrong("a strict database is spread");
+  }
   const std::vector<NodeId> removed = Sorted(state.removed);
   Result<void> sound = CheckMembers(state);
   if (sound) sound = CheckRemoved(state, removed);

@@ -41,11 +41,12 @@ void ReplyValue(Call& call, Answer& answer) {
 }
 
 [[gnu::flatten]] void Get(Call& call) {
+  if (IsInStrictDatabase(call)) return RunProgram(call);
   call.Start(ReadOperation{call.KeyAt(1), call.r(), false}, ReplyValue);
 }
 
 void StartSet(Call& call, size_t value, int64_t expires_at_ms) {
-  if (call.place().at_home) return RunPlainWriteAtHome(call);
+  if (call.place().at_home || IsInStrictDatabase(call)) return RunPlainWriteAtHome(call);
   if (expires_at_ms != 0 && call.imports()) {  // as Execution::KeptExpiry does
     const View view = call.server().node->ViewOf(call.db(), call.now());
     expires_at_ms = std::max(expires_at_ms, view.wall_ms + 1);
@@ -66,6 +67,7 @@ void Set(Call& call) {
 
 // True if the command has several keys that all share a slot. Its program is then atomic.
 bool IsOneMoment(Call& call) {
+  if (IsInStrictDatabase(call)) return true;
   const KeyRange& keys = call.command().keys[0];
   const Node& node = *call.server().node;
   if (call.arg_count() <= 1 + static_cast<size_t>(keys.step) || !node.serves()) return false;

@@ -34,12 +34,26 @@ void ReplyFlushed(Call& call, Answer& answer) {
   ReplyDone(call, answer);
 }
 
+void ReplyAllFlushed(Call& call) {
+  if (call.ExpectAll<CountAnswer>()) call.Reply().Ok();
+}
+
+// The home of a strict database answers a call only when it has done the flushes that this node
+// knows of.
+void AwaitStrictHomes(Call& call, Answer& answer) {
+  const StrictTable strict = call.server().node->state().strict;
+  if (strict.empty() || !std::holds_alternative<Done>(answer.result))
+    return ReplyFlushed(call, answer);
+  ++call.server().save.flushes;
+  for (const auto& [db, entry] : strict) call.Join(CountOperation{db, true}, ReplyAllFlushed);
+}
+
 void Flush(Call& call, std::optional<uint32_t> db) {
   const bool known = call.arg_count() == 2 && (EqualsIgnoreCase(call.arg(1), "ASYNC") ||
                                                EqualsIgnoreCase(call.arg(1), "SYNC"));
   if (call.arg_count() > 1 && !known) return call.Error("ERR syntax error");
   db ? LogFlushOfDatabase(call.session()) : LogFlush(call.session(), "FLUSHALL");
-  call.Start(FlushOperation{db}, ReplyFlushed);
+  call.Start(FlushOperation{db}, db ? ReplyFlushed : AwaitStrictHomes);
 }
 
 // The databases that INFO is counting, in the order of its answers.

@@ -87,14 +87,15 @@ bool IsFcall(const QueuedCommand& queued) { return queued.command->name.starts_w
 bool IsProgram(const QueuedCommand& queued) { return queued.command->action.program != nullptr; }
 
 bool WritesOutsideHome(const QueuedCommand& queued) {
-  return !IsProgram(queued) && (queued.command->flags & kWrite) != 0;
+  return !IsProgram(queued) && !queued.in_script && (queued.command->flags & kWrite) != 0;
 }
 
 // Whether the command is a part of the EXEC's call.
 bool RunsAtHome(const QueuedCommand& queued) { return IsProgram(queued) || queued.in_script; }
 
 // A single Redis also isolates the commands that list or count keys. A home runs those for scripts.
-// So on a standalone ring, each of them joins the call as a script of one line.
+// So on a standalone ring, each of them joins the call as a script of one line. In a strict
+// database, FLUSHDB does so too.
 constexpr std::string_view kRunsItsArguments = "return redis.pcall(unpack(ARGV))";
 
 bool FitsScript(const QueuedCommand& queued) {
@@ -105,14 +106,17 @@ bool FitsScript(const QueuedCommand& queued) {
 // A script stays in its slot, so the EXEC must use one database.
 void ChooseCommandsForScripts(Call& call) {
   const Node& node = *call.server().node;
-  if (!call.server().options.IsStandalone() || !node.serves() ||
+  const bool is_strict = IsInStrictDatabase(call);
+  if ((!call.server().options.IsStandalone() && !is_strict) || !node.serves() ||
       !node.state().Has(Feature::kListingsInExec) ||
       !node.state().settings.keys.together.Contains(call.db()))
     return;
   Transaction& transaction = call.session().transaction;
-  const bool stays_at_home = std::ranges::none_of(transaction.queue, [](const auto& queued) {
-    return queued.command->name == "select" || WritesOutsideHome(queued);
-  });
+  const bool stays_at_home =
+      std::ranges::none_of(transaction.queue, [is_strict](const auto& queued) {
+        return queued.command->name == "select" ||
+               (WritesOutsideHome(queued) && !(is_strict && FitsScript(queued)));
+      });
   if (!stays_at_home) return;
   for (QueuedCommand& queued : transaction.queue) queued.in_script = FitsScript(queued);
 }
@@ -150,7 +154,7 @@ ProgramCall ProgramOf(Call& call) {
     program.commands.push_back({db, queued.command, {queued.words.begin(), queued.words.end()}});
     if (queued.in_script) {
       ProgramCall::Command& command = program.commands.back();
-      command.row = FindProgram("eval_ro");
+      command.row = FindProgram((queued.command->flags & kWrite) != 0 ? "eval" : "eval_ro");
       const std::string_view name = queued.command->name;
       command.words[0] = call.server().options.command_names.SpokenName(name).value_or(name);
       command.words.insert(command.words.begin(), {command.row->name, kRunsItsArguments, "0"});
@@ -210,13 +214,14 @@ void RunRest(Call& call, Answer& answer) {
 }
 
 void RunTransaction(Call& call) {
-  if (MustRunOneByOne(call.session().transaction)) return RunScattered(call);
   ChooseCommandsForScripts(call);
+  if (MustRunOneByOne(call.session().transaction)) return RunScattered(call);
   const ProgramCall program = ProgramOf(call);
   std::optional<Key> first;
   program.ForEachKey([&](const KeyName& key) {
     if (!first) first = key.Copy();
   });
+  if (!first && !program.commands.empty() && IsInStrictDatabase(call)) first = Key{call.db(), {}};
   if (!first) return Run(call);
   if (ShareSlot(call.server(), program)) {
     std::string bytes;
@@ -331,12 +336,12 @@ void NoteWatched(Call& call) {
   for (size_t i = 0; i < keys.size(); ++i) {
     const View view = call.server().node->ViewOf(keys[i].db, call.now());
     const auto& read = std::get<ReadAnswer>(call.answers()[i].result);
-    if (!transaction.missing_since_us && LiveVersion(read.object, view) == 0) {
+    const uint64_t version = read.watched != 0 ? read.watched : WatchedVersion(read.object, view);
+    if (!transaction.missing_since_us && !IsLiveVersion(version)) {
       transaction.missing_since_us = call.now().mono_us;
     }
     // If a key is watched twice, the first version stays.
-    transaction.watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)),
-                                WatchedVersion(read.object, view));
+    transaction.watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)), version);
   }
   call.Reply().Ok();
 }
@@ -348,7 +353,8 @@ void WatchCommand(Call& call) {
   auto state = std::make_unique<WatchState>();
   for (size_t index = 1; index < call.arg_count(); ++index) {
     state->keys.push_back(call.KeyAt(index));
-    call.JoinHead(ReadOperation{call.KeyAt(index), call.r(), false}, NoteWatched);
+    call.JoinHead(ReadOperation{.key = call.KeyAt(index), .r = call.r(), .watches = true},
+                  NoteWatched);
   }
   call.state = std::move(state);
 }

@@ -105,7 +105,8 @@ void Call::KeepJoined(Answer&& answer) {
         if (heads.siblings[i].counter) heads.siblings[i].bytes = read->object.siblings[i].bytes;
       }
       if (HasCollection(read->object)) heads.elements = std::move(read->object.elements);
-      read = &answer.result.emplace<ReadAnswer>(ReadAnswer{std::move(heads), {}});
+      read =
+          &answer.result.emplace<ReadAnswer>(ReadAnswer{std::move(heads), {}, {}, read->watched});
     }
     joined_bytes_ += ByteSize(read->object);
     if (joined_bytes_ > kMostJoinedBytes) return RefuseJoined();
@@ -240,6 +241,11 @@ void Call::NoteRingFailed() {
 void Call::ReplyFailure(const Answer& answer) {
   if (IsFailureOfRing(answer)) NoteRingFailed();
   if (const auto* quorum = std::get_if<NoQuorum>(&answer.result)) {
+    if (quorum->which == kOfMajority) {
+      return Error(
+          "NOQUORUM this node reaches no majority of the strict database's replicas, and nothing "
+          "is written: `cartwheelctl status` says what to do");
+    }
     // If a program misses its read quorum, it has written nothing.
     const char* const doubt = quorum->which == 'W' ? " (the write may still take effect)" : "";
     return Error(fmt::format("NOQUORUM {}={} needed, {} answered{}", quorum->which, quorum->needed,

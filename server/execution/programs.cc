@@ -358,14 +358,21 @@ uint64_t AwaitAnswerTo(Call& call, std::span<const std::string_view> words, cons
 
 bool ShareSlot(const Server& server, const ProgramCall& program) {
   if (!server.node->serves()) return true;  // the core reports the error
-  std::optional<uint16_t> slot;
+  std::optional<uint32_t> slot;
   bool shared = true;
+  const StrictTable& strict = server.node->state().strict;
   program.ForEachKey([&](const KeyName& key) {
-    const uint16_t other = server.node->SlotOf(key);
+    // A strict database shares nothing with the other keys of its slot.
+    const uint32_t other = strict.contains(key.db) ? kSlotCount + key.db : server.node->SlotOf(key);
     shared = shared && slot.value_or(other) == other;
     slot = other;
   });
   return shared;
+}
+
+bool IsInStrictDatabase(const Call& call) {
+  const Node& node = *call.server().node;
+  return node.state().strict.contains(call.db());
 }
 
 void ReplyWith(Call& call, ProgramOutcome& outcome) {

@@ -52,4 +52,7 @@ uint8_t ROfPlainWrite(const Server& server, const Session& session);
 // the id that the answer must carry.
 uint64_t AwaitAnswerTo(Call& call, std::span<const std::string_view> words, const Answer& answer);
 
+// Whether the call's database is strict, or switches. All its commands then run at the home.
+bool IsInStrictDatabase(const Call& call);
+
 }  // namespace cartwheel

@@ -56,6 +56,11 @@ SyncTally::Witnesses SyncTally::WitnessesOf(uint16_t slot, const ClusterState& s
   witnesses.silent = (sloppy_ ? std::ssize(state.members) : std::ssize(replicas)) -
                      std::ssize(witnesses.replicas) - std::ssize(witnesses.fallbacks);
   witnesses.w = std::min<int64_t>(w_, std::ssize(replicas));
+  // A write of a strict database has a majority, whatever W is.
+  for (const auto& [db, entry] : state.strict) {
+    if (state.settings.keys.SlotOfAll(db) != slot) continue;
+    witnesses.w = std::min(witnesses.w, std::ssize(replicas) / 2 + 1);
+  }
   return witnesses;
 }
 

@@ -87,6 +87,7 @@ bool KeyOrder::IsBeingRead(const Request& request) const {
 // unless this node stores it alone and at once.
 bool KeyOrder::BeginsRun(const Request& request) const {
   const ClusterState& state = server_->node->state();
+  if (state.IsStrict(request.db)) return true;
   return request.is_followed && state.members.size() > 1 &&
          (waits_for_slot_ || state.settings.keys.together.Contains(request.db));
 }

@@ -42,7 +42,7 @@ uint64_t FurtherChanges(const CommandRun::Command& command, const ProgramOutcome
 
 size_t RunStarter::Start(const First& first, int64_t* stamp_us) {
   if (!MayBeInRun(first.command) || !MayRun()) return 0;
-  const RunPlace place = server_->node->PlaceOfRuns();
+  const RunPlace place = server_->node->PlaceOfRuns(session_->db);
   if (place == RunPlace::kNowhere || (place == RunPlace::kHere && !parts_.calls->empty())) return 0;
   size_t bytes = 0;
   for (const std::string_view word : first.words) bytes += word.size() + 1;

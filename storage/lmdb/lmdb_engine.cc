@@ -148,6 +148,13 @@ uint64_t LmdbEngine::PutLarge(const Position& position, RecordDraft&& draft) {
   return WriteLarge(position, std::move(draft));
 }
 
+void LmdbEngine::FinishLargeWrite(uint64_t sequence) {
+  while (!large_->empty() && sequence > large_->SequenceOf(log_->last_sequence())) {
+    log_->BeginGroup();
+    unsynced_parts_ += large_->AppendPart(log_.get());
+  }
+}
+
 uint64_t LmdbEngine::PutWithDue(const Position& position, std::string_view image,
                                 const DueTimes& due) {
   CHECK(!image.empty());

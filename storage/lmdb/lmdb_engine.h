@@ -119,6 +119,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   PageCache* page_cache() override { return layers_.page_cache().get(); }
   void AllowPages(bool allows) override { allows_pages_ = allows; }
   uint64_t Drop(const Position& position) override;
+  void FinishLargeWrite(uint64_t sequence) override;
   Result<void> Flush() override;
   Sequences sequences() const override;
   void SyncSoon(uint64_t sequence) override;

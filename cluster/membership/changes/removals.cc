@@ -7,6 +7,7 @@
 
 #include "base/coding.h"
 #include "cluster/ring/state_changes.h"
+#include "cluster/ring/strict_changes.h"
 
 namespace cartwheel {
 namespace {
@@ -53,6 +54,9 @@ void Removals::Inquire(ControlStep step, Wish wish) {
       wish.kind == Wish::Kind::kJoin ? std::vector<NodeId>{wish.replaces} : wish.nodes;
   if (const NodeId heard = HeardHere(gone); heard != 0) {
     return RefuseWish(step, wish, StillHeard(heard, ring_.self()));
+  }
+  if (const auto spares = SparesStrictMajorities(ring_.state(), gone); !spares) {
+    return RefuseWish(step, wish, spares.error());
   }
   for (const Inquiry& inquiry : inquiries_) {
     if (wish.kind == Wish::Kind::kJoin && inquiry.wish.member.id == wish.member.id) return;

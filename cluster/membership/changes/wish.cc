@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/ring/import_changes.h"
+#include "cluster/ring/strict_changes.h"
 
 namespace cartwheel {
 
@@ -24,6 +25,9 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
     case Wish::Kind::kLevel:
       if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the pledges have ended");
       return WithLevel(state, wish.level, author);
+    case Wish::Kind::kStrict:
+      if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the ring has changed");
+      return WithStrictMode(state, wish.db, wish.mode, author);
     case Wish::Kind::kKey: return WithKey(state, wish.key, author);
     case Wish::Kind::kMove: return WithAddresses(state, wish.addresses, author);
     case Wish::Kind::kToolNote: return WithToolNote(state, wish.note, flush_time, author);
@@ -68,6 +72,7 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     case Wish::Kind::kPhase: return state.placement_version != wish.placement_version;
     case Wish::Kind::kDepart: return state.Find(ring.self())->status != MemberStatus::kLeaving;
     case Wish::Kind::kMove:
+    case Wish::Kind::kStrict:
     case Wish::Kind::kLevel: return ring.hash() != wish.state_hash;
     case Wish::Kind::kKey: return !state.key_is_provisional;
     case Wish::Kind::kToolNote: return HasToolNote(state, wish.note);

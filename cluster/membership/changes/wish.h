@@ -33,7 +33,8 @@ struct Wish {
     kLevel,
     kKey,
     kMove,
-    kToolNote
+    kToolNote,
+    kStrict
   } kind;
   uint64_t serial = 0;  // Decider numbers the wishes
   int64_t deadline_us = INT64_MAX;
@@ -41,12 +42,13 @@ struct Wish {
   Member member = {};                         // kJoin: the joiner; kUpdate: this node
   NodeId replaces = 0;                        // kJoin
   Release release = {};                       // kJoin
-  uint32_t db = 0;                            // kFlush
+  uint32_t db = 0;                            // kFlush, kStrict
+  StrictMode mode = StrictMode::kOff;         // kStrict
   std::vector<NodeId> nodes = {};             // kRemove
   QuorumSettings settings = {};               // kSettings
   uint64_t placement_version = 0;             // kPhase
   uint32_t level = 0;                         // kLevel
-  uint64_t state_hash = 0;                    // kLevel, kMove: the wish ends with this state
+  uint64_t state_hash = 0;                    // kLevel, kMove, kStrict: it ends with this state
   ContextKey key = {};                        // kKey
   std::map<NodeId, Address> addresses = {};   // kMove
   ToolNote note = {};                         // kToolNote

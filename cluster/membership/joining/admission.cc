@@ -42,7 +42,11 @@ std::optional<Wish> AdmitJoiner(ControlStep step, const OwnRing& ring, NodeId fr
   return std::nullopt;
 }
 
-std::string SettingsConflict(const NodeOptions& options, const ClusterSettings& theirs) {
+std::string SettingsConflict(const NodeOptions& options, const SeedAnswer& ring) {
+  if (ring.has_strict && options.evicts != Evicts::kNothing) {
+    return std::string(kStrictForbidsEviction);
+  }
+  const ClusterSettings& theirs = ring.settings;
   const ClusterSettings& mine = options.settings;
   if (options.partitions_given && mine.partitions != theirs.partitions) {
     return fmt::format("partitions is {} here and {} in the ring to join", mine.partitions,

@@ -21,6 +21,6 @@ std::optional<Wish> AdmitJoiner(ControlStep step, const OwnRing& ring, NodeId fr
                                 const JoinRequest& request);
 
 // Names an option of this node that a ring's settings contradict. Empty if there is none.
-std::string SettingsConflict(const NodeOptions& options, const ClusterSettings& theirs);
+std::string SettingsConflict(const NodeOptions& options, const SeedAnswer& ring);
 
 }  // namespace cartwheel

@@ -7,6 +7,7 @@
 
 #include "cluster/membership/joining/admission.h"
 #include "cluster/ring/state_changes.h"
+#include "cluster/ring/strict_changes.h"
 
 namespace cartwheel {
 namespace {
@@ -66,6 +67,7 @@ void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
   ClusterState state = NewRing(ring, options_.settings, founder, step.now.wall_ms);
   state.context_key = options_.context_key;
   state.level = options_.release.highest_level;
+  AddStrictDatabases(options_.strict, &state);
   decider_.Adopt(step, std::move(state));
 }
 
@@ -177,6 +179,7 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     answer.epoch = state.epoch;
     answer.members = state.members.size();
     answer.settings = state.settings;
+    answer.has_strict = !state.strict.empty();
     refusal = WhyNotAdmitted(ring_, from, probe);
     answer.refusal = refusal;
     answer.refused_for_good =
@@ -245,7 +248,7 @@ void Joiner::AnsweredWithRing(ControlStep step, const Address& asked, const Seed
     if (answer.refused_for_good && !join_op_) step.effects->stop = answer.refusal;
     return TurnedAway(step, asked, answer.refusal);
   }
-  if (const std::string conflict = SettingsConflict(options_, answer.settings); !conflict.empty()) {
+  if (const std::string conflict = SettingsConflict(options_, answer); !conflict.empty()) {
     // The node's own options conflict with the ring, so it cannot start.
     if (!HasAsked() && !join_op_) step.effects->stop = conflict;
     Refused(step, conflict);
@@ -363,7 +366,7 @@ void Joiner::MetOtherRing(ControlStep step, const Address& asked, const SeedAnsw
   std::string why = it_yields ? "it has the address of a member" : "neither is empty";
   if (ShouldYieldTo(answer.ring, answer.members, answer.has_data)) {
     if (LearnsOccupant(step, answer)) return Probe(step, asked);
-    why = answer.refusal.empty() ? SettingsConflict(options_, answer.settings) : answer.refusal;
+    why = answer.refusal.empty() ? SettingsConflict(options_, answer) : answer.refusal;
     if (why.empty()) {
       Yield(step, asked, answer.ring);
       return;
@@ -446,7 +449,7 @@ bool Joiner::AnsweredJoinOp(ControlStep step, NodeId from, const Address& asked,
   } else if (ring_.ready() && (!ring_.IsAlone() || ring_.has_data())) {
     why = "this node's ring is not empty any more";
   } else {
-    why = SettingsConflict(options_, answer.settings);
+    why = SettingsConflict(options_, answer);
   }
   if (!why.empty()) {
     FinishJoinOp(step, Status{ErrorCode::kInvalid, std::move(why)});

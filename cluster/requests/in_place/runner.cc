@@ -31,7 +31,7 @@ uint64_t WorkOf(const ProgramCall& call, const ProgramSettings& settings) {
 
 }  // namespace
 
-Runner::Runner(NodeContext* context) : context_(context) {
+Runner::Runner(NodeContext* context, bool is_strict) : context_(context), is_strict_(is_strict) {
   call_.commands.emplace_back();
   workspace_.set_minter([this](const Workspace::Entry& entry) { return FirstEvents(entry); });
   workspace_.set_loader([this](const KeyName& name) { return TakeLate(name); });
@@ -257,6 +257,7 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
   latest_ = std::max(latest_, latest);
   after_ = std::max(after_, taken.head.sequence);
   if (taken.is_cell) entry.cell = &taken.cell;
+  if (is_strict_) host_->OnTaken(taken.is_cell ? DueOf(taken.cell) : DueOf(entry.object));
   if (context_->expired_events.AreWanted()) {
     entry.Inflate();
     const int64_t at_ms = ExpiredAt(entry.object, entry.view);
@@ -274,7 +275,8 @@ bool Runner::TakeLate(const KeyName& name) {
     return false;
   const KeyRef key = context_->Locate(name.db, name.bytes);
   // Only the keys of a run's words are confirmed.
-  return writes_ == nullptr && slot_.value_or(key.position.slot) == key.position.slot &&
+  const bool may_take = is_strict_ || (writes_ == nullptr && !context_->replica.IsStrict(key.db));
+  return may_take && slot_.value_or(key.position.slot) == key.position.slot &&
          Take(key, std::nullopt);
 }
 
@@ -347,6 +349,7 @@ uint64_t Runner::StoreVersions(const KeyRef& key, Workspace::Entry* entry, Taken
     if (writes_ != nullptr) AppendWritten({key.db, key.bytes}, stored.object, writes_->tail());
     return stored.sequence;
   }
+  if (is_strict_ && versions.size() > 1) versions.resize(1);
   entry->Inflate();
   replica.GiveBack(key, taken, &entry->object, true);
   const Minted minted =

@@ -28,6 +28,8 @@ class RunHost {
   virtual bool MayUse(const KeyRef& key) = 0;
   // Whether the command with that index may run on this version of its first key.
   virtual bool Trusts(size_t /*command*/, const VersionHead& /*head*/) { return true; }
+  // Only for a strict runner: the deadlines of a key that it has taken.
+  virtual void OnTaken(const DueTimes& /*due*/) {}
   // The next command has run, but is not stored yet. Returns whether another may run.
   virtual bool OnRan(ProgramOutcome* outcome) = 0;
   // Where the writes for the other replicas go (WritesRequest::writes); nullptr without replicas.
@@ -43,7 +45,8 @@ class RunHost {
 
 class Runner {
  public:
-  explicit Runner(NodeContext* context);
+  // `is_strict`: it runs at the home of a strict database, so no key needs a confirmation.
+  explicit Runner(NodeContext* context, bool is_strict = false);
   Runner(const Runner&) = delete;
   Runner& operator=(const Runner&) = delete;
 
@@ -84,6 +87,7 @@ class Runner {
   uint64_t StoreJournal(const KeyRef& key, Workspace::Entry* entry, Taken* taken);
 
   NodeContext* context_;
+  const bool is_strict_;
   Workspace workspace_;
   std::deque<Taken> taken_;     // by the number of the entry, and some spare ones
   std::vector<uint8_t> group_;  // for each command of the present group: the number of its key

@@ -56,14 +56,15 @@ class PageFiller {
     bytes_ += std::min(met.ByteSize(), kLargeObjectBytes);
     const bool skips = request_.lean && !met.HoldsValueOf(request_.db);
     spent_ += skips ? 1 : kSkipsPerLook;
-    if (!skips) List(met);
+    if (!skips) List(position, met);
     return true;
   }
 
  private:
-  void List(ScannedRecord& met) {
+  void List(const Position& position, ScannedRecord& met) {
     const auto& record = met.Head();
     const Object* const object = record && record->db == request_.db ? met.Outline() : nullptr;
+    if (!record) page_->damaged.push_back(position);
     if (object == nullptr) return;
     const KeyType type = TypeOf(*object, view_);
     if (type != KeyType::kNone) ++alive_;

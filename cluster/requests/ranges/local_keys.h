@@ -26,6 +26,7 @@ struct LocalPage {
   bool failed = false;
   uint64_t next = 0;
   std::vector<Entry> entries;
+  std::vector<Position> damaged = {};  // records that it could not list
 };
 // While records may be cold, the page ends with StretchesOfPage, or when the timer is over.
 LocalPage ScanLocally(const Replica& replica, const ScanRequest& request, const View& view,

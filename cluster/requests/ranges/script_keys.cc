@@ -8,7 +8,7 @@
 namespace cartwheel {
 
 bool ScriptKeys::Covers(uint32_t db) const {
-  return context_->state->settings.keys.SlotOfAll(db) == slot_;
+  return context_->state->settings.keys.SlotOfAll(db) == slot_ && !context_->state->IsStrict(db);
 }
 
 template <typename T>

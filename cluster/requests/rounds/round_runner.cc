@@ -50,6 +50,11 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   CHECK(!round.ran);
   op->sloppy = op->sloppy || !op->read.AllReplicas();
+  for (size_t i = 0; i < round.places.size() && !context_->state->strict.empty(); ++i) {
+    if (!context_->state->IsStrict(round.KeyAt(i).db)) continue;
+    const Key key = round.KeyAt(i).Copy();
+    return OnUnreadable(step, op, key, LocalWrites::OnlyByBatch().value());
+  }
   if (round.is_batched() && MayWakeClients(round)) round.Unfold();
   if (RoundVerdict verdict = checks_.Admit(step, op); !verdict.goes_on()) return verdict;
   if (round.is_batched()) {
@@ -160,6 +165,7 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
     return false;
   const KeyRef key = context_->Locate(name.db, name.bytes);
   if (key.position.slot != round.slots[0] || context_->IsBehind(key.position.slot)) return false;
+  if (context_->state->IsStrict(key.db)) return false;
   StoredVersion version;
   if (context_->replica.IsCold(key.position, Reach::kAll)) return false;
   if (!context_->replica.LoadSmall(key, &version)) return false;
@@ -229,8 +235,8 @@ void RoundRunner::RunLater(const NodeStep& step, Operation* op, size_t first) {
   Round& round = *op->round;
   const uint16_t slot = round.entries[first].slot;
   std::vector<Key> late = round.workspace.TakeMissing();
-  const bool in_slot = std::all_of(late.begin(), late.end(),
-                                   [&](const Key& key) { return context_->SlotOf(key) == slot; });
+  const bool in_slot = std::all_of(
+      late.begin(), late.end(), [&](const Key& key) { return context_->IsInRoundsOf(slot, key); });
   if (!in_slot) {
     const NodeId from = round.entries[first].from;
     ProgramResponse refusal{.request = round.entries[first].request, .outcome = {}, .slot = slot};

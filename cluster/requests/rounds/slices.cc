@@ -48,7 +48,8 @@ void GuessLateKeys(NodeContext* context, const Operation& op, uint64_t time, con
         if (!trusts && !keys->has_asked()) return false;
         if (inputs->size() >= most || !MayName(name.db, name.bytes)) return false;
         const KeyRef key = context->Locate(name.db, name.bytes);
-        if (key.position.slot != slot || !AwaitRecord(*context, key.position, workspace->meter()))
+        if (!context->IsInRoundsOf(slot, name) ||
+            !AwaitRecord(*context, key.position, workspace->meter()))
           return false;
         StoredVersion version;
         // The run's writes must be later than the versions that they replace.
@@ -198,7 +199,7 @@ RoundVerdict Slices::EndRun(Operation* op) {
     return RoundVerdict::Refuse(ProgramStatus::kFailed,
                                 "the program names too many keys: nothing is written");
   for (Key& key : workspace->TakeMissing()) {
-    if (context_->SlotOf(key) != op->slot()) {
+    if (!context_->IsInRoundsOf(op->slot(), key)) {
       return RoundVerdict::Refuse(ProgramStatus::kScattered);
     }
     round.late.push_back(std::move(key));

@@ -30,6 +30,9 @@ class LostPops {
   void Found(uint64_t name, std::string_view reply, const Now& now);
   void Hear(NodeId from, const InquiryResponse& response, const Now& now);
 
+  bool HasAnyIn(uint32_t db) const {
+    return std::ranges::any_of(pops_, [db](const auto& pop) { return pop.second.key.db == db; });
+  }
   int64_t NextDeadline() const { return due_us_; }
   // Returns the programs that put elements back, by the names of their pops.
   std::vector<std::pair<uint64_t, ProgramOperation>> Tick(const NodeStep& step);

@@ -24,17 +24,19 @@ bool HasEnoughWitnesses(const NodeContext& context) {
          std::ranges::count_if(context.state->members, is_down) < context.ring->r();
 }
 
-std::string_view ErrorOf(WaitEnd how) {
+}  // namespace
+
+std::string ReplyOfEndedWait(WaitEnd how, std::string_view call) {
+  if (how == WaitEnd::kTimeout) return ReplyOfTimeout(call);
   return how == WaitEnd::kUnblocked
              ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
              : "-UNBLOCKED force unblock from blocking operation, this node stops\r\n";
 }
 
-}  // namespace
-
 uint64_t WaitingClients::Add(const NodeStep& step, uint64_t id, ProgramOperation&& operation) {
   if (!table_.IsSeeded()) table_.Seed(context_->random.Next());
-  WaitingClient* const client = table_.Add(id, step.now.mono_us);
+  WaitingClient* const client =
+      table_.Add(id, operation.asked_us != 0 ? operation.asked_us : step.now.mono_us);
   client->r = operation.r;
   client->w = operation.w;
   client->waits.push_back({.key = std::move(operation.key), .call = std::move(operation.call)});
@@ -89,6 +91,21 @@ void WaitingClients::EndAll() {
   table_.ForEach([this](const WaitingClient& client) { tasks_->to_try.push_back(client.number); });
 }
 
+void WaitingClients::GiveUp(const NodeStep& step, uint32_t db, std::vector<ClientOp>* operations) {
+  std::vector<WaitingClient*> idle;
+  table_.ForEach([&](WaitingClient& client) {
+    if (client.waits[0].key.db == db && !client.runs && client.end == WaitEnd::kNot)
+      idle.push_back(&client);
+  });
+  for (WaitingClient* const client : idle) {
+    const SlotWait& wait = client->waits[0];
+    operations->push_back(
+        {client->id,
+         ProgramOperation{wait.key, wait.call, client->r, client->w, {}, client->asked_us}});
+    Remove(step, client);
+  }
+}
+
 bool WaitingClients::NoteWaiting(const ForwardedProgram& program, const ProgramResponse& response) {
   SlotWait* wait = nullptr;
   WaitingClient* const client = table_.FindTicket(program.head.ticket.number, &wait);
@@ -135,11 +152,7 @@ WaitEnd WaitingClients::EndOf(const ForwardedProgram& program) {
 
 void WaitingClients::Finish(const NodeStep& step, WaitingClient* client) {
   ProgramOutcome outcome;
-  if (client->end == WaitEnd::kTimeout) {
-    outcome.reply = ReplyOfTimeout(client->waits[0].call);
-  } else {
-    outcome.reply = ErrorOf(client->end);
-  }
+  outcome.reply = ReplyOfEndedWait(client->end, client->waits[0].call);
   Answer& answer = step.effects->answers.emplace_back();
   answer.id = client->id;
   answer.result = ProgramAnswer{std::move(outcome)};

@@ -39,6 +39,8 @@ class WaitingClients {
   void EndWait(const EndWaitOperation& operation);
   // The process ends, and so do all waits.
   void EndAll();
+  // Takes out the clients of a database that stays together, unless their programs are under way.
+  void GiveUp(const NodeStep& step, uint32_t db, std::vector<ClientOp>* operations);
 
   // The program has found nothing, and its home keeps a ticket. Returns false if the program
   // belongs to no waiting client.
@@ -89,5 +91,8 @@ class WaitingClients {
   bool renews_soon_ = false;
   bool ends_ = false;
 };
+
+// The reply to a client whose wait ends without a result.
+std::string ReplyOfEndedWait(WaitEnd how, std::string_view call);
 
 }  // namespace cartwheel

@@ -1,0 +1,80 @@
+#include "cluster/ring/strict_changes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "cluster/api/strict.h"
+#include "cluster/ring/ring.h"
+
+namespace cartwheel {
+namespace {
+
+StrictEntry NewStrictEntry(const ClusterState& state, uint32_t db) {
+  return {.life = state.ring_id + state.epoch, .flushed = state.FlushedBefore(db)};
+}
+
+}  // namespace
+
+void AddStrictDatabases(const TogetherSet& databases, ClusterState* state) {
+  if (databases == TogetherSet()) return;
+  for (uint32_t db = 0; db < kSelectableDatabases; ++db) {
+    if (databases.Contains(db) && MaySwitchStrict(*state, db)) {
+      state->strict[db] = NewStrictEntry(*state, db);
+    }
+  }
+}
+
+Result<void> MaySwitchStrict(const ClusterState& state, uint32_t db) {
+  const auto refuse = [](std::string why) { return Error(ErrorCode::kInvalid, std::move(why)); };
+  if (!state.Has(Feature::kStrict)) {
+    return refuse(
+        "strict databases need feature level 2: upgrade all nodes, then send DYN.UPGRADE");
+  }
+  const TogetherSet& together = state.settings.keys.together;
+  if (db >= kSelectableDatabases || !together.Contains(db)) {
+    return refuse(
+        fmt::format("database {} is spread over the ring: only one that stays together "
+                    "can be strict (here: {})",
+                    db, together.ToString()));
+  }
+  if (state.in_motion()) return refuse("the ring is in motion: try again when it has settled");
+  if (state.strict.size() >= kMostStrictDatabases && !state.strict.contains(db)) {
+    return refuse(fmt::format("a ring has at most {} strict databases", kMostStrictDatabases));
+  }
+  return {};
+}
+
+ClusterState WithStrictMode(const ClusterState& state, uint32_t db, StrictMode mode,
+                            const Author& author) {
+  constexpr std::array kNames{"off", "commands wait", "on", "commands end"};
+  const bool forces = mode == StrictMode::kOn && state.StrictModeOf(db) == mode;
+  ClusterState next = NextState(
+      state, author,
+      fmt::format("STRICT {}: {}", db, forces ? "forced" : kNames[static_cast<size_t>(mode)]));
+  StrictEntry& entry = next.strict[db];
+  if (!state.IsStrict(db)) entry = NewStrictEntry(next, db);
+  entry.mode = mode;
+  if (forces) entry.forced_ms = std::max<int64_t>(author.wall_ms, 0);
+  if (mode == StrictMode::kOff) next.strict.erase(db);
+  return next;
+}
+
+Result<void> SparesStrictMajorities(const ClusterState& state, std::span<const NodeId> gone) {
+  if (state.strict.empty()) return {};
+  const Ring ring(state);
+  for (const auto& [db, entry] : state.strict) {
+    const Ring::Seats seats = ring.ServingSeats(state.settings.keys.SlotOf(db, {}));
+    const auto left = static_cast<size_t>(
+        std::ranges::count_if(seats.nodes, [gone](NodeId node) { return !Contains(gone, node); }));
+    if (left == seats.nodes.size() || 2 * left >= seats.count) continue;
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("strict database {} would lose most of its replicas, and perhaps "
+                             "acknowledged writes: start one of them, or use DYN.REMOVE with FORCE",
+                             db));
+  }
+  return {};
+}
+
+}  // namespace cartwheel

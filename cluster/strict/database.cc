@@ -1,0 +1,186 @@
+#include "cluster/strict/database.h"
+
+#include <utility>
+
+namespace cartwheel::strict {
+
+Database::Database(NodeContext* context, Common* common, uint32_t db, Pledged* pledged)
+    : group_(context, common, {db, pledged->life}), election_(&group_, &copy_, pledged) {
+  // A start with `recover yes` may have skipped a part of any batch.
+  if (copy_.Load() && context->replica.disk().stats().damaged_skipped == 0) return;
+  copy_.GiveUpSerial();
+  if (pledged->promise.node != 0) pledged->recovery = Recovery::kAsks;
+}
+
+void Database::OnState() {
+  NodeContext* const context = group_.context();
+  if (group_.entry().mode == StrictMode::kDraining) desk_.blocked()->Renew();
+  const std::pair placement(context->state->ring_id, context->placement());
+  if (std::exchange(placement_, placement) == placement) return;
+  election_.OnPlacementChanged();
+  follower_.reset();
+  FollowPromise();
+  fetched_.reset();
+  to_drop_.reset();
+  if (group_.Holds(group_.self())) return;
+  copy_.GiveUpSerial();
+  copy_.holes().clear();
+  to_drop_ = copy_.records()->first();
+}
+
+void Database::End(const NodeStep& step) {
+  desk_.lane()->FailAll(step);
+  desk_.blocked()->OnClosed(step, true);
+  copy_.GiveUpSerial();
+}
+
+StrictStatus Database::Status() const {
+  StrictStatus status{group_.db()};
+  const auto voters = group_.voters();
+  for (size_t i = 0; i < voters.size(); ++i) {
+    ((election_.counting() >> i & 1) != 0 ? status.counting : status.behind).push_back(voters[i]);
+  }
+  if (!status.counting.empty()) status.home = election_.home().node;
+  if (!group_.IsMajority([&status](NodeId node) { return Contains(status.counting, node); })) {
+    status.state = StrictStatus::State::kNoMajority;
+  }
+  return status;
+}
+
+bool Database::HasFetched() {
+  if (!group_.Holds(group_.self()) || group_.Votes(group_.self())) return true;
+  if (!follower_ || !follower_->IsInStep() || !election_.is_sound()) return false;
+  DiskState& disk = group_.context()->replica.disk();
+  if (!fetched_) disk.SyncSoon(fetched_.emplace(copy_.sequence()));
+  return disk.sequences().synced >= *fetched_;
+}
+
+bool Database::MayEnd() const {
+  const bool is_stuck = group_.now_us() > group_.common()->ends_us + 2 * group_.TimeoutUs();
+  return is_stuck || (desk_.IsIdle() && !(tenure_ && tenure_->HandsOver()));
+}
+
+// --- messages ---
+
+void Database::FollowPromise() {
+  if (!election_.has_won()) tenure_.reset();
+  if (follower_ && follower_->ballot() != election_.promise()) follower_.reset();
+}
+
+void Database::On(const NodeStep& step, NodeId from, const SerialRequest& request) {
+  election_.OnRequest(step, from, request);
+  FollowPromise();
+}
+
+void Database::On(const NodeStep& /*step*/, NodeId from, const SerialResponse& response) {
+  election_.OnResponse(from, response);
+  FollowPromise();
+}
+
+void Database::On(const NodeStep& step, NodeId from, const FeedRequest& request) {
+  if (from != request.ballot.node || request.serial.ballot > request.ballot ||
+      !election_.OnFeed(step, request))
+    return;
+  FollowPromise();
+  if (!follower_) follower_.emplace(&group_, &copy_, &pieces_, request.ballot);
+  follower_->OnFeed(step, request);
+}
+
+void Database::On(const NodeStep& /*step*/, NodeId from, const FeedResponse& response) {
+  if (response.placement != group_.context()->placement()) return;
+  election_.NoteHigher(response.promise);
+  FollowPromise();
+  if (tenure_) tenure_->feed()->OnResponse(from, response);
+}
+
+void Database::On(const NodeStep& step, NodeId from, const CallsRequest& request) {
+  const NodeId home = request.ballot.node;
+  if (tenure_ && request.ballot == election_.promise()) {
+    tenure_->OnCalls(from, request, step.source.Keep(request.calls));
+  } else if (home != group_.self() && from == request.coordinator && group_.Votes(home)) {
+    step.RequestWith(home, request, step.source.Keep(request.calls));
+  }
+}
+
+void Database::On(const NodeStep& step, NodeId from, const CallsResponse& response) {
+  Bytes replies = step.source.Keep(response.replies);
+  if (response.coordinator == group_.self()) {
+    desk_.lane()->OnResponse(step, response, std::move(replies), 0);
+  } else if (from == response.serial.ballot.node) {
+    step.RespondWith(response.coordinator, response, replies);
+  }
+}
+
+void Database::On(const NodeStep& step, NodeId from, const PieceRequest& request) {
+  if (tenure_ || request.depth == 0) pieces_.Give(step, from, request);
+}
+
+void Database::On(const NodeStep& step, NodeId from, const PieceResponse& response) {
+  if (response.request == 0) {
+    // A copy compares sums, so no other write may come between.
+    if (!follower_ || !follower_->copies()) pieces_.Mend(step, from, response);
+  } else if (follower_ && from == follower_->ballot().node) {
+    follower_->OnPiece(step, response);
+  }
+}
+
+void Database::OnPeerLost(NodeId peer) {
+  election_.OnPeerLost(peer);
+  if (tenure_) tenure_->OnPeerLost(peer);
+}
+
+// --- the end of a turn ---
+
+void Database::Elect(const NodeStep& step) {
+  if (tenure_ && tenure_->IsOver()) {
+    if (!tenure_->HandsOver())
+      group_.Log(step, LogLevel::kWarning,
+                 "this node reaches no majority, and is no longer the home");
+    election_.Resign();
+    FollowPromise();
+  }
+  election_.Work(step, desk_.lane()->DoubtsWay());
+  FollowPromise();
+  if (!election_.has_won() || tenure_) return;
+  const bool is_news = !copy_.serial().empty() && copy_.serial().ballot.node != group_.self();
+  group_.Log(step, is_news ? LogLevel::kNotice : LogLevel::kVerbose, "this node is the home");
+  tenure_ = std::make_unique<Tenure>(&group_, &copy_, election_.promise());
+}
+
+void Database::Coordinate(const NodeStep& step) {
+  Lane::Proof proof{{}, copy_.sequence()};
+  if (follower_ && follower_->IsInStep() && election_.is_sound()) proof.serial = copy_.serial();
+  desk_.lane()->TakeReceipts(step, proof);
+  desk_.blocked()->Tick(step);
+  const NodeId way = election_.way();
+  desk_.lane()->Work(step, election_.home(), way, !desk_.blocked()->empty(),
+                     [&](const CallsRequest& request, const Bytes& calls) {
+                       if (way != group_.self()) return step.RequestWith(way, request, calls);
+                       if (tenure_) tenure_->OnCalls(way, request, calls);
+                       has_own_calls_ = true;
+                     });
+}
+
+void Database::Work(const NodeStep& step) {
+  if (follower_) follower_->Work(step, election_.is_sound());
+  Elect(step);
+  Coordinate(step);
+  for (has_own_calls_ = true; tenure_ && std::exchange(has_own_calls_, false);) {
+    bool has_answers = false;
+    tenure_->Work(step, [&](const CallsResponse& response, const Bytes& replies) {
+      const bool is_alone = group_.IsPair(group_.self(), group_.self());
+      desk_.lane()->OnResponse(step, response, replies, is_alone ? copy_.sequence() : 0);
+      has_answers = true;
+    });
+    election_.NoteCounting(tenure_->feed()->counting());
+    if (has_answers) Coordinate(step);
+  }
+  if (!tenure_) copy_.records()->findings()->due.clear();
+  if (to_drop_)
+    DropSome(group_, &copy_, &*to_drop_, [](const KeyRef&) {}) ? group_.TickSoon(step)
+                                                               : to_drop_.reset();
+  copy_.StoreDamage();
+  pieces_.AskForHoles(step);
+}
+
+}  // namespace cartwheel::strict

@@ -1,0 +1,72 @@
+// Database: one strict database at this node. The node is always a coordinator. It may also be the
+// home, or a follower. This class gives each message to its part, and changes the roles.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "cluster/strict/copy/follower.h"
+#include "cluster/strict/election.h"
+#include "cluster/strict/home/tenure.h"
+#include "cluster/strict/lane/desk.h"
+
+namespace cartwheel::strict {
+
+class Database {
+ public:
+  // `pledged` outlives this.
+  Database(NodeContext* context, Common* common, uint32_t db, Pledged* pledged);
+  Database(const Database&) = delete;
+  Database& operator=(const Database&) = delete;
+
+  const Group& group() const { return group_; }
+  const Election& election() const { return election_; }
+  Copy* copy() { return &copy_; }
+  Desk* desk() { return &desk_; }
+  StrictStatus Status() const;
+  // Whether this node holds nothing of the database that it should not.
+  bool IsClean() const { return !to_drop_; }
+  // For a gainer: whether its disk has a serial of this placement.
+  bool HasFetched();
+  bool MayEnd() const;
+
+  void On(const NodeStep& step, NodeId from, const SerialRequest& request);
+  void On(const NodeStep& step, NodeId from, const SerialResponse& response);
+  void On(const NodeStep& step, NodeId from, const FeedRequest& request);
+  void On(const NodeStep& step, NodeId from, const FeedResponse& response);
+  void On(const NodeStep& step, NodeId from, const CallsRequest& request);
+  void On(const NodeStep& step, NodeId from, const CallsResponse& response);
+  void On(const NodeStep& step, NodeId from, const PieceRequest& request);
+  void On(const NodeStep& step, NodeId from, const PieceResponse& response);
+  void OnPeerLost(NodeId peer);
+  // The cluster state has changed.
+  void OnState();
+  // At the end of a turn that has concerned this database.
+  void Work(const NodeStep& step);
+  // The database is no longer strict.
+  void End(const NodeStep& step);
+
+  // Whether Work is due.
+  bool is_due = false;
+
+ private:
+  // Ends the roles of earlier promises.
+  void FollowPromise();
+  void Elect(const NodeStep& step);
+  void Coordinate(const NodeStep& step);
+
+  Group group_;
+  Copy copy_{&group_};
+  Pieces pieces_{&group_, &copy_};
+  Election election_;
+  Desk desk_{&group_};
+  std::optional<Follower> follower_;
+  std::unique_ptr<Tenure> tenure_;
+  std::pair<uint64_t, uint64_t> placement_;  // the ring's id, and its version
+  std::optional<Position> to_drop_;          // at a node that is no replica
+  std::optional<uint64_t> fetched_;          // a storage sequence
+  bool has_own_calls_ = false;               // that the home here has not seen
+};
+
+}  // namespace cartwheel::strict

@@ -1,0 +1,290 @@
+#include "cluster/strict/election.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel::strict {
+
+namespace {
+
+constexpr int64_t kForcedForMs = 60'000;
+constexpr int64_t kLongestPollUs = 50'000;
+
+// Copies without a serial are equal when the database becomes strict, unless one was lost since.
+auto RankOfCopy(const SerialResponse& replica) {
+  return std::pair(replica.serial, !replica.serial.empty() || replica.recovery == Recovery::kSound);
+}
+
+}  // namespace
+
+uint8_t Election::counting() const {
+  const int64_t life_us = (group_->Holds(group_->self()) ? 2 : 4) * group_->TimeoutUs();
+  return way_ != 0 && group_->now_us() < counted_us_ + life_us ? counting_ : 0;
+}
+
+void Election::NoteCounting(uint8_t counting) {
+  counting_ = counting;
+  counted_us_ = group_->now_us();
+}
+
+bool Election::IsChosenInPlacement() const {
+  return std::max(chosen_in_, copy_->chosen().ballot.placement) == group_->context()->placement();
+}
+
+// --- promises ---
+
+void Election::Promise(const HomeBallot& ballot) {
+  constexpr int kMostDoublings = 3;
+  if (ballot <= promise()) return;
+  NoteHigher(ballot);
+  pledged_->promise = ballot;
+  group_->common()->is_control_dirty = true;
+  hears_until_us_ = 0;
+  // Slow disks need longer for their promises.
+  quiet_until_us_ =
+      group_->now_us() + (group_->TimeoutUs() / 2 << std::min(promises_++, kMostDoublings));
+}
+
+bool Election::Admits(const HomeBallot& ballot) {
+  if (pledged_->recovery == Recovery::kAsks || !group_->Holds(group_->self())) return false;
+  if (ballot < promise()) return false;
+  if (ballot.placement != group_->context()->placement()) return false;
+  Promise(ballot);
+  return true;
+}
+
+void Election::NoteHigher(const HomeBallot& ballot) {
+  highest_ = std::max(highest_, ballot);
+  if (ballot > promise()) Resign();
+}
+
+void Election::Resign() {
+  if (has_won()) way_ = 0;
+  role_ = Role::kNone;
+}
+
+void Election::SetRecovery(Recovery recovery) {
+  if (std::exchange(pledged_->recovery, recovery) != recovery)
+    group_->common()->is_control_dirty = true;
+}
+
+// --- messages ---
+
+void Election::NoteHome(const HomeBallot& ballot, NodeId way) {
+  if (ballot < home_) return;
+  if (ballot > home_) new_home_us_ = group_->now_us();
+  if (ballot > home_ || way == ballot.node) home_answered_us_ = group_->now_us();
+  const bool is_direct = group_->now_us() < home_answered_us_ + group_->TimeoutUs() / 2;
+  const bool keeps_way =
+      ballot == home_ && way_ != 0 && way_ != ballot.node && Fresh(way_) && Fresh(way_)->hears_home;
+  home_ = ballot;
+  if (is_direct || !keeps_way) way_ = is_direct ? ballot.node : way;
+}
+
+bool Election::OnFeed(const NodeStep& step, const FeedRequest& request) {
+  const NodeId from = request.ballot.node;
+  if (!Admits(request.ballot)) {
+    if (request.ballot < promise())
+      step.Respond(from,
+                   FeedResponse{group_->name(), group_->context()->placement(), promise(), 0, {}});
+    return false;
+  }
+  hears_until_us_ = group_->now_us() + group_->TimeoutUs() / 2 + request.busy_us;
+  promises_ = 0;
+  NoteCounting(request.counting);
+  if (request.ballot > home_) NoteHome(request.ballot, from);
+  return true;
+}
+
+SerialResponse Election::Own() const {
+  return {.name = group_->name(),
+          .placement = group_->context()->placement(),
+          .promise = promise(),
+          .serial = copy_->serial(),
+          .chosen_in = copy_->chosen().ballot.placement,
+          .recovery = pledged_->recovery,
+          .counting = counting_,
+          .hears_home = HearsHome(),
+          .is_unwilling = group_->common()->ends || !group_->HasRoom(group_->self())};
+}
+
+void Election::OnRequest(const NodeStep& step, NodeId from, const SerialRequest& request) {
+  if (from == promise().node && request.promise == promise() && !request.stands)
+    hears_until_us_ = 0;
+  if (request.stands && request.promise.node == from && group_->Votes(from))
+    Admits(request.promise);
+  SerialResponse response = Own();
+  response.run = request.run;
+  response.asked_us = request.asked_us;
+  step.Respond(from, response);
+}
+
+void Election::OnResponse(NodeId from, const SerialResponse& response) {
+  NodeContext* const context = group_->context();
+  if (response.run != context->replica.births()->era() ||
+      response.placement != context->placement())
+    return;
+  if (!group_->Votes(from) || response.asked_us < heard_[from].asked_us) return;
+  heard_[from] = {response, group_->now_us()};
+  NoteHigher(response.promise);
+  chosen_in_ = std::max(chosen_in_, response.chosen_in);
+  if (!response.hears_home || response.promise.node == group_->self()) {
+    if (from == way_ && response.asked_us > home_answered_us_) way_ = 0;
+    return;
+  }
+  if (response.promise >= home_) NoteCounting(response.counting);
+  NoteHome(response.promise, from);
+  if (from == response.promise.node && response.serial.ballot > to_reach_.ballot) {
+    to_reach_ = response.serial;
+    to_store_ = 0;
+  }
+}
+
+void Election::OnPeerLost(NodeId peer) {
+  if (peer == promise().node) hears_until_us_ = 0;
+  if (peer == home_.node) home_answered_us_ = 0;
+  if (peer == way_) way_ = 0;
+  if (const auto heard = heard_.find(peer); heard != heard_.end()) heard->second.at_us = 0;
+}
+
+void Election::OnPlacementChanged() {
+  Resign();
+  heard_.clear();
+  way_ = 0;
+  promises_ = 0;
+  hears_until_us_ = looks_since_us_ = quiet_until_us_ = asked_us_ = 0;
+}
+
+void Election::Ask(const NodeStep& step) {
+  NodeContext* const context = group_->context();
+  asked_us_ = group_->now_us();
+  const SerialRequest request{group_->name(), context->epoch(), context->replica.births()->era(),
+                              asked_us_,      promise(),        role_ == Role::kCandidate};
+  for (const NodeId node : group_->voters()) {
+    if (node != group_->self()) step.Request(node, request);
+  }
+}
+
+// --- after a possible loss ---
+
+void Election::Recover() {
+  const auto has_told = [this](NodeId node) {
+    return node == group_->self() || heard_.contains(node);
+  };
+  if (pledged_->recovery == Recovery::kAsks) {
+    if (!std::ranges::all_of(group_->voters(), has_told)) return;
+    Promise(highest_);
+    quiet_until_us_ = 0;
+    SetRecovery(Recovery::kFollows);
+  }
+  if (to_reach_.empty() || to_reach_.ballot != promise() || copy_->serial() < to_reach_) return;
+  if (to_store_ == 0) to_store_ = copy_->sequence();
+  if (group_->IsStored(to_store_)) SetRecovery(Recovery::kSound);
+}
+
+// --- standing ---
+
+std::optional<SerialResponse> Election::Fresh(NodeId node) const {
+  if (node == group_->self()) return Own();
+  const auto found = heard_.find(node);
+  if (found == heard_.end() || found->second.at_us == 0 || found->second.asked_us < looks_since_us_)
+    return std::nullopt;
+  if (group_->now_us() > found->second.at_us + group_->TimeoutUs() / 2) return std::nullopt;
+  return found->second;
+}
+
+bool Election::WouldWin(bool by_promises) const {
+  const auto agrees = [&, own = RankOfCopy(Own())](NodeId node) {
+    const std::optional<SerialResponse> voter = Fresh(node);
+    if (!voter || voter->recovery == Recovery::kAsks) return false;
+    return RankOfCopy(*voter) <= own && (!by_promises || voter->promise == promise());
+  };
+  const auto counts = [&](NodeId node) {
+    return agrees(node) && Fresh(node)->recovery == Recovery::kSound;
+  };
+  if (group_->IsMajority(counts)) return true;
+  if (!std::ranges::all_of(group_->voters(), agrees)) return false;
+  // After a power loss, the best of all copies serves. The loss of most disks needs an operator.
+  const auto is_wiped = [this](NodeId node) { return !RankOfCopy(*Fresh(node)).second; };
+  return may_lose_ || !group_->IsMajority(is_wiped) || is_wiped(group_->self());
+}
+
+bool Election::ShouldStand() {
+  const int64_t now_us = group_->now_us();
+  const int64_t timeout_us = group_->TimeoutUs();
+  const auto merit = [](const SerialResponse& one) {
+    return std::pair(RankOfCopy(one), !one.is_unwilling);
+  };
+  const auto own = merit(Own());
+  bool is_earlier = true;  // in the preference list
+  bool yields = false;
+  for (const NodeId node : group_->voters()) {
+    is_earlier = is_earlier && node != group_->self();
+    const std::optional<SerialResponse> other = Fresh(node);
+    if (!other) {
+      if (group_->context()->liveness.IsAlive(node) && now_us < looks_since_us_ + timeout_us / 2)
+        return false;
+    } else if (other->hears_home && other->promise.node != group_->self()) {
+      yields_until_us_ = 0;
+      return false;
+    } else if (other->recovery != Recovery::kAsks) {
+      yields = yields || merit(*other) > own || (merit(*other) == own && is_earlier);
+    }
+  }
+  if (now_us < quiet_until_us_ || !WouldWin(false)) {
+    yields_until_us_ = 0;
+    return false;
+  }
+  // The better replica may reach no majority.
+  if (yields_until_us_ == 0) {
+    yields_until_us_ =
+        now_us + timeout_us +
+        static_cast<int64_t>(group_->context()->random.Below(static_cast<uint64_t>(timeout_us)));
+  }
+  return !yields || now_us >= yields_until_us_;
+}
+
+void Election::Look(const NodeStep& step) {
+  NodeContext* const context = group_->context();
+  may_lose_ = context->options.programs.in_memory ||
+              (group_->entry().forced_ms != 0 &&
+               step.now.wall_ms - group_->entry().forced_ms < kForcedForMs);
+  if (looks_since_us_ == 0) {
+    looks_since_us_ = group_->now_us();
+    yields_until_us_ = 0;
+    Ask(step);
+  }
+  if (role_ == Role::kNone && pledged_->recovery != Recovery::kAsks && ShouldStand()) {
+    const HomeBallot above = std::max({highest_, promise(), copy_->serial().ballot});
+    if (above.placement > context->placement()) return;
+    Promise({context->placement(), above.counter + 1, group_->self()});
+    role_ = Role::kCandidate;
+    Ask(step);
+  }
+  if (role_ != Role::kCandidate || !WouldWin(true)) return;
+  role_ = Role::kHome;
+  promises_ = 0;
+  looks_since_us_ = quiet_until_us_ = 0;
+  SetRecovery(Recovery::kSound);
+  NoteHome(promise(), group_->self());
+  ++context->counters.strict_elections;
+}
+
+void Election::Work(const NodeStep& step, bool doubts_way) {
+  if (has_won()) return;
+  const bool recovers = !is_sound() && group_->Holds(group_->self());
+  if (recovers) Recover();
+  const bool looks = !HearsHome() && group_->Votes(group_->self());
+  looks ? Look(step) : void(looks_since_us_ = 0);
+  if (has_won()) return;
+  const bool is_urgent = looks || recovers || doubts_way || way_ == 0 || way_ != home_.node ||
+                         (group_->Switches() && !IsChosenInPlacement());
+  if (!is_urgent && HearsHome()) return;
+  // A new home has yet to hear its followers.
+  const bool is_new = group_->now_us() < new_home_us_ + 10 * kLongestPollUs;
+  const int64_t pause_us =
+      std::min(group_->TimeoutUs() / 10, kLongestPollUs) * (is_urgent || is_new ? 1 : 20);
+  if (asked_us_ == 0 || group_->now_us() >= asked_us_ + pause_us) Ask(step);
+}
+
+}  // namespace cartwheel::strict

@@ -1,0 +1,96 @@
+// Election finds the home of a strict database. Every node uses it to learn the way to the home. A
+// replica also keeps its promise here, and stands if no replica hears a home.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "cluster/strict/copy/copy.h"
+
+namespace cartwheel::strict {
+
+// A replica's durable part in the elections.
+struct Pledged {
+  uint64_t life = 0;
+  HomeBallot promise = {};
+  Recovery recovery = Recovery::kSound;
+};
+
+class Election {
+ public:
+  // `pledged` outlives this.
+  Election(const Group* group, Copy* copy, Pledged* pledged)
+      : group_(group), copy_(copy), pledged_(pledged) {}
+
+  const HomeBallot& promise() const { return pledged_->promise; }
+  bool is_sound() const { return pledged_->recovery == Recovery::kSound; }
+  // Whether this node is the home, under its promise.
+  bool has_won() const { return role_ == Role::kHome; }
+  // The latest home that this node has heard of, and the node that takes its calls. 0: none.
+  const HomeBallot& home() const { return home_; }
+  NodeId way() const { return way_; }
+  // FeedRequest::counting, or 0 without recent news of a home.
+  uint8_t counting() const;
+  bool IsChosenInPlacement() const;
+
+  // Returns whether this node follows the sender.
+  bool OnFeed(const NodeStep& step, const FeedRequest& request);
+  void OnRequest(const NodeStep& step, NodeId from, const SerialRequest& request);
+  void OnResponse(NodeId from, const SerialResponse& response);
+  void OnPeerLost(NodeId peer);
+  void OnPlacementChanged();
+  void NoteHigher(const HomeBallot& ballot);
+  void NoteCounting(uint8_t counting);
+  void Resign();
+  // `doubts_way`: this node's calls get no answer.
+  void Work(const NodeStep& step, bool doubts_way);
+
+ private:
+  enum class Role : uint8_t { kNone, kCandidate, kHome };
+  // A replica's last answer in this placement.
+  struct Heard : SerialResponse {
+    int64_t at_us = 0;
+  };
+
+  bool HearsHome() const { return has_won() || group_->now_us() < hears_until_us_; }
+  bool Admits(const HomeBallot& ballot);
+  void Promise(const HomeBallot& ballot);
+  void SetRecovery(Recovery recovery);
+  void NoteHome(const HomeBallot& ballot, NodeId way);
+  SerialResponse Own() const;
+  void Ask(const NodeStep& step);
+  void Recover();
+  // Nothing unless the replica has answered lately, and since this node began to look for a home.
+  std::optional<SerialResponse> Fresh(NodeId node) const;
+  bool WouldWin(bool by_promises) const;
+  bool ShouldStand();
+  void Look(const NodeStep& step);
+
+  const Group* const group_;
+  Copy* const copy_;
+  Pledged* const pledged_;
+  Role role_ = Role::kNone;
+  HomeBallot highest_;  // that any replica has promised
+  std::map<NodeId, Heard> heard_;
+  Serial to_reach_;  // after a possible loss
+  uint64_t to_store_ = 0;
+
+  HomeBallot home_;
+  NodeId way_ = 0;
+  uint8_t counting_ = 0;
+  uint64_t chosen_in_ = 0;
+  int promises_ = 0;       // since the last home
+  bool may_lose_ = false;  // an election may pass over lost disks
+
+  // By Group::now_us. 0: never.
+  int64_t hears_until_us_ = 0;
+  int64_t looks_since_us_ = 0;
+  int64_t yields_until_us_ = 0;  // to a better replica
+  int64_t quiet_until_us_ = 0;   // for another candidate
+  int64_t asked_us_ = 0;
+  int64_t home_answered_us_ = 0;
+  int64_t new_home_us_ = 0;
+  int64_t counted_us_ = 0;
+};
+
+}  // namespace cartwheel::strict

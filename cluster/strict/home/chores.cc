@@ -1,0 +1,124 @@
+#include "cluster/strict/home/chores.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/messages/written.h"
+#include "cluster/repair/reaper.h"
+#include "cluster/requests/home/ended_collections.h"
+#include "cluster/strict/copy/writes.h"
+#include "storage/shown.h"
+
+namespace cartwheel::strict {
+
+void Chores::NoteDropped(const KeyRef& key) {
+  AppendWritten({key.db, key.bytes}, {}, executor_->writes()->tail());
+  tickets_->Touch(key.bytes);
+}
+
+void Chores::Wipe(Progress* progress) {
+  progress->chore = Chore::kWipe;
+  from_ = copy_->records()->first();
+  GoOnWiping(progress);
+}
+
+void Chores::GoOnWiping(Progress* progress) {
+  if (DropSome(*group_, copy_, &from_, [this](const KeyRef& key) { NoteDropped(key); })) {
+    return group_->TickSoon(executor_->step());
+  }
+  // Only the followers know the keys of the holes.
+  for (const auto& [position, hole] : std::exchange(copy_->holes(), {}))
+    AppendDropAt(position, executor_->writes()->tail());
+  progress->chore = Chore::kNone;
+}
+
+void Chores::Unite(const KeyRef& key) {
+  const View view = executor_->view();
+  StoredVersion version;
+  if (!executor_->Load(key, &version) || TypeOf(version.object, view) != KeyType::kString) return;
+  UniteCounters(&version.object, view);
+  const Sibling* const shown = version.object.Newest(view);
+  if (shown == nullptr || IsChunked(version.object)) return;
+  Versions versions{{shown->expires_at_ms, shown->bytes}};
+  executor_->Overwrite(key, std::move(version), std::move(versions));
+}
+
+void Chores::GoOnUniting(Progress* progress) {
+  constexpr size_t kMostRecords = 2048;
+  constexpr int64_t kRestUs = 5000;
+  const int64_t now_us = executor_->step().now.mono_us;
+  if (now_us < unite_us_) return group_->TickAt(unite_us_);
+  group_->TickAt(unite_us_ = now_us + kRestUs);
+  StrictRecords* const records = copy_->records();
+  std::vector<std::string> keys;
+  WalkBudget budget{kMostRecords * WalkBudget::kPassedBytes,
+                    SliceTimer(group_->context()->options.stopwatch)};
+  const auto stop =
+      records->Walk(from_, records->last(), &budget, [&keys](const Position&, ScannedRecord& met) {
+        const Object* const outline = met.Outline();
+        if (outline != nullptr && outline->siblings.size() > 1) keys.emplace_back(met.Head()->key);
+        return true;
+      });
+  for (const std::string& key : keys) Unite(records->Locate(key));
+  from_ = stop.value_or(std::nullopt).value_or(from_);
+  if (!stop || !*stop) progress->chore = Chore::kNone;
+}
+
+void Chores::Sweep(const KeyRef& key) {
+  NodeContext* const context = group_->context();
+  const NodeStep& step = executor_->step();
+  const View view = executor_->view();
+  StoredVersion version;
+  if (!executor_->Load(key, &version, false) || version.hash == 0) return;
+  const Object& object = version.object;
+  if (!IsAlive(object, view)) {
+    // WATCH needs young tombstones.
+    const bool is_tombstone = !HoldsValue(object) && !LacksTombstone(object);
+    const int64_t age_ms = step.now.wall_ms - HybridClock::ToWall(object.LatestTime());
+    if (is_tombstone && age_ms < context->options.tombstone_min_age_ms) return;
+    context->counters.tombstones_dropped += is_tombstone ? 1 : 0;
+    context->expired_events.OnRead(step, {key.db, key.bytes}, object);
+    copy_->records()->Erase(key);
+    return NoteDropped(key);
+  }
+  if (HasCollection(object)) {
+    version = {};  // so that the fields go in place
+    ProgramOutcome outcome;
+    executor_->RunNow(RemovalOfExpiredFields(*context, {key.db, std::string(key.bytes)}).call,
+                      &outcome);
+    for (const auto& [of, name, event_class] : outcome.events)
+      context->expired_events.OnFieldsRemoved(step, of, name, event_class);
+    return;
+  }
+  if (object.elements || object.context.size() <= kLongContext) return;
+  version = {};
+  if (!executor_->Load(key, &version) || !PruneContext(&version.object)) return;
+  copy_->records()->Install(key, version.object);
+  AppendWritten({key.db, key.bytes}, version.object, {}, executor_->writes());
+  ++context->counters.contexts_pruned;
+}
+
+void Chores::Work(Progress* progress) {
+  NodeContext* const context = group_->context();
+  // A flush hides all versions before its time, so none may be written after the wipe.
+  const uint64_t flushed = executor_->view().flushed_before;
+  if (const uint64_t latest = std::max(flushed, progress->flushed);
+      context->clock.last() < latest) {
+    context->clock.TickAbove(latest, 0);
+  }
+  if (flushed > progress->flushed) {
+    progress->flushed = flushed;
+    return Wipe(progress);
+  }
+  if (progress->chore == Chore::kWipe) return GoOnWiping(progress);
+  std::vector<std::string>& due = copy_->records()->findings()->due;
+  if (due.empty() && progress->chore == Chore::kNone) return;
+  if (group_->entry().mode != StrictMode::kOn || context->replica.disk().TakesNothing()) return;
+  if (progress->chore == Chore::kUnite) GoOnUniting(progress);
+  for (const SliceTimer timer(context->options.stopwatch); !due.empty(); due.pop_back()) {
+    if (timer.IsOver()) return group_->TickSoon(executor_->step());
+    Sweep(copy_->records()->Locate(due.back()));
+  }
+}
+
+}  // namespace cartwheel::strict

@@ -1,0 +1,188 @@
+#include "cluster/strict/home/feed.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel::strict {
+
+namespace {
+
+// Bound the batches that are not chosen.
+constexpr uint64_t kMostOpenBatches = 64;
+constexpr uint64_t kMostOpenBytes = 16 << 20;
+// Bounds those on their way to one follower.
+constexpr uint64_t kMostFedBytes = 4 << 20;
+
+}  // namespace
+
+Feed::Feed(const Group* group, Copy* copy, const HomeBallot& ballot)
+    : group_(group), copy_(copy), ballot_(ballot) {
+  copy->LimitChosen();
+  for (const NodeId node : group->holders()) {
+    if (node != group->self())
+      peers_.push_back({.node = node, .sent = copy->serial(), .heard_us = group->now_us()});
+  }
+}
+
+bool Feed::TakesBatch() const {
+  const Serial& chosen = copy_->chosen();
+  if (chosen.ballot != ballot_) return false;
+  return copy_->serial().number - chosen.number < kMostOpenBatches &&
+         copy_->tail().BytesAfter(chosen) < kMostOpenBytes;
+}
+
+bool Feed::Answers(const Peer& peer) const {
+  return group_->now_us() < std::max(peer.heard_us, peer.busy_until_us) + group_->TimeoutUs();
+}
+
+bool Feed::HearsMajority() const {
+  return group_->IsMajority(WithSelf([this](const Peer& peer) { return Answers(peer); }));
+}
+
+bool Feed::HasQuorum() const {
+  return group_->IsQuorum(
+      WithSelf([this](const Peer& peer) { return peer.counts && Answers(peer); }));
+}
+
+uint8_t Feed::Counting() const {
+  constexpr uint64_t kMostLag = 64 * kMostOpenBatches;
+  const auto counts = WithSelf([this](const Peer& peer) {
+    return peer.counts && Answers(peer) && peer.stored + kMostLag >= copy_->serial().number;
+  });
+  unsigned bits = 0;
+  const auto voters = group_->voters();
+  for (size_t i = 0; i < voters.size(); ++i) bits |= counts(voters[i]) ? 1U << i : 0;
+  return static_cast<uint8_t>(bits);
+}
+
+bool Feed::IsPartner(NodeId node) const {
+  const auto peer = std::ranges::find(peers_, node, &Peer::node);
+  if (peer == peers_.end() || !peer->counts || !group_->HasRoom(node)) return false;
+  return peer->stored + kMostOpenBatches >= copy_->serial().number &&
+         group_->IsPair(node, ballot_.node);
+}
+
+void Feed::Append(Ledger* news, const Rope& writes) {
+  Rope batch;
+  news->Encode(batch.tail());
+  batch.Append(writes);
+  Allow(batch.size());
+  copy_->Advance({ballot_, copy_->serial().number + 1}, news, std::move(batch));
+  Choose(copy_->serial().number);
+}
+
+void Feed::Allow(size_t bytes) {
+  if (TransferUs(bytes) == 0) return;
+  busy_until_us_ = std::max(busy_until_us_, group_->now_us() + TransferUs(bytes));
+  for (Peer& peer : peers_) {
+    if (peer.heard_us + group_->TimeoutUs() > group_->now_us()) peer.busy_until_us = busy_until_us_;
+  }
+  wants_beat_ = true;
+}
+
+FeedMark Feed::Mark() {
+  wants_beat_ = true;
+  return {copy_->serial().number, beat_ + 1};
+}
+
+bool Feed::HasReached(const FeedMark& mark) const {
+  if (copy_->chosen() < Serial{ballot_, mark.number}) return false;
+  return group_->IsQuorum(WithSelf([&mark](const Peer& peer) { return peer.beat >= mark.beat; }));
+}
+
+uint64_t Feed::Needless() const {
+  uint64_t number = copy_->serial().number;
+  for (const Peer& peer : peers_) number = std::min(number, peer.stored);
+  return number;
+}
+
+// This node counts at once: a batch and its answers leave it only when they are stored here.
+void Feed::Choose(uint64_t number) {
+  if (group_->IsQuorum(WithSelf([number](const Peer& peer) { return peer.stored >= number; }))) {
+    copy_->NoteChosen({ballot_, number}, Needless());
+  }
+}
+
+void Feed::OnResponse(NodeId from, const FeedResponse& response) {
+  const auto peer = std::ranges::find(peers_, from, &Peer::node);
+  if (peer == peers_.end() || response.promise != ballot_) return;
+  if (response.beat == 0 || response.beat > beat_ || response.stored > copy_->serial().number)
+    return;
+  const int64_t now_us = peer->heard_us = group_->now_us();
+  peer->counts = response.counts;
+  if (response.counts) {
+    peer->beat = std::max(peer->beat, response.beat);
+    peer->stored = std::max(peer->stored, response.stored);
+    for (const Peer& any : peers_) {
+      if (any.stored != 0) Choose(any.stored);
+    }
+  }
+  const bool is_first = !peer->received;
+  if (is_first || response.received > *peer->received) {
+    peer->received = response.received;
+    peer->lost_us =
+        now_us + group_->TimeoutUs() / 2 + TransferUs(copy_->tail().BytesAfter(response.received));
+  }
+  if (response.received == copy_->serial()) {
+    peer->sent = response.received;
+  } else if (is_first || now_us >= peer->lost_us || response.received > peer->sent) {
+    peer->received = response.received;
+    peer->goes_back = true;
+  }
+}
+
+void Feed::OnPeerLost(NodeId node) {
+  for (Peer& peer : peers_) peer.counts = peer.counts && peer.node != node;
+}
+
+bool Feed::SendBatches(const NodeStep& step, FeedRequest request, Peer* peer) {
+  const Tail& tail = copy_->tail();
+  const int64_t lost_us = group_->now_us() + group_->TimeoutUs() / 2;
+  if (std::exchange(peer->goes_back, false) && peer->received != copy_->serial()) {
+    request.previous = peer->sent = *peer->received;
+    if (tail.After(peer->sent) == nullptr) {
+      request.kind = FeedRequest::Kind::kCopy;
+      request.serial = peer->sent = copy_->serial();
+      peer->lost_us = lost_us;
+      step.Request(peer->node, request, copy_->sequence());
+      return true;
+    }
+  }
+  request.kind = FeedRequest::Kind::kBatch;
+  while (const Tail::Batch* const next = Answers(*peer) ? tail.After(peer->sent) : nullptr) {
+    const uint64_t unacknowledged = tail.BytesAfter(peer->received.value_or(Serial()));
+    if (unacknowledged > kMostFedBytes + tail.BytesAfter(peer->sent)) break;
+    if (peer->sent == peer->received) peer->lost_us = lost_us;
+    peer->lost_us += TransferUs(next->bytes.size());
+    request.previous = next->previous;
+    request.serial = peer->sent = next->serial;
+    step.RequestWith(peer->node, request, next->bytes, copy_->sequence());
+  }
+  return !request.serial.empty();
+}
+
+void Feed::Send(const NodeStep& step) {
+  const int64_t now_us = group_->now_us();
+  const uint8_t counting = Counting();
+  const bool has_news = std::exchange(told_counting_, counting) != counting;
+  const bool wants_beat = std::exchange(wants_beat_, false) || has_news;
+  if (wants_beat) ++beat_;
+  const FeedRequest beat{group_->name(),
+                         group_->context()->epoch(),
+                         ballot_,
+                         beat_,
+                         std::max<int64_t>(busy_until_us_ - now_us, 0),
+                         copy_->chosen(),
+                         Needless(),
+                         counting};
+  for (Peer& peer : peers_) {
+    const bool has_sent = SendBatches(step, beat, &peer);
+    // A batch may wait for the disk, or take the link for large frames. So it is no heartbeat.
+    const bool is_due = now_us >= peer.sent_us + group_->TimeoutUs() / 4;
+    if (!is_due && !(wants_beat && Answers(peer) && (!has_sent || beat.busy_us > 0))) continue;
+    peer.sent_us = now_us;
+    step.Request(peer.node, beat);
+  }
+}
+
+}  // namespace cartwheel::strict

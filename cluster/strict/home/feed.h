@@ -1,0 +1,87 @@
+// Feed: a home's stream of batches and heartbeats to its followers. It counts their
+// acknowledgements, and so knows which batch is chosen.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "cluster/strict/copy/copy.h"
+
+namespace cartwheel::strict {
+
+// What must be acknowledged before an answer may leave.
+struct FeedMark {
+  uint64_t number = 0;  // of a serial
+  uint64_t beat = 0;
+};
+
+class Feed {
+ public:
+  Feed(const Group* group, Copy* copy, const HomeBallot& ballot);
+
+  const HomeBallot& ballot() const { return ballot_; }
+  // Whether the first batch is chosen, and few others are not.
+  bool TakesBatch() const;
+  bool IsAllChosen() const { return copy_->chosen() == copy_->serial(); }
+  bool HearsMajority() const;
+  // Whether the followers that count, and answer, are enough.
+  bool HasQuorum() const;
+  uint8_t counting() const { return told_counting_; }
+  // After Allow.
+  bool IsBusy() const { return group_->now_us() < busy_until_us_; }
+  // Whether the node has all batches or is about to, and is a quorum with this one.
+  bool IsPartner(NodeId node) const;
+
+  // Stores the next batch, whose writes are in the records. It uses up the receipts of `news`.
+  void Append(Ledger* news, const Rope& writes);
+  // It is reached when a quorum has acknowledged all that has happened here so far.
+  FeedMark Mark();
+  bool HasReached(const FeedMark& mark) const;
+  // Work on so many bytes may keep this node and its followers silent.
+  void Allow(size_t bytes);
+
+  void OnResponse(NodeId from, const FeedResponse& response);
+  void OnPeerLost(NodeId node);
+  void Send(const NodeStep& step);
+
+ private:
+  struct Peer {
+    NodeId node = 0;
+    Serial sent;
+    std::optional<Serial> received = {};
+    uint64_t stored = 0;
+    uint64_t beat = 0;
+    bool counts = false;
+    bool goes_back = false;  // to `received`
+    int64_t heard_us = 0;
+    int64_t busy_until_us = 0;
+    int64_t sent_us = 0;  // the last heartbeat
+    int64_t lost_us = 0;  // when the batches on their way count as lost
+  };
+
+  template <typename Is>
+  auto WithSelf(Is is) const {
+    return [this, is](NodeId node) {
+      const auto peer = std::ranges::find(peers_, node, &Peer::node);
+      return peer != peers_.end() ? is(*peer) : node == ballot_.node;
+    };
+  }
+  bool Answers(const Peer& peer) const;
+  uint8_t Counting() const;
+  void Choose(uint64_t number);
+  uint64_t Needless() const;
+  // Returns whether it has sent anything.
+  bool SendBatches(const NodeStep& step, FeedRequest request, Peer* peer);
+
+  const Group* const group_;
+  Copy* const copy_;
+  const HomeBallot ballot_;
+  std::vector<Peer> peers_;
+  uint64_t beat_ = 1;
+  bool wants_beat_ = true;
+  uint8_t told_counting_ = 0;
+  int64_t busy_until_us_ = 0;
+};
+
+}  // namespace cartwheel::strict

@@ -1,0 +1,88 @@
+// Inlet: the home's end of one lane. It hands out each call once and in order, and collects the
+// replies in receipts. A receipt enters a batch only when its lane writes. Until then a new home
+// may run its calls again, because they have changed nothing.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/strict/copy/ledger.h"
+#include "cluster/strict/home/feed.h"
+#include "cluster/strict/shared/calls.h"
+
+namespace cartwheel::strict {
+
+class Inlet {
+ public:
+  // Takes over the lane's part of the ledger.
+  Inlet(const Group* group, NodeId node, const Ledger& ledger);
+
+  NodeId node() const { return node_; }
+  NodeId way() const { return way_; }
+  const LaneMarks& marks() const { return marks_; }
+  int64_t SilentUs() const { return group_->now_us() - heard_us_; }
+  bool HasPops() const;
+
+  // --- calls
+  // The request must not be of a later run. `calls` are its calls.
+  void Take(NodeId from, const CallsRequest& request, Bytes calls);
+  // Ends the run. Returns the calls that undo its unsettled pops.
+  std::vector<Bytes> Close(uint64_t next_run);
+  // The calls from the next one on, as far as one message has them. Empty if it is missing.
+  std::string_view Next();
+  // Contains them.
+  const Bytes& source() const { return parcels_.begin()->second.calls; }
+  // So many of those calls, with so many bytes, have their replies.
+  void Pass(uint64_t count, size_t bytes);
+  void DropCalls() { parcels_.clear(); }
+
+  // --- the present round
+  std::string* replies() { return &replies_; }
+  void AddPutBack(std::string_view call) { PutBytes(&put_backs_, call); }
+  void NoteWrite() { has_written_ = true; }
+  // Makes a receipt of the replies. If the lane has written, adds it to `news` and returns true.
+  bool EndRound(Ledger* news);
+
+  // --- answers
+  // Sends the responses that may leave now. `status` says why calls wait.
+  void Answer(Feed* feed, const CallsResponse& status,
+              absl::FunctionRef<void(const CallsResponse&, const Bytes&)> send);
+  // After the round's batch, and before Feed::Send.
+  void MarkReceipts(Feed* feed);
+
+ private:
+  struct Parcel {
+    uint64_t next = 0;  // the call at `offset`
+    uint64_t end = 0;
+    Bytes calls;
+    size_t offset = 0;
+  };
+  struct Kept {
+    enum class Stage : uint8_t { kNew, kLost, kEarly, kMarked, kSent };
+    Receipt receipt;
+    Stage stage = Stage::kNew;
+    bool is_stored = false;
+    FeedMark mark = {};
+    int64_t lost_us = 0;  // a large one is on its way until then
+  };
+
+  uint64_t FirstMissing() const;
+
+  const Group* const group_;
+  const NodeId node_;
+  NodeId way_ = 0;  // 0 until the coordinator has turned to this home
+  LaneMarks marks_;
+  uint64_t seen_ = 0;   // the coordinator has the receipts below
+  uint64_t epoch_ = 0;  // the coordinator's
+  int64_t heard_us_;
+  std::map<uint64_t, Parcel> parcels_;  // by their first calls
+  std::deque<Kept> kept_;
+  std::string replies_;
+  std::string put_backs_;
+  bool has_written_ = false;
+  bool owes_status_ = false;
+};
+
+}  // namespace cartwheel::strict

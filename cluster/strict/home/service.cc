@@ -1,0 +1,331 @@
+#include "cluster/strict/home/service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/requests/in_place/batch_coding.h"
+#include "cluster/requests/in_place/script_output.h"
+#include "commands/collections/put_back.h"
+#include "commands/keys/value_use.h"
+#include "commands/streams/stream_group.h"
+#include "commands/string_parts.h"
+#include "storage/shown.h"
+
+namespace cartwheel::strict {
+
+namespace {
+
+bool ReplyText(Inlet* inlet, std::string_view text) {
+  LaneReply{.number = inlet->marks().call, .text = text}.AppendTo(inlet->replies());
+  return true;
+}
+
+bool ReplyNumber(Inlet* inlet, uint64_t number) {
+  std::string text;
+  PutVarint(&text, number);
+  return ReplyText(inlet, text);
+}
+
+bool RefuseCall(Inlet* inlet, ErrorCode code, std::string_view why) {
+  LaneReply::OfError(inlet->marks().call, code, why).AppendTo(inlet->replies());
+  return true;
+}
+
+}  // namespace
+
+// Another replica most likely has the record, so the calls wait for a while.
+bool Service::AwaitsMend() {
+  return !copy_->holes().empty() && group_->voters().size() > 1 &&
+         group_->now_us() < std::max(copy_->hole_us(), since_us_) + group_->TimeoutUs();
+}
+
+bool Service::IsOccupied() {
+  return executor_.sliced() != nullptr || progress_->chore == Chore::kWipe || AwaitsMend();
+}
+
+ScriptKind Service::Busy() const {
+  const int64_t threshold_ms = group_->context()->options.programs.busy_reply_threshold_ms;
+  if (executor_.sliced() == nullptr || threshold_ms == 0 ||
+      (group_->now_us() - sliced_us_) / 1000 < threshold_ms)
+    return ScriptKind::kNone;
+  return executor_.sliced()->script().kind;
+}
+
+void Service::BeginRound() {
+  if (executor_.sliced() != nullptr) {
+    Inlet& inlet = inlets_->at(sliced_.node);
+    // A flush would make the call's writes dead.
+    const bool is_flushed = executor_.view().flushed_before > progress_->flushed;
+    if (NextOf(inlet) != sliced_ || inlet.Next().empty() || is_flushed) {
+      executor_.DropSliced();
+    } else if (executor_.sliced()->done() || !executor_.sliced()->kill_reason().empty()) {
+      RunFirst(&inlet, inlet.Next());
+    }
+  }
+  if (executor_.sliced() != nullptr) return group_->TickSoon(executor_.step());
+  chores_.Work(progress_);
+  if (!IsOccupied()) {
+    if (std::exchange(has_skipped_tickets_, false)) tickets_.TouchAll();
+    ServeTickets();
+  }
+}
+
+size_t Service::RunNext(Inlet* inlet) {
+  const std::string_view calls = inlet->Next();
+  if (calls.empty()) return 0;
+  const bool is_refused = Busy() != ScriptKind::kNone && inlet->node() != sliced_.node;
+  if (IsOccupied() && !is_refused) return 0;
+  const size_t written = executor_.writes()->size();
+  size_t count = !is_refused && LaneCall::IsCommand(calls) ? RunCommands(inlet, calls) : 0;
+  if (count == 0) count = RunFirst(inlet, calls) ? 1 : 0;
+  if (executor_.writes()->size() == written && !IsOccupied()) {
+    tickets_.ForgetTouched();
+  } else if (executor_.writes()->size() != written) {
+    inlet->NoteWrite();
+    ServeTickets();
+  }
+  return count;
+}
+
+size_t Service::RunCommands(Inlet* inlet, std::string_view calls) {
+  const Replica& replica = group_->context()->replica;
+  run_.Clear();
+  ends_.clear();
+  for (Reader in(calls);
+       ends_.size() < window_ && LaneCall::IsCommand(in.rest()) && ReadCommand(&in, &run_);) {
+    CommandRun::Command& command = run_.commands.back();
+    const std::string_view key = run_.KeyOf(command);
+    const CommandRun::Command* const before = ends_.empty() ? nullptr : &command - 1;
+    command.at = before != nullptr && run_.KeyOf(*before) == key
+                     ? before->at
+                     : copy_->records()->Locate(key).position;
+    ends_.push_back(calls.size() - in.rest().size());
+  }
+  uint64_t number = inlet->marks().call;
+  const size_t count = executor_.RunInPlace(run_, [&](ProgramOutcome* outcome) {
+    AppendOutcome(ReplyKind::kDone, number++, *outcome, inlet->replies());
+    return !(outcome->changed && tickets_.HasTouched()) && inlet->replies()->size() < Bytes::kLarge;
+  });
+  if (count > 0) inlet->Pass(count, ends_[count - 1]);
+  std::vector<Stretch> cold;
+  for (size_t i = 1; count == 0 && i < ends_.size() && replica.MayBeCold(); ++i) {
+    const Position& at = run_.commands[i].at;
+    if (replica.IsCold(at, Reach::kAll)) cold.push_back(Stretch::Of(at, Reach::kAll));
+  }
+  if (!cold.empty()) executor_.step().effects->memory_wanted.push_back({.cold = std::move(cold)});
+  // A run that stops early is decoded again.
+  window_ = tickets_.HasTouched() && count < ends_.size()
+                ? 1
+                : std::min(2 * window_, CommandRun::kMostCommands);
+  return count;
+}
+
+bool Service::RunFirst(Inlet* inlet, std::string_view calls) {
+  const size_t written = executor_.writes()->size();
+  Reader in(calls);
+  Bytes command;
+  run_.Clear();
+  if (LaneCall::IsCommand(calls) && ReadCommand(&in, &run_))
+    command = CallOf(run_, run_.commands[0]);
+  const LaneCall call = LaneCall::IsCommand(calls) ? LaneCall{CallKind::kProgram, 0, 0, command}
+                                                   : LaneCall::Read(&in);
+  if (!Run(inlet, call)) return false;
+  inlet->Pass(1, calls.size() - in.rest().size());
+  if (executor_.writes()->size() != written) inlet->NoteWrite();
+  return true;
+}
+
+bool Service::Run(Inlet* inlet, const LaneCall& call) {
+  const bool needs_keys = call.kind < CallKind::kCancel || call.kind > CallKind::kSync;
+  if (needs_keys && executor_.sliced() != nullptr && NextOf(*inlet) != sliced_) {
+    return call.kind != CallKind::kPutBack && RefuseCall(inlet, ErrorCode::kBusy, BusyText(Busy()));
+  }
+  switch (call.kind) {
+    case CallKind::kProgram:
+    case CallKind::kWait: return RunProgram(inlet, call);
+    case CallKind::kCancel:
+      tickets_.Leave({inlet->node(), call.first});
+      return ReplyText(inlet, {});
+    case CallKind::kReset:
+      tickets_.LeaveAll(inlet->node());
+      LaneReply{ReplyKind::kReset, inlet->marks().call}.AppendTo(inlet->replies());
+      return ReplyText(inlet, {});
+    case CallKind::kSync: return ReplyText(inlet, {});
+    case CallKind::kRead:
+    case CallKind::kWatch:
+    case CallKind::kRemove: return RunOnKey(inlet, call);
+    case CallKind::kScan: return RunScan(inlet, call);
+    case CallKind::kCount:
+      return ReplyNumber(inlet,
+                         group_->context()->replica.ValueCount(group_->db(), group_->slot()));
+    case CallKind::kPutBack:
+      if (executor_.RunNow(call.text, &outcome_) == Executor::Verdict::kDamaged)
+        return RefuseDamaged(inlet);
+      return ReplyText(inlet, {});
+    case CallKind::kFlush:
+      chores_.Wipe(progress_);
+      inlet->NoteWrite();
+      return ReplyText(inlet, {});
+  }
+  return RefuseCall(inlet, ErrorCode::kInvalid, "the database's home does not know the call");
+}
+
+bool Service::RefuseDamaged(Inlet* inlet) {
+  if (copy_->holes().empty())
+    return RefuseCall(inlet, ErrorCode::kIo,
+                      "the keys of this command are unreadable, or too large together");
+  return !AwaitsMend() && RefuseCall(inlet, ErrorCode::kDamaged,
+                                     "a key is damaged, and no live replica has it: start the "
+                                     "other replicas, or give the key up with DEL");
+}
+
+bool Service::HasWarned(const Inlet& inlet, const ProgramCall& program, size_t bytes) {
+  NodeContext* const context = group_->context();
+  if (warned_ != NextOf(inlet)) {
+    bytes += context->MadeBytes(program);
+    const CommandRow* const only = program.transaction ? nullptr : program.commands[0].row;
+    if (only != nullptr && (only->flags & kRunsScript) == 0 && !ReadsAPart(*only) &&
+        !IgnoresValues(*only)) {
+      program.ForEachKey([&](const KeyName& name) {
+        const KeyRef key = copy_->records()->Locate(name.bytes);
+        if (!context->replica.IsCold(key.position, Reach::kOutline))
+          bytes += context->replica.Head(key).value_or(VersionHead{}).record_bytes;
+      });
+    }
+    if (TransferUs(bytes) < group_->TimeoutUs() / 2) return true;
+    feed_->Allow(bytes);
+    warned_ = NextOf(inlet);
+    warned_us_ = group_->now_us();
+  }
+  group_->TickSoon(executor_.step());
+  return group_->now_us() > warned_us_;
+}
+
+bool Service::RunProgram(Inlet* inlet, const LaneCall& call) {
+  using Verdict = Executor::Verdict;
+  const uint64_t number = inlet->marks().call;
+  ProgramCall program;
+  if (!DecodeCall(call.text, &program))
+    return RefuseCall(inlet, ErrorCode::kInvalid, "the database's home does not know the command");
+  if (call.text.size() >= Bytes::kLarge && inlet->source().Contains(call.text))
+    program.source = inlet->source();
+  program.may_wait = program.may_wait && call.kind == CallKind::kWait;
+  const bool is_sliced = executor_.sliced() != nullptr;
+  const size_t bytes = is_sliced ? executor_.SlicedBytes() : call.text.size();
+  if (!HasWarned(*inlet, program, bytes)) return false;
+  switch (is_sliced ? executor_.TakeSliced(&outcome_)
+                    : executor_.Run(program, call.text, true, &outcome_)) {
+    case Verdict::kRan: break;
+    case Verdict::kSliced:
+      sliced_ = NextOf(*inlet);
+      sliced_us_ = group_->now_us();
+
+      group_->TickSoon(executor_.step());
+      return false;
+    case Verdict::kScattered:
+      LaneReply{ReplyKind::kScattered, number}.AppendTo(inlet->replies());
+      return true;
+    case Verdict::kDamaged: return RefuseDamaged(inlet);
+    case Verdict::kFull: return RefuseCall(inlet, ErrorCode::kFull, "too few replicas have room");
+  }
+  if (call.kind != CallKind::kWait) {
+    Reply(inlet, ReplyKind::kDone, number, &outcome_);
+    return true;
+  }
+  outcome_.waiting ? LetWait(inlet, call, program) : ReplyServed(inlet, call.first, call.text);
+  return ReplyText(inlet, {});
+}
+
+bool Service::RunOnKey(Inlet* inlet, const LaneCall& call) {
+  Reader in(call.text);
+  const KeyRef key =
+      copy_->records()->Locate(call.kind == CallKind::kRemove ? in.Bytes() : call.text);
+  StoredVersion version;
+  if (!executor_.Load(key, &version, call.kind == CallKind::kRead)) return RefuseDamaged(inlet);
+  UniteCounters(&version.object, executor_.view());
+  if (call.kind == CallKind::kWatch)
+    return ReplyNumber(inlet, WatchedVersion(version.object, executor_.view()));
+  std::string object;
+  if (call.kind == CallKind::kRead) {
+    // The coordinator's clock may be behind.
+    if (!IsAlive(version.object, executor_.view())) version.object.elements = {};
+    DropDeadBytes(&version.object, executor_.view());
+    if (!RunInterruptible([&] { EncodeObject(version.object, &object); }))
+      return RefuseDamaged(inlet);
+  } else if (const auto seen = DecodeContext(in.rest());
+             seen && seen->Covers(version.object.context)) {
+    executor_.Overwrite(key, std::move(version), {});
+    tickets_.Touch(key.bytes);
+  }
+  return ReplyText(inlet, object);
+}
+
+bool Service::RunScan(Inlet* inlet, const LaneCall& call) {
+  const std::optional<KeyPage> page =
+      executor_.List(call.first, static_cast<uint32_t>(call.second));
+  if (!page) return RefuseDamaged(inlet);
+  std::string text;
+  PutVarint(&text, page->next);
+  for (const auto& [key, type] : page->keys) {
+    text.push_back(static_cast<char>(type));
+    PutBytes(&text, key);
+  }
+  return ReplyText(inlet, text);
+}
+
+void Service::Reply(Inlet* inlet, ReplyKind kind, uint64_t number, ProgramOutcome* outcome) {
+  AppendOutcome(kind, number, *outcome, inlet->replies());
+  if (outcome->changed || !outcome->messages.empty()) inlet->NoteWrite();
+  LogScripts(executor_.step(), outcome);
+  for (ScriptMessage& message : outcome->messages) messages_.push_back(std::move(message));
+  outcome->Clear();
+}
+
+// --- waiting clients ---
+
+void Service::LetWait(Inlet* inlet, const LaneCall& call, const ProgramCall& program) {
+  Waiting& waiting = *outcome_.waiting;
+  const uint64_t since =
+      call.second != 0 ? call.second
+                       : group_->context()->replica.TimeAbove(0, executor_.step().now.wall_ms);
+  const Bytes again = CallAfterWait(program, waiting);
+  LaneReply{
+      ReplyKind::kWaits, call.first, false, since, static_cast<uint64_t>(waiting.timeout_ms), again}
+      .AppendTo(inlet->replies());
+  const std::string_view group =
+      waiting.type == KeyType::kStream ? GroupNamedIn(program.commands[0].words) : "";
+  tickets_.Enter({inlet->node(), call.first},
+                 {since, again, waiting.type, std::move(waiting.keys), std::string(group)});
+}
+
+void Service::ReplyServed(Inlet* inlet, uint64_t ticket, std::string_view call) {
+  if (outcome_.changed && TakesElementsAway(call))
+    inlet->AddPutBack(CallThatPutsBack(call, outcome_.reply));
+  Reply(inlet, ReplyKind::kServed, ticket, &outcome_);
+}
+
+void Service::ServeTickets() {
+  if (!tickets_.HasTouched() || IsOccupied()) return;
+  tickets_.Serve([this](const TicketId& id, const Bytes& call) {
+    const bool has_run = executor_.RunNow(call, &outcome_) == Executor::Verdict::kRan;
+    has_skipped_tickets_ = has_skipped_tickets_ || !has_run;
+    if (!has_run || outcome_.waiting) return false;
+    ReplyServed(&inlets_->at(id.node), id.number, call);
+    return true;
+  });
+}
+
+void Service::Reset(Inlet* inlet) {
+  if (tickets_.LeaveAll(inlet->node()))
+    LaneReply{ReplyKind::kReset, inlet->marks().call}.AppendTo(inlet->replies());
+}
+
+void Service::Close(Inlet* inlet, uint64_t next_run) {
+  tickets_.LeaveAll(inlet->node());
+  const std::vector<Bytes> put_backs = inlet->Close(next_run);
+  for (const Bytes& call : put_backs) executor_.RunNow(call, &outcome_);
+  group_->context()->counters.pops_put_back += put_backs.size();
+  if (!put_backs.empty()) ServeTickets();
+}
+
+}  // namespace cartwheel::strict

@@ -1,0 +1,155 @@
+#include "cluster/strict/home/tenure.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/requests/in_place/script_output.h"
+
+namespace cartwheel::strict {
+
+Tenure::Tenure(const Group* group, Copy* copy, const HomeBallot& ballot)
+    : group_(group),
+      copy_(copy),
+      since_us_(group->now_us()),
+      was_ending_(group->common()->ends),
+      feed_(group, copy, ballot),
+      news_{copy->ledger().progress, {}} {
+  news_.progress.flushed = std::max(news_.progress.flushed, group->entry().flushed);
+  for (const auto& [node, marks] : news_.progress.lanes)
+    inlets_.try_emplace(node, group, node, copy->ledger());
+  feed_.Append(&news_, {});
+}
+
+bool Tenure::HandsOver() const {
+  if (group_->common()->ends && !was_ending_) return group_->voters().size() > 1;
+  if (group_->HasRoom(group_->self()) || group_->now_us() < since_us_ + 2 * group_->TimeoutUs())
+    return false;
+  return group_->IsMajority([this](NodeId node) {
+    return group_->HasRoom(node) && group_->context()->liveness.IsAlive(node);
+  });
+}
+
+bool Tenure::IsOver() const {
+  if (!feed_.HearsMajority()) return true;
+  // A follower can win at once only if it has the last batch.
+  return HandsOver() && (feed_.IsAllChosen() || !feed_.HasQuorum() ||
+                         group_->context()->replica.disk().TakesNothing());
+}
+
+void Tenure::OnCalls(NodeId from, const CallsRequest& request, Bytes calls) {
+  const NodeId node = request.coordinator;
+  Inlet& inlet = inlets_.try_emplace(node, group_, node, copy_->ledger()).first->second;
+  if (request.marks.run > inlet.marks().run) {
+    if (inlet.HasPops()) {
+      restarted_[node] = request.marks.run;
+      return;
+    }
+    service_.Close(&inlet, request.marks.run);
+  }
+  inlet.Take(from, request, std::move(calls));
+}
+
+void Tenure::OnPeerLost(NodeId peer) {
+  feed_.OnPeerLost(peer);
+  for (auto& [node, inlet] : inlets_) {
+    if (inlet.way() == peer) service_.Reset(&inlet);
+  }
+}
+
+void Tenure::WatchLanes() {
+  constexpr int64_t kForgottenUs = 600'000'000;
+  const bool may_put_back =
+      !service_.IsOccupied() && !group_->context()->replica.disk().TakesNothing();
+  for (auto at = inlets_.begin(); at != inlets_.end();) {
+    const NodeId node = at->first;
+    Inlet& inlet = at++->second;
+    const auto restarted = may_put_back && !restarted_.empty() ? restarted_.extract(node)
+                                                               : decltype(restarted_)::node_type();
+    if (restarted && restarted.mapped() > inlet.marks().run)
+      service_.Close(&inlet, restarted.mapped());
+    if (inlet.SilentUs() < 2 * group_->TimeoutUs()) continue;
+    service_.Reset(&inlet);
+    if (inlet.SilentUs() < group_->NodeTimeoutUs() || feed_.IsBusy()) continue;
+    inlet.DropCalls();
+    if (!may_put_back) continue;
+    if (inlet.HasPops()) {
+      service_.Close(&inlet, inlet.marks().run + 1);
+    } else if (inlet.SilentUs() > kForgottenUs && group_->context()->state->Find(node) == nullptr) {
+      std::erase_if(news_.progress.lanes, [node](const auto& lane) { return lane.first == node; });
+      inlets_.erase(node);
+    }
+  }
+}
+
+// The lanes take turns, until the round is full.
+void Tenure::RunCalls(const NodeStep& step) {
+  constexpr size_t kMostCalls = 4096;
+  constexpr size_t kMostBytes = 512 << 10;
+  const SliceTimer timer(group_->context()->options.stopwatch);
+  for (size_t calls = 0, before = 1; std::exchange(before, calls) != calls;) {
+    size_t bytes = 0;
+    for (auto& [node, inlet] : inlets_) {
+      calls += service_.RunNext(&inlet);
+      bytes += inlet.replies()->size();
+    }
+    bytes += service_.executor()->writes()->size();
+    if (calls != before && (calls >= kMostCalls || bytes >= kMostBytes || timer.IsOver()))
+      return group_->TickSoon(step);
+  }
+}
+
+void Tenure::RunRound(const NodeStep& step) {
+  Progress& progress = news_.progress;
+  Executor* const executor = service_.executor();
+  executor->BeginRound(step, progress.time_ms);
+  progress.time_ms = executor->step().now.wall_ms;
+  service_.BeginRound();
+  WatchLanes();
+  RunCalls(step);
+  const Progress& stored = copy_->ledger().progress;
+  bool needs_batch = executor->TakeSawExpiry() && progress.time_ms > stored.time_ms;
+  needs_batch = needs_batch || !executor->writes()->empty() || progress.chore != stored.chore ||
+                progress.flushed != stored.flushed;
+  for (auto& [node, inlet] : inlets_) needs_batch = inlet.EndRound(&news_) || needs_batch;
+  if (needs_batch) feed_.Append(&news_, *executor->writes());
+  executor->writes()->Clear();
+  if (auto messages = service_.TakeMessages(); !messages.empty())
+    messages_.emplace_back(feed_.Mark(), std::move(messages));
+}
+
+void Tenure::Answer(const NodeStep& step, Deliver deliver) {
+  for (; !messages_.empty() && feed_.HasReached(messages_.front().first); messages_.pop_front()) {
+    ProgramOutcome outcome;
+    outcome.messages = std::move(messages_.front().second);
+    SendMessages(group_->context(), step, &outcome);
+  }
+  const CallsResponse status{.name = group_->name(),
+                             .serial = copy_->serial(),
+                             .is_under_way = service_.IsOccupied() || feed_.IsBusy(),
+                             .busy = service_.Busy()};
+  // A follower's acknowledgement proves that the batch is stored here.
+  const bool is_alone = group_->IsPair(group_->self(), group_->self());
+  for (auto& [node, inlet] : inlets_) {
+    inlet.Answer(&feed_, status,
+                 [&, way = inlet.way()](const CallsResponse& response, const Bytes& replies) {
+                   if (way == group_->self()) return deliver(response, replies);
+                   // An early response follows its batch on the same link.
+                   if (response.is_early)
+                     return step.RequestWith(way, response, replies, copy_->sequence());
+                   step.RespondWith(way, response, replies, is_alone ? copy_->sequence() : 0);
+                 });
+  }
+}
+
+void Tenure::Work(const NodeStep& step, Deliver deliver) {
+  // A wrong clock would carry the database's time ahead for good.
+  const bool knows_time = group_->context()->replica.knows_time() ||
+                          group_->context()->state->members.size() == 1 ||
+                          group_->now_us() > since_us_ + 2 * group_->TimeoutUs();
+  if (feed_.TakesBatch() && knows_time && !HandsOver()) RunRound(step);
+  for (auto& [node, inlet] : inlets_) inlet.MarkReceipts(&feed_);
+  feed_.Send(step);
+  Answer(step, deliver);
+}
+
+}  // namespace cartwheel::strict

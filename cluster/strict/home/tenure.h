@@ -1,0 +1,51 @@
+// Tenure: this node's time as the home of a strict database, under one ballot. At the end of each
+// turn it runs a round: the calls of all lanes, whose writes become one batch.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "cluster/strict/home/service.h"
+
+namespace cartwheel::strict {
+
+class Tenure {
+ public:
+  // Takes a response for this node's own lane.
+  using Deliver = absl::FunctionRef<void(const CallsResponse&, const Bytes& replies)>;
+
+  // Stores the first batch.
+  Tenure(const Group* group, Copy* copy, const HomeBallot& ballot);
+
+  Feed* feed() { return &feed_; }
+  // Whether this node stops or lacks room, and so runs no more calls.
+  bool HandsOver() const;
+  // Whether another replica should be the home.
+  bool IsOver() const;
+
+  void OnCalls(NodeId from, const CallsRequest& request, Bytes calls);
+  void OnPeerLost(NodeId peer);
+  void Work(const NodeStep& step, Deliver deliver);
+
+ private:
+  void RunRound(const NodeStep& step);
+  void WatchLanes();
+  void RunCalls(const NodeStep& step);
+  void Answer(const NodeStep& step, Deliver deliver);
+
+  const Group* const group_;
+  Copy* const copy_;
+  const int64_t since_us_;
+  const bool was_ending_;
+  Feed feed_;
+  Ledger news_;  // of the next batch
+  Inlets inlets_;
+  Service service_{group_, copy_, &feed_, &inlets_, &news_.progress};
+  // Coordinators that have restarted, with their runs. Their pops must go back first.
+  std::map<NodeId, uint64_t> restarted_;
+  std::deque<std::pair<FeedMark, std::vector<ScriptMessage>>> messages_;
+};
+
+}  // namespace cartwheel::strict

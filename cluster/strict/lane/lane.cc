@@ -1,0 +1,211 @@
+#include "cluster/strict/lane/lane.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/requests/in_place/batch_coding.h"
+
+namespace cartwheel::strict {
+
+namespace {
+
+constexpr size_t kMostParcelBytes = 256 << 10;
+constexpr size_t kMostUnansweredBytes = 16 << 20;
+constexpr int64_t kSettleEveryUs = 4000;
+
+}  // namespace
+
+// --- calls ---
+
+uint64_t Lane::Add(const Errand& errand, const LaneCall& call) {
+  call.AppendTo(&gathered_);
+  if (call.kind == CallKind::kPutBack) last_put_back_ = floor_ + open_.size();
+  Note(errand);
+  return floor_ + open_.size() - 1;
+}
+
+void Lane::Add(const Errand& errand, const CommandRun& run, const CommandRun::Command& command) {
+  AppendCommand(run, command, &gathered_);
+  Note(errand);
+}
+
+void Lane::Note(const Errand& errand) {
+  open_.push_back({errand, gathered_.size()});
+  ++gathered_count_;
+  if (gathered_.size() >= kMostParcelBytes) Seal();
+}
+
+void Lane::Seal() {
+  if (gathered_.empty()) return;
+  if (parcels_.empty()) probe_us_ = group_->now_us() + group_->TimeoutUs() / 2;
+  const uint32_t count = std::exchange(gathered_count_, 0);
+  Bytes calls =
+      gathered_.size() >= kMostParcelBytes ? Bytes(std::exchange(gathered_, {})) : Bytes(gathered_);
+  parcels_.push_back({floor_ + open_.size() - count, count, std::move(calls), group_->now_us()});
+  gathered_.clear();
+}
+
+Errand Lane::Pop(bool repeats) {
+  const Open open = open_.front();
+  Parcel& parcel = parcels_.front();
+  if (repeats) {
+    gathered_.append(parcel.calls.view().substr(parcel.offset, open.end - parcel.offset));
+    if (floor_ <= last_put_back_) last_put_back_ = floor_ + open_.size();
+    Note(open.errand);
+  }
+  open_.pop_front();
+  parcel.offset = open.end;
+  if (++floor_ == parcel.first + parcel.count) {
+    if (sent_ > 0) {
+      --sent_;
+      sent_bytes_ -= parcel.calls.size();
+    }
+    parcels_.pop_front();
+  }
+  return open.errand;
+}
+
+void Lane::FailFirst(const NodeStep& step) {
+  const bool may_have_run = parcels_.front().sent_us != 0;
+  const bool insists = open_.front().errand.kind == Errand::Kind::kInsistent;
+  const Errand errand = Pop(insists);
+  if (!insists) caller_->OnFailure(step, errand, may_have_run);
+}
+
+void Lane::FailAll(const NodeStep& step) {
+  Seal();
+  for (size_t count = open_.size(); count > 0; --count) FailFirst(step);
+}
+
+// --- receipts ---
+
+// The home knows a higher run. Either it has closed the lane, or this node's directory is older
+// than its last run. In the second case no call of this run has had an effect.
+void Lane::BeginRun(const NodeStep& step, uint64_t run) {
+  const bool is_closed = run == run_ + 1 || next_receipt_ > 1;
+  while (is_closed && !parcels_.empty() && parcels_.front().sent_us != 0) FailFirst(step);
+  run_ = run + 1;
+  next_receipt_ = 1;
+  arrived_.clear();
+  held_.clear();
+  sent_ = sent_bytes_ = 0;
+  caller_->OnNewHome(step, is_closed);
+}
+
+void Lane::OnResponse(const NodeStep& step, const CallsResponse& response, Bytes replies,
+                      uint64_t after) {
+  if (response.serial.ballot != home_ || response.run < run_) return;
+  is_probing_ = false;
+  if (response.run > run_) return BeginRun(step, response.run);
+  busy_ = response.busy;
+  if (response.receipt >= next_receipt_) {
+    if (response.is_early && arrived_.contains(response.receipt)) return;
+    arrived_[response.receipt] = {response.serial, response.is_early, after, std::move(replies)};
+  }
+  if (response.receipt != 0) return;
+  if (response.is_under_way) progress_us_ = group_->now_us();
+  size_t bytes = 0;
+  for (size_t i = 0; i < sent_; bytes += parcels_[i++].calls.size()) {
+    const Parcel& parcel = parcels_[i];
+    if (parcel.first + parcel.count <= response.lacks) continue;
+    if (group_->now_us() >=
+        parcel.sent_us + group_->TimeoutUs() / 2 + TransferUs(parcel.calls.size())) {
+      sent_ = i;
+      sent_bytes_ = bytes;
+    }
+    break;
+  }
+}
+
+void Lane::TakeReply(const NodeStep& step, const LaneReply& reply, uint64_t after) {
+  if (reply.kind >= ReplyKind::kWaits) return caller_->OnReply(step, nullptr, reply, after);
+  if (reply.number != floor_ || parcels_.empty()) return;  // it has failed before
+  last_answered_ = reply.number;
+  const bool is_lost = reply.kind == ReplyKind::kNotKept;
+  const Errand errand = Pop(is_lost && !reply.changed);
+  if (!is_lost) caller_->OnReply(step, &errand, reply, after);
+  if (is_lost && reply.changed) caller_->OnFailure(step, errand, true);
+}
+
+void Lane::TakeReceipts(const NodeStep& step, const Proof& proof) {
+  for (; !arrived_.empty() && arrived_.begin()->first == next_receipt_; ++next_receipt_) {
+    const Arrived& next = arrived_.begin()->second;
+    if (next.is_early && (proof.serial.ballot != home_ || proof.serial < next.serial)) return;
+    const uint64_t after = next.is_early ? proof.sequence : next.after;
+    last_serial_ = next.serial;
+    progress_us_ = group_->now_us();
+    probe_us_ = progress_us_ + group_->TimeoutUs() / 2;
+    for (Reader in(next.replies); in.ok() && !in.done();) {
+      const LaneReply reply = LaneReply::Read(&in);
+      if (in.ok()) TakeReply(step, reply, after);
+    }
+    // A held receipt is settled soon, so the home of an idle lane keeps no large reply.
+    if (std::exchange(holds_receipt_, false) || next.replies.is_large()) {
+      held_.push_back(
+          {next_receipt_, (step.now.mono_us / kSettleEveryUs + 1) * kSettleEveryUs, after});
+    }
+    arrived_.erase(arrived_.begin());
+  }
+}
+
+// A held receipt waits for a turn after the one in which its answers could leave.
+void Lane::Settle(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
+  const size_t before = held_.size();
+  // If this node dies before its put-back has run, only the receipt has the element.
+  if (floor_ <= last_put_back_) return;
+  while (!held_.empty() && held_.front().until_us <= now_us && held_.front().after == 0)
+    held_.pop_front();
+  if (held_.size() != before) Add({Errand::Kind::kInsistent}, {});
+  for (Held& held : held_) {
+    if (held.after == 0) continue;
+    if (group_->IsStored(held.after)) held.after = 0;
+    held.until_us = (now_us / kSettleEveryUs + 1) * kSettleEveryUs;
+  }
+  if (!held_.empty()) group_->TickAt(held_.front().until_us);
+}
+
+void Lane::Work(const NodeStep& step, const HomeBallot& home, NodeId way, bool has_tickets,
+                Send send) {
+  const int64_t now_us = group_->now_us();
+  while (!parcels_.empty()) {
+    const Parcel& first = parcels_.front();
+    if (now_us < std::max(first.added_us, progress_us_) + group_->NodeTimeoutUs() +
+                     TransferUs(first.calls.size()))
+      break;
+    FailFirst(step);
+  }
+  if (!held_.empty()) Settle(step);
+  if (std::exchange(way_, way) != way || home != home_) sent_ = sent_bytes_ = 0;
+  if (std::exchange(home_, home) != home) {
+    arrived_.clear();
+    busy_ = ScriptKind::kNone;
+    caller_->OnNewHome(step, false);
+  }
+  Seal();
+  if (parcels_.empty() && !has_tickets) is_probing_ = false;
+  if (way == 0 || (parcels_.empty() && !has_tickets)) return;
+  const uint64_t settled = held_.empty() ? next_receipt_ : held_.front().receipt;
+  CallsRequest request{group_->name(),
+                       group_->context()->epoch(),
+                       group_->self(),
+                       home,
+                       {run_, floor_, next_receipt_, settled}};
+  if (now_us >= probe_us_ ||
+      (sent_ == parcels_.size() && now_us >= told_us_ + group_->TimeoutUs())) {
+    probe_us_ = now_us + group_->TimeoutUs() / 2;
+    told_us_ = now_us;
+    is_probing_ = true;
+    send(request, {});
+  }
+  for (; sent_ < parcels_.size() && sent_bytes_ < kMostUnansweredBytes; ++sent_) {
+    Parcel& parcel = parcels_[sent_];
+    told_us_ = parcel.sent_us = now_us;
+    sent_bytes_ += parcel.calls.size();
+    request.first = parcel.first;
+    request.count = parcel.count;
+    send(request, parcel.calls);
+  }
+}
+
+}  // namespace cartwheel::strict

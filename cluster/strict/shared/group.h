@@ -1,0 +1,97 @@
+// Group: the replicas of one strict database under the present placement, and what a majority of
+// them is. All parts of the database point to it.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/context/node_context.h"
+
+namespace cartwheel::strict {
+
+// What the strict databases of a node share.
+struct Common {
+  // Times silences and deadlines. It stands still while the node does.
+  int64_t now_us = 1;
+  int64_t tick_us = 0;  // in mono_us
+  bool is_control_dirty = false;
+  bool ends = false;    // the process does
+  int64_t ends_us = 0;  // since then
+};
+
+class Group {
+ public:
+  Group(NodeContext* context, Common* common, StrictName name)
+      : context_(context), common_(common), name_(name), slot_(context->SlotOf({name.db, {}})) {}
+
+  NodeContext* context() const { return context_; }
+  Common* common() const { return common_; }
+  const StrictName& name() const { return name_; }
+  uint32_t db() const { return name_.db; }
+  uint16_t slot() const { return slot_; }
+  NodeId self() const { return context_->self(); }
+  const StrictEntry& entry() const { return context_->state->strict.at(db()); }
+
+  int64_t now_us() const { return common_->now_us; }
+  int64_t TimeoutUs() const { return context_->timeouts.ReplicaUs(); }
+  // A call must outlast an election.
+  int64_t NodeTimeoutUs() const {
+    return std::max(context_->options.node_timeout_ms * 1000, 3 * TimeoutUs());
+  }
+  void TickAt(int64_t mono_us) const { common_->tick_us = std::min(common_->tick_us, mono_us); }
+  void TickSoon(const NodeStep& step) const { TickAt(step.now.mono_us + Slicer::kPauseUs); }
+
+  // Only the serving replicas stand and vote. Gainers just follow.
+  std::span<const NodeId> voters() const { return serving().nodes; }
+  NodeList holders() const { return context_->HoldersOf(slot_); }
+  bool Votes(NodeId node) const { return Contains(voters(), node); }
+  bool Holds(NodeId node) const { return context_->Holds(slot_, node); }
+  // Whether the next placement has other majorities.
+  bool Moves() const {
+    return serving().count != target().count || !context_->ring->OtherReplicas(slot_).empty();
+  }
+  bool Switches() const { return context_->ring->phase() == MotionPhase::kSwitch && Moves(); }
+
+  template <typename Is>
+  bool IsMajority(const Is& is) const {
+    return HasMost(serving(), is);
+  }
+  // Whether these nodes choose a batch.
+  template <typename Is>
+  bool IsQuorum(const Is& is) const {
+    return IsMajority(is) && (!Switches() || HasMost(target(), is));
+  }
+  bool IsPair(NodeId one, NodeId other) const {
+    return IsQuorum([=](NodeId node) { return node == one || node == other; });
+  }
+
+  bool HasRoom(NodeId node) const {
+    return node == self() ? !context_->replica.disk().Full() : !context_->full_disks.IsFull(node);
+  }
+  bool IsStored(uint64_t sequence) const {
+    return context_->replica.disk().sequences().stored >= sequence;
+  }
+
+  void Log(const NodeStep& step, LogLevel level, std::string_view text) const {
+    step.effects->log.push_back({level, fmt::format("strict database {}: {}", db(), text)});
+  }
+
+ private:
+  Ring::Seats serving() const { return context_->ring->ServingSeats(slot_); }
+  Ring::Seats target() const { return context_->ring->TargetSeats(slot_); }
+
+  // If most replicas were removed, the remaining ones count as all.
+  template <typename Is>
+  static bool HasMost(const Ring::Seats& seats, const Is& is) {
+    const auto count = static_cast<size_t>(std::ranges::count_if(seats.nodes, is));
+    return 2 * count > seats.count || count == seats.nodes.size();
+  }
+
+  NodeContext* const context_;
+  Common* const common_;
+  const StrictName name_;
+  const uint16_t slot_;
+};
+
+}  // namespace cartwheel::strict

@@ -1,0 +1,187 @@
+#include "cluster/strict/switch/switch_driver.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/ring/strict_changes.h"
+
+namespace cartwheel::strict {
+
+namespace {
+
+constexpr int64_t kSwitchPollUs = 5000;
+
+tl::unexpected<Status> NoSwitch(std::string why) {
+  return Error(ErrorCode::kInvalid, std::move(why));
+}
+
+tl::unexpected<Status> NeedsMember(NodeId node) {
+  return NoSwitch(fmt::format(
+      "a switch needs all members, and node {} is down: start it, or take it out with DYN.REMOVE",
+      FormatNodeId(node)));
+}
+
+}  // namespace
+
+Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation& operation) const {
+  using enum SwitchStep;
+  const ClusterState& state = *context_->state;
+  const StrictMode mode = state.StrictModeOf(operation.db);
+  const auto is_closed = [](const auto& one) { return one.second.mode != StrictMode::kOn; };
+  if (switch_ || std::ranges::any_of(state.strict, is_closed))
+    return NoSwitch("another switch is under way: try again when it has ended");
+  if (mode == StrictMode::kOn && operation.on)
+    return operation.force ? std::deque<Stage>{StrictMode::kOn} : std::deque<Stage>();
+  if (const auto may = MaySwitchStrict(state, operation.db); !may)
+    return tl::unexpected(may.error());
+  if (mode == StrictMode::kOff && !operation.on) return std::deque<Stage>();
+  if (operation.on)
+    return std::deque<Stage>{kPrepare, StrictMode::kHeld, kEndWork, kHandOver,
+                             kCompare, StrictMode::kOn,   kLearn};
+  // No node may send a merge while another would refuse it.
+  return std::deque<Stage>{kPrepare, StrictMode::kDraining, kEndWork, kHandOver,
+                           kCompare, StrictMode::kHeld,     kLearn,   StrictMode::kOff,
+                           kLearn};
+}
+
+void SwitchDriver::Start(const NodeStep& step, uint64_t client, const StrictOperation& operation) {
+  Result<std::deque<Stage>> stages = Plan(operation);
+  if (!stages) return step.effects->answers.push_back({client, 0, std::move(stages.error())});
+  switch_ = {client, operation, *std::move(stages), context_->epoch(), common_->now_us};
+  evicting_ = 0;
+}
+
+void SwitchDriver::OnResponse(const NodeStep& /*step*/, NodeId from,
+                              const SwitchResponse& response) {
+  if (!switch_ || response.request != switch_->request) return;
+  if (response.evicts && switch_->operation.on) evicting_ = from;
+  if (response.is_done) switch_->figures[from] = response.figure;
+}
+
+bool SwitchDriver::IsLate() const {
+  return common_->now_us > switch_->since_us + context_->options.node_timeout_ms * 1000;
+}
+
+Result<bool> SwitchDriver::Decide(const NodeStep& step, StrictMode mode) {
+  const uint32_t db = switch_->operation.db;
+  if (context_->epoch() == switch_->epoch) {
+    if (IsLate())
+      return NoSwitch("the members have not decided in time: see DYN.STRICT for the outcome");
+    membership_->SetStrictMode(step.now, db, mode, step.effects);
+    return false;
+  }
+  if (context_->epoch() != ++switch_->epoch || context_->state->StrictModeOf(db) != mode) {
+    return NoSwitch("another change of the ring came between: try again");
+  }
+  switch_->since_us = common_->now_us;
+  return true;
+}
+
+Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSelf ask_self) {
+  constexpr int64_t kLongestPreparationUs = 3'600'000'000;
+  const uint32_t db = switch_->operation.db;
+  if (switch_->request == 0) switch_->request = context_->NewOperation();
+  const bool asks = common_->now_us >= switch_->ask_us;
+  if (asks) switch_->ask_us = common_->now_us + kSwitchPollUs;
+  const SwitchRequest request{db, switch_->epoch, switch_->request, asked};
+  NodeId awaited = 0;
+  for (const NodeId node : context_->state->MemberIds()) {
+    if (asks && node == context_->self()) OnResponse(step, node, ask_self(request));
+    if (asks && node != context_->self()) step.Request(node, request);
+    if (switch_->figures.contains(node)) continue;
+    if (context_->liveness.IsAlive(node)) {
+      awaited = node;
+    } else if (asked != SwitchStep::kLearn) {
+      return NeedsMember(node);
+    }
+  }
+  if (asked == SwitchStep::kLearn) return awaited == 0 || IsLate();
+  if (evicting_ != 0) {
+    return NoSwitch(fmt::format(
+        "node {} evicts keys, or has done so: restart it with `maxmemory-policy noeviction`",
+        FormatNodeId(evicting_)));
+  }
+  if (context_->epoch() != switch_->epoch)
+    return NoSwitch("another change of the ring came between: try again");
+  const bool is_late = asked == SwitchStep::kPrepare
+                           ? common_->now_us > switch_->since_us + kLongestPreparationUs
+                           : IsLate();
+  if (!is_late) return awaited == 0 ? Judge(asked) : false;
+  if (awaited == 0)
+    return NoSwitch("the replicas still differ, so the old mode returns: try again");
+  return NoSwitch(
+      fmt::format("node {} was not ready within node-timeout, so the old mode returns: try again "
+                  "when it is well",
+                  FormatNodeId(awaited)));
+}
+
+Result<bool> SwitchDriver::Judge(SwitchStep asked) {
+  constexpr int kMostComparisons = 4;
+  const StrictOperation& operation = switch_->operation;
+  std::set<uint64_t> figures;
+  for (const NodeId node : context_->HoldersOf(context_->SlotOf({operation.db, {}})))
+    figures.insert(switch_->figures[node]);
+  if (asked == SwitchStep::kPrepare) {
+    switch_->since_us = common_->now_us;
+    if (*figures.rbegin() == 0 || operation.force) return true;
+    return NoSwitch(
+        fmt::format("{} keys have siblings, and would keep only the one that GET shows: merge them "
+                    "with DYN.GET and DYN.PUT, or use FORCE",
+                    *figures.rbegin()));
+  }
+  if (asked == SwitchStep::kCompare && figures.size() > 1) {
+    // The last writes may still be on their way, or those of other databases in the slot.
+    const bool repairs = operation.on && ++switch_->comparisons >= kMostComparisons;
+    switch_->stages.insert(switch_->stages.begin() + 1,
+                           repairs ? SwitchStep::kRepair : SwitchStep::kCompare);
+  }
+  return true;
+}
+
+void SwitchDriver::End(const NodeStep& step, const Result<void>& result) {
+  Answer& answer = step.effects->answers.emplace_back();
+  answer.id = switch_->client;
+  answer.result = Done{};
+  if (!result) answer.result = result.error();
+  if (!result) asked_us_[switch_->operation.db] = INT64_MIN / 2;
+  switch_.reset();
+}
+
+void SwitchDriver::Reopen(const NodeStep& step) {
+  const ClusterState& state = *context_->state;
+  const auto is_closed = [&state](uint32_t db) {
+    return state.StrictModeOf(db) == StrictMode::kHeld ||
+           state.StrictModeOf(db) == StrictMode::kDraining;
+  };
+  std::erase_if(asked_us_, [&](const auto& one) { return !is_closed(one.first); });
+  for (const auto& [db, entry] : state.strict) {
+    if (entry.mode == StrictMode::kOn) continue;
+    const int64_t asked_us = asked_us_.try_emplace(db, common_->now_us).first->second;
+    if (common_->now_us < asked_us + context_->options.node_timeout_ms * 1000) continue;
+    return membership_->SetStrictMode(
+        step.now, db, state.IsStrict(db) ? StrictMode::kOn : StrictMode::kOff, step.effects);
+  }
+}
+
+void SwitchDriver::Work(const NodeStep& step, AskSelf ask_self) {
+  if (!membership_->ready())
+    return switch_ ? End(step, NoSwitch("this node has left its ring")) : void();
+  if (!switch_) return Reopen(step);
+  common_->tick_us = std::min(common_->tick_us, step.now.mono_us + kSwitchPollUs);
+  while (!switch_->stages.empty()) {
+    const Stage stage = switch_->stages.front();
+    const auto* const mode = std::get_if<StrictMode>(&stage);
+    const Result<bool> is_over =
+        mode != nullptr ? Decide(step, *mode) : Survey(step, std::get<SwitchStep>(stage), ask_self);
+    if (!is_over) return End(step, tl::unexpected(is_over.error()));
+    if (!*is_over) return;
+    switch_->stages.pop_front();
+    switch_->request = 0;
+    switch_->figures.clear();
+    if (switch_->stages.empty() || switch_->stages.front() != stage) switch_->ask_us = 0;
+  }
+  End(step, {});
+}
+
+}  // namespace cartwheel::strict

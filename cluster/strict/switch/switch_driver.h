@@ -1,0 +1,62 @@
+// SwitchDriver runs a client's DYN.STRICT. It has the register decide each mode, and takes all
+// members through the steps between. Any other change of the ring ends the switch. If a database
+// stays closed and no driver asks, any member proposes the mode that its data is in.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+
+#include "cluster/membership/membership.h"
+#include "cluster/strict/shared/group.h"
+
+namespace cartwheel::strict {
+
+class SwitchDriver {
+ public:
+  using AskSelf = absl::FunctionRef<SwitchResponse(const SwitchRequest&)>;
+
+  SwitchDriver(NodeContext* context, Common* common, Membership* membership)
+      : context_(context), common_(common), membership_(membership) {}
+
+  bool IsIdle() const { return !switch_; }
+  void Start(const NodeStep& step, uint64_t client, const StrictOperation& operation);
+  void OnResponse(const NodeStep& step, NodeId from, const SwitchResponse& response);
+  // Some driver is at work on the database.
+  void NoteAsked(uint32_t db) { asked_us_[db] = common_->now_us; }
+  // It may change the cluster state.
+  void Work(const NodeStep& step, AskSelf ask_self);
+
+ private:
+  using Stage = std::variant<SwitchStep, StrictMode>;
+  struct Switch {
+    uint64_t client = 0;
+    StrictOperation operation;
+    std::deque<Stage> stages;
+    uint64_t epoch = 0;
+    int64_t since_us = 0;  // of the database's present mode
+    // Of the first stage:
+    uint64_t request = 0;
+    int64_t ask_us = 0;
+    std::map<NodeId, uint64_t> figures = {};
+    int comparisons = 0;
+  };
+
+  Result<std::deque<Stage>> Plan(const StrictOperation& operation) const;
+  // Returns true if the stage is over.
+  Result<bool> Decide(const NodeStep& step, StrictMode mode);
+  Result<bool> Survey(const NodeStep& step, SwitchStep asked, AskSelf ask_self);
+  Result<bool> Judge(SwitchStep asked);
+  bool IsLate() const;
+  void End(const NodeStep& step, const Result<void>& result);
+  void Reopen(const NodeStep& step);
+
+  NodeContext* const context_;
+  Common* const common_;
+  Membership* const membership_;
+  std::optional<Switch> switch_;
+  NodeId evicting_ = 0;
+  std::map<uint32_t, int64_t> asked_us_;  // by database
+};
+
+}  // namespace cartwheel::strict
