@@ -6,8 +6,9 @@ endif
 BUILD ?= build
 CCACHE := $(if $(shell command -v ccache),-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 CONFIGURE = cmake -G Ninja $(CCACHE) -S .
-# The redis-mode of `make run`: standalone, cluster or both.
+# The redis-mode of `make run`: standalone, cluster or both. `strict` is standalone and strict.
 MODE =
+MODE_FLAGS = --redis-mode $(patsubst strict,standalone --strict 0-15,$(MODE))
 # `make install` puts its files below DESTDIR/PREFIX.
 PREFIX ?= /usr/local
 FUZZ_SECONDS ?= 60
@@ -40,7 +41,7 @@ tuned:
 	@scripts/tune '$(BUILD)-tuned'
 
 run: all
-	@exec $(BUILD)/cartwheelctl demo --dir data $(if $(MODE),--redis-mode $(MODE))
+	@exec $(BUILD)/cartwheelctl demo --dir data $(if $(MODE),$(MODE_FLAGS))
 
 install: all
 	@scripts/install '$(BUILD)' '$(PREFIX)' '$(DESTDIR)'

@@ -2,6 +2,7 @@
 import { updateCharts } from "./charts.js";
 import { call, LoginError, plain, ReplyError } from "./client.js";
 import { setMembers, withNames } from "./members.js";
+import { showStrict, strictVerdict } from "./strict.js";
 import { amount, byId, counted, duration, html, moment, size, tableRow } from "./text.js";
 import { drawWheel } from "./wheel.js";
 
@@ -33,13 +34,15 @@ function verdictOf(members, health, status) {
   const late = members.find((member) => member.alive && Math.abs(member["clock-skew"]) > WRONG_CLOCK_MS);
   if (health["not-ready"]) return [`Not ready: ${health["not-ready"]}`, "bad"];
   if (bad.length > 0) return [bad.map((member) => `${member.name}: ${member.state}`).join(", "), "bad"];
+  const strict = strictVerdict(health.strict ?? []);
+  if (strict?.[1] === "bad") return strict;
   if (late) return [`The clock of ${late.name} is wrong`, "bad"];
   const [silent] = health["silent-imports"];
   if (silent) return [`The import from ${silent} is silent: its keys do not expire`, "bad"];
   if (status["foreign-rings"]) return ["Another ring has this name: see the log", "bad"];
   if (status["ring-phase"]) return [`Moving data: ${counted(sum(members, "to-fetch"), "partition")} to fetch`, "busy"];
   const busy = members.find((member) => member.tone === "busy");
-  return busy ? [`${busy.name}: ${busy.state}`, "busy"] : ["All is well", "good"];
+  return busy ? [`${busy.name}: ${busy.state}`, "busy"] : (strict ?? ["All is well", "good"]);
 }
 
 function showTotals(members, health) {
@@ -76,6 +79,7 @@ function rowOf(member, members) {
 
 function showRing(members, health, runs, history) {
   showTotals(members, health);
+  showStrict(health.strict ?? []);
   byId("nodes").replaceChildren(
     tableRow(["Node", "State", "Holds", ...COLUMNS.map(([title]) => title)], "th", { scope: "col" }),
     ...members.map((member) => rowOf(member, members)),

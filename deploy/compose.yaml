@@ -31,6 +31,8 @@ configs:
   ring:
     content: |
       redis-mode standalone
+      # For job queues and locks, before the first start (docs/strict.md):
+      # strict 0-15
       bind 0.0.0.0
       http-port 8001
       dir /var/lib/cartwheel

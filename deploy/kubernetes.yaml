@@ -10,6 +10,8 @@ metadata: {name: cartwheel}
 data:
   cartwheel.conf: |
     redis-mode standalone
+    # For job queues and locks, before the first start (docs/strict.md):
+    # strict 0-15
     bind 0.0.0.0 -::
     http-port 8001
     dir /var/lib/cartwheel/data

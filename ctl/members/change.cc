@@ -89,6 +89,19 @@ Result<void> ShowPlan(const AskedNode& node, Words command, Console* console,
   return {};
 }
 
+Result<Reply> CallPatiently(Connection* node, std::span<const std::string_view> command,
+                            const std::function<void()>& waiting) {
+  node->Send(command);
+  for (Result<std::string_view> bytes; bytes && bytes->empty(); bytes = node->PeekFor(200)) {
+    if (StopRequested()) return Interrupted();
+    waiting();
+  }
+  Result<Reply> reply = node->Receive();
+  if (!reply || !reply->is_error()) return reply;
+  return Error(ErrorCode::kInvalid,
+               fmt::format("{} refuses {}: {}", node->endpoint().Name(), command[0], reply->text));
+}
+
 Result<void> AwaitChange(const Endpoint& observer,
                          const std::function<Result<bool>(const RingReport&)>& is_done,
                          std::string_view outcome, const Invocation& invocation, Console* console) {

@@ -15,6 +15,10 @@ inline constexpr Argument kNoWaitFlag = {
 Result<void> ShowPlan(const AskedNode& node, Words command, Console* console,
                       std::string_view newcomer = "(new)");
 
+// Runs a command that may take hours. Meanwhile it calls `waiting`, and heeds signals.
+Result<Reply> CallPatiently(Connection* node, std::span<const std::string_view> command,
+                            const std::function<void()>& waiting);
+
 // Waits until the ring of that node is at rest, and `is_done` holds or fails. It outlasts a restart
 // of the node. With --no-wait it returns at once. `outcome` is the sentence for the end.
 Result<void> AwaitChange(const Endpoint& observer,

@@ -36,6 +36,7 @@ constexpr Argument kDemoArguments[] = {
     {"--dir", "DIR", "where data and logs stay (default ./cartwheel-demo)"},
     {"--http-port", "PORT", "the first node's console, if free (default 8001); 0: none"},
     {"--redis-mode", "MODE", "standalone, cluster or both"},
+    {"--strict", "LIST", "the strict databases of a new ring, such as 1-15"},
     {"--server", "PROGRAM", "the server (default: the cartwheel beside this program)"},
 };
 
@@ -140,8 +141,8 @@ Result<void> StartDemoNodes(const DemoPlan& plan, const Invocation& invocation,
                                       own,
                                       "--http-port",
                                       std::to_string(http_port)};
-    if (invocation.Has("--redis-mode")) {
-      words.insert(words.end(), {"--redis-mode", invocation.Text("--redis-mode")});
+    for (const char* const option : {"--redis-mode", "--strict"}) {
+      if (invocation.Has(option)) words.insert(words.end(), {option, invocation.Text(option)});
     }
     auto started = nodes->emplace_back(port, http_port, own + ".log").Start(std::move(words));
     if (!started) return started;
@@ -183,6 +184,24 @@ Result<void> AwaitDemo(const Endpoint& login, std::list<LocalNode>* nodes, Conso
   return {};
 }
 
+// A directory keeps its ring, so its user might wrongly rely on --strict.
+void SayDemoStrict(const Invocation& invocation, uint16_t port, Console* console) {
+  const auto node = AskedNode::Open(invocation.ring.At("127.0.0.1", port));
+  if (!node) return;
+  std::vector<int64_t> databases;
+  for (const Reply& row : ValueOf(node->ring.health, "strict").elements) {
+    databases.push_back(ValueOf(row, "db").integer);
+  }
+  if (!databases.empty()) {
+    console->Say(fmt::format("strict databases: {}", fmt::join(databases, ", ")));
+  } else if (invocation.Text("--strict", "none") != "none") {
+    console->Warn(
+        fmt::format("no database is strict, because this ring is not new: remove its directory, or "
+                    "run `cartwheelctl -p {} strict DB on`",
+                    port));
+  }
+}
+
 void SayDemoIsReady(const std::list<LocalNode>& nodes, const fs::path& dir, Console* console) {
   std::vector<uint16_t> ports;
   for (const LocalNode& node : nodes) ports.push_back(node.port());
@@ -206,7 +225,10 @@ Result<void> RunDemo(const Invocation& invocation, Console* console) {
                    .and_then([&] { return StartDemoNodes(*plan, invocation, &nodes); })
                    .and_then([&] { return AwaitDemo(invocation.ring, &nodes, console); });
   if (!ready) return ready;
-  if (!StopRequested()) SayDemoIsReady(nodes, plan->dir, console);
+  if (!StopRequested()) {
+    SayDemoStrict(invocation, nodes.front().port(), console);
+    SayDemoIsReady(nodes, plan->dir, console);
+  }
   for (; !StopRequested(); SleepMs(kLookAtDemoMs)) {
     if (auto some = DropEnded(&nodes, console); !some) return some;
   }

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "ctl/frame/progress.h"
-#include "ctl/frame/stop.h"
+#include "ctl/members/change.h"
 #include "ctl/members/ring_report.h"
 #include "ctl/subcommands/table.h"
 
@@ -18,19 +18,12 @@ constexpr Argument kRepairArguments[] = {
      Argument::Words::kOptional},
 };
 
-// A comparison may take hours. Meanwhile this calls `waiting`, and heeds signals.
 Result<uint64_t> RepairAt(const Endpoint& endpoint, const std::function<void()>& waiting) {
   const auto node = Connection::Open(endpoint);
   if (!node) return tl::unexpected(node.error());
-  (*node)->Send({"DYN.REPAIR"});
-  for (Result<std::string_view> bytes; bytes && bytes->empty(); bytes = (*node)->PeekFor(200)) {
-    if (StopRequested()) return Interrupted();
-    waiting();
-  }
-  return (*node)->Receive().and_then([&endpoint](const Reply& reply) -> Result<uint64_t> {
-    if (!reply.is_error()) return static_cast<uint64_t>(reply.integer);
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("{} refuses DYN.REPAIR: {}", endpoint.Name(), reply.text));
+  constexpr std::string_view kCommand[] = {"DYN.REPAIR"};
+  return CallPatiently(node->get(), kCommand, waiting).map([](const Reply& reply) {
+    return static_cast<uint64_t>(reply.integer);
   });
 }
 

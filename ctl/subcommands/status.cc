@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 #include "ctl/members/ring_report.h"
+#include "ctl/members/strict_report.h"
 #include "ctl/subcommands/table.h"
 
 namespace cartwheel::ctl {
@@ -143,6 +145,7 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
         "{} has met another ring of this name: its log has the address. Correct the seeds.",
         asked));
   }
+  std::ranges::move(StrictProblemsOf(ring), std::back_inserter(problems));
   return problems;
 }
 
@@ -158,7 +161,8 @@ void SayMotion(const RingReport& ring, Console* console) {
 }
 
 Result<void> ShowStatus(const Invocation& invocation, Console* console) {
-  const auto report = AskedNode::OpenMember(invocation.ring).and_then(LookTwiceIfCut);
+  const auto report =
+      AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections).and_then(LookTwiceIfCut);
   if (!report) return tl::unexpected(report.error());
   const RingReport& ring = *report;
   TextTable table({"NODE", "STATE", "ID", "DISK", "FREE", "HINTS", "CLOCK", "VERSION", "KEYS",
@@ -171,9 +175,11 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   console->Say(table);
   console->Say("");
   SayMotion(ring, console);
+  for (const std::string& line : StrictHomesOf(ring)) console->Say(line);
   const std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
   console->result()
       .AddList("nodes", members)
+      .AddList("strict", StrictJsonOf(ring))
       .Add("level", ValueOf(ring.status, "level").integer)
       .Add("partitions_short", ValueOf(ring.health, "partitions-short").integer)
       .Add("partitions_below_quorum", ValueOf(ring.health, "partitions-below-quorum").integer)

@@ -18,12 +18,13 @@ extern const Subcommand kRepair;
 extern const Subcommand kReplace;
 extern const Subcommand kRestore;
 extern const Subcommand kStatus;
+extern const Subcommand kStrict;
 extern const Subcommand kWait;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
-    &kDemo,   &kStatus,  &kWait,   &kExplain, &kPlan,   &kJoin,    &kLeave,
-    &kRemove, &kReplace, &kRepair, &kImport,  &kBackup, &kRestore,
+    &kDemo,   &kStatus,  &kWait,   &kExplain, &kPlan,   &kJoin,   &kLeave,
+    &kRemove, &kReplace, &kRepair, &kStrict,  &kImport, &kBackup, &kRestore,
 };
 
 }  // namespace cartwheel::ctl

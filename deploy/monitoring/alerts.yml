@@ -49,6 +49,29 @@ groups:
           action: >-
             Run `cartwheelctl status`, and start the nodes that are down. If none is, check links and disks.
 
+      - alert: CartwheelStrictNoMajority
+        expr: >-
+          count without (db) (cartwheel_strict_no_majority == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $value }} strict databases refuse the clients of {{ $labels.instance }}.
+          action: >-
+            Start the nodes that are down, and check the links. If most replicas have lost their data,
+            `cartwheelctl status` names the way out.
+
+      - alert: CartwheelStrictReplicaBehind
+        expr: >-
+          count without (db) (max without (instance) (cartwheel_strict_replica_behind) == 1)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.member }} is behind in {{ $value }} strict databases. One more failure may stop them.
+          action: >-
+            Stop no other node. Start the nodes that are down, and check that one's disk and links.
+
       - alert: CartwheelOverloaded
         expr: >-
           rate(cartwheel_busy_refusals_total[1m]) > 0

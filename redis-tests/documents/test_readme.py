@@ -1,4 +1,4 @@
-"""Follows the pages that need one machine: the README, the tutorial, and the cache's."""
+"""Follows the pages that need one machine, such as the README and the tutorial."""
 
 import os
 import subprocess
@@ -41,6 +41,10 @@ class OneMachine(PageTest):
         # test_five_nodes.py runs the last section.
         tutorial = self.checkout.read("docs/tutorial.md").partition("## The paper's ring")[0]
         self.follow(tutorial, least=20)
+
+    def test_strict_databases(self):
+        self.make_run()
+        self.follow(self.checkout.read("docs/strict.md"), least=2)
 
     def test_the_cache(self):
         self.follow(self.checkout.read("docs/cache.md"), least=2)

@@ -31,7 +31,7 @@ class Reference(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        ring = Cluster(1).start()
+        ring = Cluster(1, strict="1").start()
         cls.addClassCleanup(ring.stop)
         cls.node = ring.nodes[0].connect()
         cls.addClassCleanup(cls.node.close)
@@ -69,6 +69,7 @@ class Reference(unittest.TestCase):
             "DYN.QUORUM": pairs(call("DYN.QUORUM")),
             "DYN.SETTINGS": pairs(call("DYN.SETTINGS")),
             "DYN.SIBLINGS": pairs(call("DYN.SIBLINGS", "text")[0]),
+            "DYN.STRICT": pairs(call("DYN.STRICT")[0]),
         }
         for command, fields in replies.items():
             row = re.search(r"^\| `%s\b.*" % command, page("reference/dyn-commands.md"), re.M)[0]

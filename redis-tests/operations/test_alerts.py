@@ -73,13 +73,14 @@ class Fault:
 
 class Well(Fault):
     nodes = 3
+    options = {"strict": "1"}
 
     def make(self):
         self.keep(lambda: [self.call("INCR", "n"), self.call("GET", "n"), self.call("LPOP", "n")])
 
 
 class OneDown(Well):
-    raises = {"NodeDown", "MemberUnreachable"}
+    raises = {"NodeDown", "MemberUnreachable", "StrictReplicaBehind"}
 
     def make(self):
         self.ring.nodes[2].kill()
@@ -87,7 +88,8 @@ class OneDown(Well):
 
 
 class TwoDownAfterACrash(Well):
-    raises = {"NodeDown", "MemberUnreachable", "NotReady", "RequestsFail", "MayLackWrites"}
+    raises = {"NodeDown", "MemberUnreachable", "NotReady", "RequestsFail", "MayLackWrites",
+              "StrictNoMajority"}
 
     def make(self):
         for node in self.ring.nodes:

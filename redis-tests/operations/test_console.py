@@ -104,6 +104,18 @@ class Console(unittest.TestCase):
         if directory := os.environ.get("SCREENSHOTS"):
             self.browser.save_screenshot(os.path.join(directory, name + ".png"))
 
+    def test_strict_databases_show_who_is_behind_and_a_lost_majority(self):
+        self.start(strict="1-15", node_timeout=1500)
+        self.await_text("#verdict", "All is well")
+        self.await_text("#strict td:nth-child(3)", "127.0.0.1:")
+        self.ring.nodes[2].kill()
+        self.await_text("#strict td:last-child", f"127.0.0.1:{self.ring.nodes[2].port}")
+        self.await_text("#strict-advice", "Stop no other node")
+        self.picture("strict")
+        self.ring.nodes[1].kill()
+        self.await_text("#strict", "no-majority")
+        self.await_text("#strict-advice", "Start the nodes")
+
     def test_a_node_dies_and_another_joins(self):
         self.start(node_timeout=1500)
         self.client.pipeline([["SET", number, "x" * 4000] for number in range(500)])

@@ -161,6 +161,9 @@ void ConfigSet(Call& call) {
       node.state().members.size() > 1) {
     return call.Error(SetFailure(kEventsOption, "it holds on all nodes, which needs DYN.UPGRADE"));
   }
+  if (!node.state().strict.empty() && changed.maxmemory_policy.evicts != Evicts::kNothing) {
+    return call.Error(SetFailure("maxmemory-policy", kStrictForbidsEviction));
+  }
   const auto fits = CheckOptions(changed);
   if (!fits) return call.Error(SetFailure(last, fits.error().message));
   const auto set = call.server().change_options(std::move(changed), &last);

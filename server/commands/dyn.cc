@@ -202,6 +202,12 @@ void ReplyExplanation(Call& call, Answer& answer) {
 // Starts a put of `kind` under the context in argument 2. `options` begins the options.
 void StartPut(Call& call, Kind kind, size_t options) {
   if (!RingKnown(call)) return;
+  if (StateOf(call).strict.contains(call.db())) {
+    return call.Error(
+        fmt::format("ERR database {} is strict, so its keys have no siblings: use {}, with WATCH "
+                    "if it depends on a read",
+                    call.db(), kind == Kind::kValue ? "SET" : "DEL"));
+  }
   const auto words = ParseDynOptions(call.args().subspan(options), kind == Kind::kValue, "W",
                                      StateOf(call).settings.n);
   if (!words) return call.Error(words.error().message);

@@ -44,7 +44,7 @@ CommandSet AllCommands() {
        TransactionCommands(), PubSubCommands(),  WaitCommands(),          ScanCommands(),
        SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
        ClusterCommands(),     MigrateCommands(), BackupCommands(),        HealthCommands(),
-       SentinelCommands(),    ImportCommands()},
+       SentinelCommands(),    ImportCommands(),  StrictCommands()},
       HandlerOf,
       HelpCommand};
   for (const CommandFamily& family : ProgramFamilies()) set.families.push_back(family);

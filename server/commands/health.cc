@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cluster/context/tool_watch.h"
 #include "server/commands/families.h"
+#include "server/commands/strict.h"
 #include "server/execution/command.h"
 #include "server/statistics/readings.h"
 
@@ -46,6 +47,15 @@ void WriteVitals(ReplyWriter* reply, const Vitals& vitals, int64_t wall_ms) {
   for (const auto& [name, field] : kUsageFields) NamedNumber(reply, name, vitals.usage.*field);
 }
 
+void WriteAllVitals(ReplyWriter* reply, const Node& node, int64_t wall_ms) {
+  if (!node.ready()) return reply->Map(0);
+  reply->Map(node.state().members.size());
+  for (const Member& member : node.state().members) {
+    reply->Bulk(FormatNodeId(member.id));
+    WriteVitals(reply, node.VitalsOf(member.id), wall_ms);
+  }
+}
+
 void WriteSilentImports(ReplyWriter* reply, const Server& server) {
   std::vector<std::string_view> sources;
   for (const Import& import : server.node->state().imports) {
@@ -60,7 +70,7 @@ void DynHealthCommand(Call& call) {
   const Node& node = *call.server().node;
   const Health health = HealthOf(call.server());
   ReplyWriter reply = call.Reply();
-  reply.Map(9);
+  reply.Map(10);
   reply.Bulk("id");
   reply.Bulk(FormatNodeId(node.id()));
   reply.Bulk("not-ready");
@@ -74,12 +84,9 @@ void DynHealthCommand(Call& call) {
   reply.Bulk("silent-imports");
   WriteSilentImports(&reply, call.server());
   reply.Bulk("members");
-  if (!node.ready()) return reply.Map(0);
-  reply.Map(node.state().members.size());
-  for (const Member& member : node.state().members) {
-    reply.Bulk(FormatNodeId(member.id));
-    WriteVitals(&reply, node.VitalsOf(member.id), call.server().now.wall_ms);
-  }
+  WriteAllVitals(&reply, node, call.server().now.wall_ms);
+  reply.Bulk("strict");
+  WriteStrictRows(&reply, node);
 }
 
 // DYN.USAGE node-id [after]

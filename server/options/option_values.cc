@@ -338,14 +338,13 @@ std::string PrintPartitioner(const Options& options) {
   return PrintName(kPartitioners, options.partitioner);
 }
 
-std::string ReadTogether(Options* options, Words words) {
+std::string ReadDatabaseSet(Words words, TogetherSet* set) {
   if (words.size() != 1) return std::string(kWrongCount);
-  auto together = TogetherSet::Parse(words[0]);
-  if (!together) return "argument must be none, or databases such as 0-15 or 1-3,7";
-  options->together = *std::move(together);
+  auto parsed = TogetherSet::Parse(words[0]);
+  if (!parsed) return "argument must be none, or databases such as 0-15 or 1-3,7";
+  *set = *std::move(parsed);
   return {};
 }
-std::string PrintTogether(const Options& options) { return options.together.ToString(); }
 
 std::string ReadWeight(Options* options, Words words) {
   if (words.size() != 1) return std::string(kWrongCount);

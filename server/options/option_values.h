@@ -168,8 +168,15 @@ std::string ReadPartitioner(Options* options, Words words);
 std::string PrintPartitioner(const Options& options);
 std::string ReadRedisMode(Options* options, Words words);
 std::string PrintRedisMode(const Options& options);
-std::string ReadTogether(Options* options, Words words);
-std::string PrintTogether(const Options& options);
+std::string ReadDatabaseSet(Words words, TogetherSet* set);
+template <auto kField>
+std::string ReadDatabases(Options* options, Words words) {
+  return ReadDatabaseSet(words, &(options->*kField));
+}
+template <auto kField>
+std::string PrintDatabases(const Options& options) {
+  return (options.*kField).ToString();
+}
 std::string ReadWeight(Options* options, Words words);
 std::string PrintWeight(const Options& options);
 std::string ReadLogLevel(Options* options, Words words);

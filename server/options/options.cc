@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "cluster/api/strict.h"
 #include "io/network/hosts.h"
 #include "protocol/inline_command.h"
 #include "server/options/config_reader.h"
@@ -56,6 +57,33 @@ void CheckRingOptions(const Options& options, Findings* found) {
   found->AddIf(options.IsStandalone() && options.Given("together") && !options.together.Contains(0),
                "together", options.together.ToString(),
                "`redis-mode standalone` needs database 0 among them");
+}
+
+TogetherSet TogetherOf(const Options& options) {
+  if (!options.IsStandalone() || options.Given("together")) return options.together;
+  return {0, std::clamp<uint32_t>(options.databases, 16, kSelectableDatabases) - 1};
+}
+
+std::string WhyNotStrict(const Options& options) {
+  const std::vector<uint32_t> databases = options.StrictDatabases();
+  if (databases.empty()) return {};
+  if (databases.size() > kMostStrictDatabases) {
+    return fmt::format("a ring has at most {} strict databases: name fewer", kMostStrictDatabases);
+  }
+  if (databases.back() >= std::min<uint32_t>(options.databases, kSelectableDatabases)) {
+    return fmt::format("there is no database {}: leave it out, or see `databases`",
+                       databases.back());
+  }
+  const TogetherSet together = TogetherOf(options);
+  for (const uint32_t db : databases) {
+    if (together.Contains(db)) continue;
+    return fmt::format(
+        "database {} is spread over the ring: leave it out, or add it to `together`{}", db,
+        options.Given("together") ? "" : ", or use `redis-mode standalone`");
+  }
+  if (options.maxmemory_policy.evicts == Evicts::kNothing) return {};
+  return "a cache that evicts has no strict databases: use `maxmemory-policy noeviction`, or start "
+         "without `strict`";
 }
 
 void CheckEngineOptions(const Options& options, Findings* found) {
@@ -119,6 +147,15 @@ bool NamesFile(std::string_view word) {
 
 bool Options::Given(std::string_view name) const {
   return std::find(given.begin(), given.end(), name) != given.end();
+}
+
+std::vector<uint32_t> Options::StrictDatabases() const {
+  std::vector<uint32_t> numbers;
+  if (strict == TogetherSet()) return numbers;
+  for (uint32_t db = 0; db < TogetherSet::kDatabases; ++db) {
+    if (strict.Contains(db)) numbers.push_back(db);
+  }
+  return numbers;
 }
 
 bool Options::KeepsBusClosed() const {
@@ -220,6 +257,8 @@ Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
 std::vector<std::string> Contradictions(const Options& options) {
   Findings found;
   CheckRingOptions(options, &found);
+  const std::string why_not_strict = WhyNotStrict(options);
+  found.AddIf(!why_not_strict.empty(), "strict", options.strict.ToString(), why_not_strict);
   CheckEngineOptions(options, &found);
   CheckPortOptions(options, &found);
   CheckSentinelPort(options, &found);
@@ -263,9 +302,7 @@ Status RingNeedsBus(const Options& options, size_t members) {
 }
 
 void CompleteOptions(Options* options) {
-  if (options->IsStandalone() && !options->Given("together")) {
-    options->together = {0, std::clamp<uint32_t>(options->databases, 16, kSelectableDatabases) - 1};
-  }
+  options->together = TogetherOf(*options);
   for (std::string* const path : {&options->logfile, &options->pidfile, &options->unixsocket}) {
     *path = ResolveNewPath(*options, *path);
   }

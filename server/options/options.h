@@ -113,6 +113,7 @@ struct Options : PlainOptions {
   uint32_t tokens = 64;
   Partitioner partitioner = Partitioner::kSlot;
   TogetherSet together = {1, 15};
+  TogetherSet strict;
   RedisMode mode = RedisMode::kBoth;
   uint32_t weight_thousandths = 1000;
   std::string zone = "default";
@@ -173,6 +174,8 @@ struct Options : PlainOptions {
   std::vector<std::string_view> given;  // names of the options that were set explicitly
 
   bool Given(std::string_view name) const;
+  // Those that `strict` names, in ascending order. The ring may have others.
+  std::vector<uint32_t> StrictDatabases() const;
   bool IsStandalone() const { return mode == RedisMode::kStandalone; }
   // For INFO and HELLO.
   std::string_view ShownMode() const { return IsStandalone() ? "standalone" : "cluster"; }

@@ -1,5 +1,7 @@
 #include "server/process/chores.h"
 
+#include <fmt/ranges.h>
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,6 +23,7 @@ void Chores::Run() {
   LogFullness();
   SaveIfDue(server_);
   WarnOfUnsavedRing();
+  WarnOfUnusedStrict();
   master_watch_.Look(server_);
   NoteUsage(server_);
   const int64_t now_us = server_->now.mono_us;
@@ -53,6 +56,21 @@ void Chores::WarnOfUnsavedRing() {
   LogText(LogLevel::kWarning,
           "`save` acts only in a ring of one: this ring is a cache, and its keys end when all "
           "nodes stop. Take backups, or use `engine lmdb`");
+}
+
+void Chores::WarnOfUnusedStrict() {
+  if (!server_->node->ready()) return;
+  const ClusterState& state = server_->node->state();
+  if (std::exchange(compared_ring_, state.ring_id) == state.ring_id) return;
+  const Options& options = server_->options;
+  std::vector<uint32_t> databases;
+  for (const auto& [db, entry] : state.strict) databases.push_back(db);
+  if (!options.Given("strict") || databases == options.StrictDatabases()) return;
+  LogEvent(LogLevel::kWarning,
+           "`strict {}` acts only on a new ring, and this ring's strict databases are {}: switch "
+           "them with DYN.STRICT, or correct the option",
+           options.strict.ToString(),
+           databases.empty() ? "none" : fmt::format("{}", fmt::join(databases, ",")));
 }
 
 void Chores::LogFaults() {

@@ -336,6 +336,10 @@ void Driver::StartHandles() {
 
 // A joiner learns this from its seeds (cluster/membership/joining/admission.h).
 Result<void> Driver::CheckMode() const {
+  if (!node_->state().strict.empty() &&
+      server_.options.maxmemory_policy.evicts != Evicts::kNothing) {
+    return Error(ErrorCode::kInvalid, std::string(kStrictForbidsEviction));
+  }
   if (!server_.options.IsStandalone() || !node_->ready()) return {};
   if (!node_->state().settings.keys.together.Contains(0)) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));

@@ -235,6 +235,12 @@ constexpr Metric kRows[] = {
     {kRepair, kCounter, "parts-bytes-sent",
      "bytes of its questions and answers about parts of large collections",
      OfCore<&StatusCounters::parts_bytes_sent>},
+    {kRing, kCounter, "strict-elections", "times that it has become the home of a strict database",
+     OfCore<&StatusCounters::strict_elections>},
+    {kRepair, kCounter, "strict-copies", "times that it has copied a strict database from its home",
+     OfCore<&StatusCounters::strict_copies>},
+    {kRepair, kCounter, "strict-mismatches", "writes of a strict database that did not fit its intact copy",
+     OfCore<&StatusCounters::strict_mismatches>},
 
     {kInfoClients, kGauge, "connected_clients", "connections of clients",
      [](Readings& r) -> uint64_t { return r.server.sessions.size(); }},

@@ -157,6 +157,34 @@ void WriteDatabases(const Server& server, MetricsPage* page) {
   for (const auto& [db, count] : counts) page->Value(labels(db), count.expiring);
 }
 
+void WriteStrictDatabases(const Node& node, MetricsPage* page) {
+  const auto rows = node.ready() ? node.StrictDatabases() : std::vector<StrictStatus>();
+  const auto write_member = [&](uint32_t db, NodeId id, uint64_t value) {
+    const Member* const member = node.state().Find(id);
+    if (member == nullptr) return;
+    page->Value(LabelsText({{"db", fmt::format("db{}", db)},
+                            {"member", ToString({member->host, member->port})}}),
+                value);
+  };
+  page->Family("cartwheel_strict_no_majority", "gauge",
+               "1 if this node finds no majority for the strict database, by db");
+  for (const StrictStatus& row : rows) {
+    page->Value(LabelsText({{"db", fmt::format("db{}", row.db)}}),
+                row.state == StrictStatus::State::kNoMajority ? 1 : 0);
+  }
+  page->Family("cartwheel_strict_home", "gauge",
+               "1 for the home of a strict database, by db and member");
+  for (const StrictStatus& row : rows) write_member(row.db, row.home, 1);
+  page->Family("cartwheel_strict_replica_behind", "gauge",
+               "1 if the replica does not count towards the majority, by db and member; absent "
+               "without a home");
+  for (const StrictStatus& row : rows) {
+    if (row.home == 0) continue;
+    for (const NodeId replica : row.counting) write_member(row.db, replica, 0);
+    for (const NodeId replica : row.behind) write_member(row.db, replica, 1);
+  }
+}
+
 struct UsedCommand {
   std::string labels;
   const CommandCounters* counters;
@@ -237,6 +265,7 @@ std::string PrometheusText(const Server& server) {
   WriteMembers(*server.node, &page);
   page.Topic("By database, command and error");
   WriteDatabases(server, &page);
+  WriteStrictDatabases(*server.node, &page);
   WriteCommandCounts(used, &page);
   WriteHistograms(used, &page);
   WriteErrors(server, &page);

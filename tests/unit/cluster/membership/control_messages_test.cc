@@ -32,6 +32,7 @@ std::vector<ControlMessage> OneOfEach() {
   answer.settings = {5, 4, 3, 1024, PlacementStrategy::kEqual, {Partitioner::kMd5, {2, 3}}, 99};
   answer.refusal = "no";
   answer.occupant = 79;
+  answer.has_strict = true;
   JoinRequest request;
   request.ring = 7;
   request.member.id = 8;

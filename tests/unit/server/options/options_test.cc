@@ -62,6 +62,7 @@ TEST(OptionsTest, ARowReadsBackItsOwnText) {
       {"tokens", "1024"},
       {"partitioner", "md5"},
       {"together", "0-3,7"},
+      {"strict", "1-3"},
       {"replace", "0123456789abcdef9d0a16a121edc615dc7da558"},
       {"transfer-rate", "0"},
       {"weight", "0.5"},

@@ -1,0 +1,49 @@
+// The strict databases of DYN.HEALTH: their table, and their part of the verdict.
+import { withNames } from "./members.js";
+import { byId, html, tableRow } from "./text.js";
+
+const lacksMajority = (row) => row.state === "no-majority";
+const lags = (row) => row.state === "on" && row.behind.length > 0;
+const namesBehind = (row) => row.behind.map(withNames).sort().join(", ");
+
+function toneOf(row) {
+  if (lacksMajority(row)) return "bad";
+  return row.state === "on" && !lags(row) ? "good" : "busy";
+}
+
+// Returns a text and a tone, or nothing if all is well.
+export function strictVerdict(rows) {
+  const row = rows.find(lacksMajority) ?? rows.find((each) => toneOf(each) !== "good");
+  if (!row) return undefined;
+  const what = lags(row) ? `${namesBehind(row)} behind` : row.state.replace("-", " ");
+  return [`Strict database ${row.db}: ${what}`, toneOf(row)];
+}
+
+function adviceFor(rows) {
+  if (rows.some(lacksMajority)) {
+    return "Start the nodes that are down. If most have lost their data, cartwheelctl status names the way out.";
+  }
+  return rows.some(lags) ? "Stop no other node until each replica has caught up." : "";
+}
+
+export function showStrict(rows) {
+  const alike = new Map();
+  for (const row of rows) {
+    const facts = [row.state, row.home, row.replicas, namesBehind(row)].join();
+    if (!alike.has(facts)) alike.set(facts, { ...row, databases: [] });
+    alike.get(facts).databases.push(row.db);
+  }
+  const cellsOf = (row) => [
+    row.databases.join(", "),
+    html("span", { class: toneOf(row) }, row.state),
+    withNames(row.home) || "–",
+    String(row.replicas),
+    namesBehind(row) || "–",
+  ];
+  byId("strict").hidden = rows.length === 0;
+  byId("strict-rows").replaceChildren(
+    tableRow(["Strict databases", "State", "Home", "Replicas", "Behind"], "th", { scope: "col" }),
+    ...[...alike.values()].map((row) => tableRow(cellsOf(row))),
+  );
+  byId("strict-advice").textContent = adviceFor(rows);
+}

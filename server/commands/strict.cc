@@ -1,0 +1,71 @@
+// DYN.STRICT lists the strict databases, and switches one on or off.
+#include "server/commands/strict.h"
+
+#include <vector>
+
+#include "base/text.h"
+#include "server/commands/families.h"
+#include "server/execution/command.h"
+#include "server/execution/replies.h"
+
+namespace cartwheel {
+namespace {
+
+std::string_view StrictStateName(StrictStatus::State state) {
+  if (state == StrictStatus::State::kOn) return "on";
+  return state == StrictStatus::State::kSwitching ? "switching" : "no-majority";
+}
+
+void SwitchStrict(Call& call) {
+  const bool forces = call.arg_count() == 4 && EqualsIgnoreCase(call.arg(3), "FORCE");
+  if (call.arg_count() != 3 && !forces) return call.Error("ERR syntax error");
+  const bool on = EqualsIgnoreCase(call.arg(2), "ON");
+  if (!on && !EqualsIgnoreCase(call.arg(2), "OFF")) return call.Error("ERR syntax error");
+  const std::optional<int64_t> number = ParseInteger(call.arg(1));
+  if (!number) return call.Error("ERR value is not an integer or out of range");
+  const Server& server = call.server();
+  const auto db = static_cast<uint32_t>(*number);
+  // An operator may have lowered `databases` since the database became strict.
+  const bool exists = db < server.options.databases || server.node->state().strict.contains(db);
+  if (db != *number || !exists) return call.Error("ERR DB index is out of range");
+  call.Start(StrictOperation{db, on, forces}, ReplyDecided);
+}
+
+// DYN.STRICT [db ON | OFF [FORCE]]
+void DynStrictCommand(Call& call) {
+  if (!RingKnown(call)) return;
+  if (call.arg_count() > 1) return SwitchStrict(call);
+  ReplyWriter reply = call.Reply();
+  WriteStrictRows(&reply, *call.server().node);
+}
+
+constexpr CommandRow kStrictCommands[] = {
+    {"dyn.strict", -1, kAdmin | kNoScript | kStale | kBarrier, kNoKeys, DynStrictCommand, "7.0.0",
+     "Lists the strict databases, or switches one on or off.", "[db mode:(ON | OFF) [FORCE]]"},
+};
+
+}  // namespace
+
+void WriteStrictRows(ReplyWriter* reply, const Node& node) {
+  if (!node.ready()) return reply->Array(0);
+  const std::vector<StrictStatus> rows = node.StrictDatabases();
+  reply->Array(rows.size());
+  for (const StrictStatus& row : rows) {
+    reply->Map(5);
+    reply->Bulk("db");
+    reply->Integer(row.db);
+    reply->Bulk("state");
+    reply->Bulk(StrictStateName(row.state));
+    reply->Bulk("home");
+    reply->Bulk(row.home != 0 ? FormatNodeId(row.home) : "");
+    reply->Bulk("replicas");
+    reply->Integer(std::ssize(row.counting));
+    reply->Bulk("behind");
+    reply->Array(row.behind.size());
+    for (const NodeId replica : row.behind) reply->Bulk(FormatNodeId(replica));
+  }
+}
+
+CommandFamily StrictCommands() { return {"dynamo", kStrictCommands}; }
+
+}  // namespace cartwheel
