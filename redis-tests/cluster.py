@@ -323,7 +323,10 @@ class Node:
 
     def id(self):
         with self.connect() as connection:
-            return connection.call("CLUSTER", "MYID").decode()
+            reply = connection.ask("CLUSTER", "MYID")
+            if isinstance(reply, ReplyError):  # a standalone node has no CLUSTER
+                reply = pairs(connection.call("DYN.HEALTH"))["id"]
+            return reply.decode()
 
     def status(self, name):
         """Returns one field of DYN.STATUS."""

@@ -7,6 +7,7 @@ slot. The units about logins and TLS start their own servers, each a lone node.
     redis_suite.py [UNIT]...          default: all; a unit is named as in the table, e.g. `string`
                    --quick            without the tests that take most of the time
                    --tls              the rings take only TLS
+                   --strict           their databases are strict, except for 0 and caches
                    --baseline         on redis-server instead
                    --check-reasons    checks the skip file instead: if a skipped test needs, say,
                                       lists, it must fail on a redis-server without them
@@ -190,7 +191,8 @@ class Suite:
     """The suite's sources, the logs, and the tests that redis-server passes. The tests in `slow` do
     not run at all."""
 
-    def __init__(self, source, logs, skips, slow=(), tls=False):
+    def __init__(self, source, logs, skips, slow=(), tls=False, strict=False):
+        self.options = {"strict": "1-15"} if strict else {}
         self.tls = tls
         self.source = source
         self.logs = logs
@@ -249,7 +251,7 @@ class Suite:
         if unit.starts_servers:
             return self.on_own_servers(unit, os.path.join(HERE, "suite_server.py"), "cartwheel",
                                        skip=skips)
-        nodes, options = (1, {"engine": "memory"}) if unit.cache else (3, {})
+        nodes, options = (1, {"engine": "memory"}) if unit.cache else (3, dict(self.options))
         with contextlib.ExitStack() as stack:
             source = self.source
             if self.tls:
@@ -397,6 +399,7 @@ def main():
     parser.add_argument("units", nargs="*", metavar="UNIT")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--tls", action="store_true")
+    parser.add_argument("--strict", action="store_true")
     parser.add_argument("--baseline", action="store_true")
     parser.add_argument("--check-reasons", action="store_true")
     parser.add_argument("--skip", default=os.path.join(HERE, "redis_suite.skip"))
@@ -424,7 +427,7 @@ def main():
         return 2
     logs = arguments.logs or os.path.join(suite_sources.cache_directory(), "logs")
     slow = (SLOW if arguments.quick else []) + ([] if speed.TIMED else TIMED)
-    return run(Suite(source, logs, skips, slow, arguments.tls), units, arguments)
+    return run(Suite(source, logs, skips, slow, arguments.tls, arguments.strict), units, arguments)
 
 
 if __name__ == "__main__":

@@ -59,11 +59,13 @@ class Player:
 
 
 class RandomCommands(unittest.TestCase):
+    OPTIONS = {}
+
     def setUp(self):
         os.environ["LC_ALL"] = "C"  # for Redis's SORT
         self.redis = self.enterContext(self.enterContext(RedisServer()).connect())
         # With four nodes, some coordinators are no replicas.
-        ring = self.enterContext(Cluster(4, replica_timeout=60000))
+        ring = self.enterContext(Cluster(4, replica_timeout=60000, **self.OPTIONS))
         self.connections = [[self.enterContext(node.connect(600)) for node in ring.nodes]
                             for _ in range(SIDE_BY_SIDE)]
         self.generator = Generator()
@@ -91,6 +93,10 @@ class RandomCommands(unittest.TestCase):
         seeds = range(FIRST_SEED, FIRST_SEED + max(COMMANDS // (PIPELINE * PIPELINES_OF_SEED), 1))
         for first in range(0, len(seeds), SIDE_BY_SIDE):
             self.play(seeds[first:first + SIDE_BY_SIDE])
+
+
+class InStrictDatabases(RandomCommands):
+    OPTIONS = {"strict": "1-15"}
 
 
 if __name__ == "__main__":
