@@ -4,12 +4,15 @@
 When half of the jobs are done, the test kills the home of their slot and starts it again.
 Each program runs in database 1 of the default mode, and in database 0 of the standalone mode.
 Cluster clients run in `cluster` mode, while a node is killed or leaves.
+Celery and RQ also run in a strict database, whose home is killed again and again.
 docs/applications.md has the programs' settings."""
 
+import collections
 import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -17,6 +20,7 @@ import unittest
 
 import node_packages
 from cluster import Cluster, pairs, wait_until
+from strict.rings import by_role, insist
 
 HERE = pathlib.Path(__file__).resolve().parent / "applications"
 PACKAGES = node_packages.BUILD / "applications"
@@ -48,9 +52,10 @@ def start_of_node(script):
 class Applications(unittest.TestCase):
     MODE, DB = "both", 1
     NODES = 3
+    OPTIONS = {}
 
     def setUp(self):
-        self.ring = Cluster(self.NODES, redis_mode=self.MODE).start()
+        self.ring = Cluster(self.NODES, redis_mode=self.MODE, **self.OPTIONS).start()
         self.addCleanup(self.ring.stop)
         self.logs = []
         self.worker = None
@@ -221,6 +226,60 @@ class NewPython(Applications):
     def test_client_side_cache(self):
         client = self.start(new_python(), "redis_py_cache.py", *self.urls)
         self.assertEqual(self.finish(client), {"first": "old", "last": "new"})
+
+
+class Strict(Applications):
+    """No `at-least-once`, no supervisor, and no retry. The broker's node is never killed."""
+    MODE, DB = "standalone", 0
+    OPTIONS = {"strict": "0-15"}
+
+    def home_besides(self, broker):
+        """If the broker's node is the home, it stands still until the others have replaced it."""
+        while (nodes := by_role(self.ring))[0] is broker:
+            broker.process.send_signal(signal.SIGSTOP)
+            try:
+                insist(nodes[1], "GET", "any key")
+            finally:
+                broker.process.send_signal(signal.SIGCONT)
+        return nodes[0]
+
+    def runs_each_job_once(self, queue, *start_of_worker):
+        broker = by_role(self.ring)[-1]
+        url = "redis://127.0.0.1:%d" % broker.port
+        done = pathlib.Path(self.ring.directory, "done")
+        done.touch()
+        settings = {"REDIS_URL": url, "DONE_FILE": done}
+        workers = [self.start(*start_of_worker, **settings) for _ in range(2)]
+        client = self.start(sys.executable, "noted_jobs.py", queue, self.end_file, **settings)
+
+        def runs(programs):
+            for process, log in programs:
+                self.assertIsNone(process.poll(), log.read_text()[-4000:])
+            return collections.Counter(map(int, done.read_text().split()))
+
+        def wait_for_jobs():
+            enough = runs(workers).total() + 5
+            wait_until(lambda: runs([client, *workers]).total() >= enough, "more finished jobs")
+
+        for _ in range(KILLS):
+            home = self.home_besides(broker)
+            wait_for_jobs()
+            home.kill()
+            wait_for_jobs()
+            home.start()
+            self.ring.wait_ready()
+        self.end_file.touch()
+        sent = collections.Counter(range(self.finish(client)["sent"]))
+        wait_until(lambda: sent <= runs(workers), lambda: f"the jobs {list(sent - runs(workers))}")
+        self.assertEqual(list(runs(workers) - sent), [], "these jobs ran twice")
+
+    def test_celery_runs_each_task_once(self):
+        self.runs_each_job_once("celery", sys.executable, "-m", "celery", "-A", "noted_jobs",
+                                "worker", "-P", "solo")
+
+    def test_rq_runs_each_job_once(self):
+        # As its settings, the module is loaded once, and not in the process of each job.
+        self.runs_each_job_once("rq", "rq", "worker", "--config", "noted_jobs")
 
 
 class ClusterClients(Applications):
