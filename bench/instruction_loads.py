@@ -79,3 +79,15 @@ LOADS = [
     unpipelined("SET-unpipelined", lambda name: ("SET", name, VALUE), lambda visit: "OK", "lone"),
     unpipelined("INCR-unpipelined", lambda name: ("INCR", name), lambda visit: visit + 1, "tally"),
 ]
+
+
+class Shape(NamedTuple):
+    nodes: int
+    loads: list[Load]
+    flags: tuple[str, ...] = ()
+
+
+RINGS = {"one": Shape(1, LOADS), "three": Shape(3, LOADS),
+         "strict": Shape(3, [load for load in LOADS if load.name in ("GET", "INCR")],
+                         ("--redis-mode", "standalone", "--strict", "0"))}
+NAMES = [f"{ring}/{load.name}" for ring, shape in RINGS.items() for load in shape.loads]

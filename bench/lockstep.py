@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import servers
 from cluster import Connection, free_ports, wait_until
+from instruction_loads import Shape
 
 WORKED = -1
 MS_NS = 1_000_000
@@ -65,7 +66,7 @@ class Client(Connection):
 class SteppedNode(servers.Cartwheel):
     def __init__(self, ring: "Ring", bus_port: int, directory: pathlib.Path, seed: int) -> None:
         super().__init__(ring.programs.cartwheel, free_ports(1)[0], bus_port, str(directory),
-                         ring.seeds, IN_A_RING if ring.seeds else ALONE)
+                         ring.seeds, [*(IN_A_RING if ring.seeds else ALONE), *ring.flags])
         self.ring, self.dumps, self.due_ns = ring, 0, WORKED
         self.orders, theirs = socket.socketpair()
         self.orders.settimeout(HANGS_SECONDS)
@@ -106,10 +107,11 @@ def instructions_in(profile: pathlib.Path) -> int:
 class Ring:
     """A context manager. `seed` decides the nodes' ids, and with them the placement."""
 
-    def __init__(self, programs: Programs, count: int, directory: pathlib.Path, seed: int) -> None:
+    def __init__(self, programs: Programs, shape: Shape, directory: pathlib.Path,
+                 seed: int) -> None:
         self.programs, self.directory, self.seed = programs, directory, seed
-        self.buses = free_ports(count)
-        self.seeds = ",".join(f"127.0.0.1:{bus}" for bus in self.buses) if count > 1 else ""
+        self.buses, self.flags = free_ports(shape.nodes), shape.flags
+        self.seeds = ",".join(f"127.0.0.1:{bus}" for bus in self.buses) if shape.nodes > 1 else ""
         self.nodes: list[SteppedNode] = []
         self.now_ns = 0
 

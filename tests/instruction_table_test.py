@@ -7,7 +7,7 @@ import unittest
 
 BENCH = pathlib.Path(__file__).resolve().parent.parent / "bench"
 sys.path.insert(0, str(BENCH))
-from instruction_loads import LOADS  # noqa: E402
+from instruction_loads import NAMES  # noqa: E402
 from instruction_table import Line, Table, Verdict, line_of, parse  # noqa: E402
 
 TABLE = Table("some compiler", {"one/SET": Line(10_000, 5), "three/SET": Line(20_000, 8)})
@@ -36,9 +36,8 @@ class InstructionTableTest(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "build"):
             parse("one/SET 10000 5 %")
 
-    def test_the_committed_table_has_each_load_on_both_rings(self):
-        self.assertEqual(list(parse((BENCH / "instructions.txt").read_text()).lines),
-                         [f"{ring}/{load.name}" for ring in ("one", "three") for load in LOADS])
+    def test_the_committed_table_has_each_load_of_each_ring(self):
+        self.assertEqual(list(parse((BENCH / "instructions.txt").read_text()).lines), NAMES)
 
 
 if __name__ == "__main__":
