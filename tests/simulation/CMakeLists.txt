@@ -86,6 +86,11 @@ endforeach()
 add_test(NAME simulation_fields COMMAND cartwheel-sim --fields --seeds ${simulation_seeds} --seconds 20)
 add_test(NAME simulation_forced COMMAND cartwheel-sim --forced --seeds ${simulation_seeds} --seconds 20)
 list(APPEND simulation_tests simulation_fields simulation_forced)
+math(EXPR strict_seeds "${simulation_seeds} * 2")
+add_test(NAME simulation_strict COMMAND cartwheel-sim --strict --seeds ${strict_seeds} --seconds 20)
+add_test(NAME simulation_strict_finds_ack-before-stored
+         COMMAND cartwheel-sim --strict --mutant ack-before-stored --seeds 200 --seconds 20)
+list(APPEND simulation_tests simulation_strict simulation_strict_finds_ack-before-stored)
 # This mutant shows only when two sides have written the same keys.
 add_test(NAME simulation_finds_times-apart
          COMMAND cartwheel-sim --mutant times-apart --faults two-way-cut --seeds 150)

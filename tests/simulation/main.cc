@@ -14,6 +14,7 @@
 #include "tests/simulation/field_simulation.h"
 #include "tests/simulation/forced_simulation.h"
 #include "tests/simulation/simulation.h"
+#include "tests/simulation/strict/strict_simulation.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -23,8 +24,10 @@ struct Mode {
   std::string_view flag;
   SimulationResult (*simulate)(const SimulationOptions&);
 };
-constexpr Mode kModes[] = {
-    {"--cache", SimulateCache}, {"--fields", SimulateFields}, {"--forced", SimulateForced}};
+constexpr Mode kModes[] = {{"--cache", SimulateCache},
+                           {"--fields", SimulateFields},
+                           {"--forced", SimulateForced},
+                           {"--strict", SimulateStrict}};
 
 struct Arguments {
   SimulationOptions one;
@@ -40,7 +43,7 @@ constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
-    "              [--cold] [--fields] [--forced] [--no-runs]\n"
+    "              [--cold] [--fields] [--forced] [--strict] [--no-runs]\n"
     "              [--trace]\n";
 
 struct MutantName {

@@ -61,13 +61,12 @@ void Nemesis::Later(int64_t after_us, std::function<void()> call) {
 
 void Nemesis::Plan(FaultKind kind) {
   Later(Between(500 * kMs, 15 * kSecond), [this, kind] {
-    Strike(kind);
+    Strike(kind, AnyNode());
     Plan(kind);
   });
 }
 
-void Nemesis::Strike(FaultKind kind) {
-  const int a = AnyNode();
+void Nemesis::Strike(FaultKind kind, int a) {
   const int b = AnyOther(a);
   switch (kind) {
     case FaultKind::kDelay:
@@ -287,7 +286,7 @@ void Nemesis::OnNodeDown(int node) {
   // A node that was told to end before the world was whole again may end late.
   if (over_) return world_->Call(world_->now_us() + 50 * kMs, start);
   const int64_t away_us = away_until_us_[static_cast<size_t>(node)] - world_->now_us();
-  Later(std::max(away_us, LogBetween(50 * kMs, 10 * kSecond)), start);
+  Later(std::max(away_us, LogBetween(50 * kMs, longest_downtime_us_)), start);
 }
 
 void Nemesis::Stop() {

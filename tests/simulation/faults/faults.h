@@ -23,8 +23,12 @@ class Nemesis {
 
   // `on_loss` runs before a disk loses data that may be the only copy of just acknowledged writes.
   void set_on_loss(std::function<void()> on_loss) { on_loss_ = std::move(on_loss); }
+  void set_may_lose(std::function<bool()> may_lose) { losses_.set_may_lose(std::move(may_lose)); }
+  void set_longest_downtime_us(int64_t us) { longest_downtime_us_ = us; }
 
   void Begin();
+  // Begins one episode now. A fault that needs a node takes `a`.
+  void Strike(FaultKind kind, int a);
   // Repeats the cell's change, and strikes with the cell's fault in the middle of each.
   void Begin(const Cell& cell);
   // A node went down, for any reason. Starts it again later, unless it is gone for good.
@@ -37,7 +41,6 @@ class Nemesis {
 
  private:
   void Plan(FaultKind kind);
-  void Strike(FaultKind kind);
   void Later(int64_t after_us, std::function<void()> call);
   void CutPair(int a, int b, FaultKind why, int64_t lasts_us, bool dials_pass);
   void CutSets(FaultKind why);
@@ -85,6 +88,7 @@ class Nemesis {
   bool has_moved_ = false;  // some node has changed its address
   std::function<void()> on_loss_;
   std::vector<int64_t> away_until_us_;  // by node: the earliest time of its next start
+  int64_t longest_downtime_us_ = 10'000'000;
   int64_t outage_until_us_ = 0;
   int64_t copied_until_us_ = 0;    // until then a disk's copy may be restored
   std::vector<int> gone_members_;  // the ring still has to remove these

@@ -10,6 +10,7 @@ bool Losses::MayStrike(int node) {
   std::erase_if(missing_, [this](const Missing& missing) { return IsBack(missing); });
   std::erase_if(gone_, [this](int gone) { return IsMadeUpFor(gone); });
   if (!world_->IsUp(node) || !gone_.empty()) return false;
+  if (may_lose_ && !may_lose_()) return false;
   if (last_ == node || last_ == kNobody) return true;
   uint64_t hints = 0;
   bool whole = missing_.empty();
@@ -51,6 +52,7 @@ void Losses::Flip(int node) {
   const auto position = world_->FlipRecord(node);
   if (!position) return;
   last_ = node;
+  if (IsNote(*position)) return;
   Miss(world_->engine(node).Written(*position), IsHint(*position) ? kNobody : node);
 }
 

@@ -11,7 +11,9 @@
 // early.
 #pragma once
 
+#include <functional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/object.h"
@@ -24,6 +26,8 @@ class Losses {
   explicit Losses(World* world) : world_(world) {}
 
   bool MayStrike(int node);
+  // A further condition for every loss.
+  void set_may_lose(std::function<bool()> may_lose) { may_lose_ = std::move(may_lose); }
 
   // The process dies and loses the data that `loss` names.
   void Crash(int node, Loss loss);
@@ -51,6 +55,7 @@ class Losses {
   bool IsMadeUpFor(int gone) const;
 
   World* world_;
+  std::function<bool()> may_lose_;
   int last_ = kNobody;
   std::vector<int> gone_;  // nodes whose data is not all elsewhere yet
   std::vector<Missing> missing_;

@@ -1,6 +1,7 @@
 #include "tests/simulation/world/describe.h"
 
 #include <absl/strings/escaping.h>
+#include <fmt/format.h>
 
 #include "base/coding.h"
 #include "cluster/messages/asked_key.h"
@@ -210,6 +211,57 @@ struct Words {
   }
   std::string operator()(const TicketsResponse& m) const {
     return m.same ? "tickets" : "other tickets";
+  }
+  // placement.counter.node, and for a serial #number
+  static std::string Of(const HomeBallot& ballot) {
+    return fmt::format("{}.{}.{}", ballot.placement, ballot.counter, NumberOf(ballot.node));
+  }
+  static std::string Of(const Serial& serial) {
+    return fmt::format("{}#{}", Of(serial.ballot), serial.number);
+  }
+  std::string operator()(const SerialRequest& m) const {
+    return fmt::format("db{} {} {}", m.name.db, m.stands ? "vote for" : "serial? promised",
+                       Of(m.promise));
+  }
+  std::string operator()(const SerialResponse& m) const {
+    return fmt::format("db{} serial {} promised {} recovery {}{}{}", m.name.db, Of(m.serial),
+                       Of(m.promise), static_cast<int>(m.recovery),
+                       m.hears_home ? ", hears home" : "", m.is_unwilling ? ", unwilling" : "");
+  }
+  std::string operator()(const FeedRequest& m) const {
+    std::string text = fmt::format("db{} feed {} beat {} chosen {}", m.name.db, Of(m.ballot),
+                                   m.beat, Of(m.chosen));
+    if (m.kind == FeedRequest::Kind::kBeat) return text;
+    return fmt::format("{} {} {} after {}", text,
+                       m.kind == FeedRequest::Kind::kCopy ? "copy" : "batch", Of(m.serial),
+                       Of(m.previous));
+  }
+  std::string operator()(const FeedResponse& m) const {
+    return fmt::format("db{} fed {} beat {} received {} stored {}{}", m.name.db, Of(m.promise),
+                       m.beat, Of(m.received), m.stored, m.counts ? "" : ", does not count");
+  }
+  std::string operator()(const CallsRequest& m) const {
+    return fmt::format("db{} calls {}+{} of {} for {} run {} floor {} receipt {} settled {}",
+                       m.name.db, m.first, m.count, NumberOf(m.coordinator), Of(m.ballot),
+                       m.marks.run, m.marks.call, m.marks.receipt, m.marks.settled);
+  }
+  std::string operator()(const CallsResponse& m) const {
+    return fmt::format("db{} receipt {} of {} at {} run {} lacks {}{}", m.name.db, m.receipt,
+                       NumberOf(m.coordinator), Of(m.serial), m.run, m.lacks,
+                       m.is_early ? ", early" : "");
+  }
+  std::string operator()(const PieceRequest& m) const {
+    return fmt::format("db{} piece from {:x} depth {}?", m.name.db, m.from.high, m.depth);
+  }
+  std::string operator()(const PieceResponse& m) const {
+    return fmt::format("db{} piece at {} of {} bytes{}", m.name.db, Of(m.serial), m.piece.size(),
+                       m.is_last ? ", the last" : "");
+  }
+  std::string operator()(const SwitchRequest& m) const {
+    return fmt::format("db{} switch step {} in epoch {}", m.db, static_cast<int>(m.step), m.epoch);
+  }
+  std::string operator()(const SwitchResponse& m) const {
+    return fmt::format("db{} switch step {}: {}", m.db, m.is_done ? "done" : "goes on", m.figure);
   }
   // The messages that a story about a key does not describe.
   template <typename Other>

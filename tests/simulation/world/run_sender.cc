@@ -11,9 +11,27 @@
 #include "storage/shown.h"
 
 namespace cartwheel::sim {
+namespace {
+
+uint32_t DatabaseOf(const ClientOp& op) {
+  return std::visit(
+      [](const auto& operation) -> uint32_t {
+        if constexpr (requires { operation.key.db; }) return operation.key.db;
+        return 0;
+      },
+      op.operation);
+}
+
+CommandRun::Way WayOfWords(const std::vector<std::string>& words) {
+  if (words[0] == "get") return CommandRun::Way::kGet;
+  return words[0] == "set" && words.size() == 3 ? CommandRun::Way::kPut : CommandRun::Way::kProgram;
+}
+
+}  // namespace
 
 size_t RunSender::Begin(const Turn& turn, std::span<const ClientOp> ops) {
-  const RunPlace place = in_four_ == 0 ? RunPlace::kNowhere : turn.node->PlaceOfRuns();
+  const RunPlace place =
+      in_four_ == 0 ? RunPlace::kNowhere : turn.node->PlaceOfRuns(DatabaseOf(ops.front()));
   if (place == RunPlace::kNowhere) return 0;
   std::vector<Asked> commands;
   for (const ClientOp& op : ops.first(std::min(ops.size(), CommandRun::kMostCommands))) {
@@ -32,6 +50,10 @@ size_t RunSender::Begin(const Turn& turn, std::span<const ClientOp> ops) {
 
 std::optional<RunSender::Asked> RunSender::CommandOf(const Turn& turn, const ClientOp& op) {
   Asked asked{.id = op.id, .key = {}};
+  // The node's own copy says nothing about a reply from a strict database.
+  const bool is_strict = turn.node->state().StrictModeOf(DatabaseOf(op)) != StrictMode::kOff;
+  asked.is_program = std::holds_alternative<ProgramOperation>(op.operation);
+  if (is_strict && !asked.is_program) return std::nullopt;
   bool is_made = false;
   if (const auto* read = std::get_if<ReadOperation>(&op.operation)) {
     is_made = MakeRead(turn, *read, &asked);
@@ -39,6 +61,7 @@ std::optional<RunSender::Asked> RunSender::CommandOf(const Turn& turn, const Cli
     is_made = MakePut(turn, *put, &asked);
   } else if (const auto* program = std::get_if<ProgramOperation>(&op.operation)) {
     is_made = MakeProgram(*program, &asked);
+    if (is_made && is_strict) asked.way = WayOfWords(asked.words);
   }
   size_t bytes = 0;
   for (const std::string& word : asked.words) bytes += word.size() + 1;
@@ -107,7 +130,7 @@ bool RunSender::MakeProgram(const ProgramOperation& program, Asked* asked) {
 // each read.
 bool RunSender::MayFollow(RunPlace place, std::span<const Asked> earlier, const Asked& next) {
   return std::ranges::all_of(earlier, [&](const Asked& other) {
-    if (other.r != next.r || other.w != next.w) return false;
+    if (other.key.db != next.key.db || other.r != next.r || other.w != next.w) return false;
     if (other.way != next.way) return place == RunPlace::kHere && other.at.slot != next.at.slot;
     return next.way != CommandRun::Way::kPut || other.at.slot != next.at.slot;
   });
@@ -151,8 +174,7 @@ size_t RunSender::RunHere(const Turn& turn, std::span<Asked> commands) {
 }
 
 Answer RunSender::AnswerOf(Asked asked, ProgramOutcome outcome) {
-  if (asked.way == CommandRun::Way::kProgram)
-    return {asked.id, 0, ProgramAnswer{std::move(outcome)}};
+  if (asked.is_program) return {asked.id, 0, ProgramAnswer{std::move(outcome)}};
   if (outcome.reply != asked.reply && !failure_) {
     failure_ = asked.words[0] + " " + asked.key.bytes + " in a run got " + outcome.reply +
                " instead of " + asked.reply;

@@ -47,6 +47,7 @@ class RunSender {
     uint8_t r = 0;
     uint8_t w = 0;
     std::vector<std::string> words = {};
+    bool is_program = false;  // its client takes the reply as it is
     Position at = {};
     Object copy = {};        // of a read
     std::string reply = {};  // the only right one, for a read or a put

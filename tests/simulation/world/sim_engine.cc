@@ -185,7 +185,7 @@ KeyCount SimEngine::CountKeys(uint32_t db, uint16_t first, uint16_t last) const 
 
 EngineStats SimEngine::stats() const {
   EngineStats stats;
-  stats.records = contents_.records.size() - contents_.hints;
+  stats.records = contents_.records.size() - contents_.hints - contents_.notes;
   stats.syncs = syncs_;
   return stats;
 }
@@ -239,6 +239,7 @@ std::vector<std::string> SimEngine::Crash(Loss loss,
                                           const std::function<bool(uint16_t)>& gives_away) {
   std::vector<std::pair<Position, std::string>> for_others;
   for (const auto& [position, stored] : contents_.records) {
+    if (IsNote(position)) continue;
     if (IsHint(position) || (gives_away && gives_away(position.slot))) {
       for_others.emplace_back(position, stored.whole());
     }
@@ -280,7 +281,7 @@ void SimEngine::Account(const Position& position, std::string_view image, bool a
   const auto record = ParseRecord(image);
   CHECK(record.has_value());
   if (IsHint(position)) {
-    contents_.hints += add ? 1 : -1;
+    (IsNote(position) ? contents_.notes : contents_.hints) += add ? 1 : -1;
     return;
   }
   const DueTimes due = DueOf(image);

@@ -154,6 +154,7 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
     absl::btree_map<uint32_t, uint64_t> leaf_sums;
     absl::flat_hash_map<uint64_t, uint64_t> value_counts;  // by db << 16 | slot
     uint64_t hints = 0;                                    // how many of the records are hints
+    uint64_t notes = 0;                                    // of strict databases
     // Most slots are empty, and nodes ask for the sums of all slots all the time.
     std::bitset<kSlotCount> used_slots;
     std::bitset<kSlotCount> fine_slots;  // slots that have reached kManyValues

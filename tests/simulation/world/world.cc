@@ -63,6 +63,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.self.port = static_cast<uint16_t>(7000 + i);
     o.self.bus_port = static_cast<uint16_t>(17000 + i);
     o.settings = options.settings;
+    o.strict = options.strict;
     o.context_key = KeyFrom(options.seed);
     o.tombstone_min_age_ms = options.tombstone_min_age_ms;
     o.transfer_rate_bytes = options.transfer_rate_bytes;
@@ -78,10 +79,10 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     n.engine.set_opens_at_write(options.evicts != Evicts::kNothing && i % 2 == 0);
     if (options.max_read_us > 0) n.engine.MakeCold(random_.Next());
     n.engine.set_put_observer([this, i](const Position& position, std::string_view image) {
-      observer_->OnPut(i, position, image);
+      if (!IsNote(position)) observer_->OnPut(i, position, image);
     });
     n.engine.set_drop_observer([this, i](const Position& position, std::string_view image) {
-      observer_->OnDrop(i, position, image);
+      if (!IsNote(position)) observer_->OnDrop(i, position, image);
     });
     BreakEngine(i);
   }
@@ -342,6 +343,7 @@ void World::Apply(int node, Deferred input) {
   }
   if (IsIgnored(fields) || IsKeptOut(delivery, fields)) return;
   CheckReadable(node, fields);
+  if (on_frame_) on_frame_(delivery, fields);
   Note(4, static_cast<uint64_t>(delivery.from), static_cast<uint64_t>(node),
        Hash64(delivery.frame));
   if (trace_) {

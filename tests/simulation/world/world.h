@@ -56,6 +56,7 @@ struct WorldOptions {
   int spares = 0;  // nodes that may join later
   uint64_t seed = 1;
   ClusterSettings settings;
+  TogetherSet strict = {};
   Release release = kThisRelease;  // of all nodes, until Install
   bool shares_users = false;
   bool at_least_once = false;
@@ -138,6 +139,7 @@ class World {
   bool MayHaveLost(int node) const {
     return IsUp(node) ? at(node).node->MayHaveLost() : at(node).went_with_losses;
   }
+  std::string_view control(int node) const { return at(node).control; }
   const SimEngine& engine(int node) const { return at(node).engine; }
   // A partition of which the node has a copy, although by its own ring it is no replica.
   std::optional<uint32_t> LeftOver(int node) const;
@@ -222,8 +224,12 @@ class World {
   void set_anti_entropy(bool on) { options_.anti_entropy = on; }
   // `tamper` sees every message just before it arrives, and may change it like a node that lies.
   void set_tamper(std::function<void(Delivery*)> tamper) { tamper_ = std::move(tamper); }
+  // `on_frame` sees every message that a node is about to take.
+  using OnFrame = std::function<void(const Delivery&, std::span<const std::string_view> fields)>;
+  void set_on_frame(OnFrame on_frame) { on_frame_ = std::move(on_frame); }
   // `trace` hears of every arriving message and every fault. --trace and the scripts use it.
   void set_trace(std::function<void(const std::string&)> trace) { trace_ = std::move(trace); }
+  bool is_traced() const { return trace_ != nullptr; }
   void Trace(const std::string& line) const {
     if (trace_) trace_(line);
   }
@@ -334,6 +340,7 @@ class World {
   std::function<void(const std::string&)> trace_;
   std::function<void(Delivery*)> tamper_;
   std::function<void(int)> on_control_;
+  OnFrame on_frame_;
   bool is_mixed_ = false;
   int moves_ = 0;
   Describer describer_;
