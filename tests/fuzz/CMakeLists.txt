@@ -27,7 +27,8 @@ foreach(source ${fuzz_sources})
     list(APPEND parts one_node.cc)
   elseif(name STREQUAL "bus")
     list(APPEND parts forger/forger.cc forger/forger_data.cc forger/forger_control.cc
-      forger/forger_batches.cc forger/forger_programs.cc forger/sample_commands.cc)
+      forger/forger_batches.cc forger/forger_programs.cc forger/forger_strict.cc
+      forger/sample_commands.cc)
   endif()
   add_executable(${target} ${parts})
   if(FUZZERS)

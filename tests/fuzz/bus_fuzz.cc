@@ -4,9 +4,9 @@
 // the liar. They must also serve a SET and a GET, and restart from their durable data.
 //
 // An input is a list of steps. A step has three bytes: the action, and the seed of its details. The
-// input's first byte also says whether the ring is a cache. At the end, the target prints how many
-// frames of each message type reached a handler. It fails if a type has none.
-// For ten million frames: --seconds 86400 --inputs 650
+// input's first byte also says whether the ring is a cache, or has a strict database. At the end,
+// the target prints how many frames of each message type reached a handler. It fails if a type has
+// none. For ten million frames: --seconds 86400 --inputs 650
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -30,6 +30,7 @@ namespace {
 constexpr int kVictims = 2;  // nodes 0 and 1
 constexpr int kLiar = 2;
 constexpr int kSpare = 3;
+constexpr uint32_t kStrictDb = 1;
 constexpr size_t kStepBytes = 3;
 // Operations with ids from here on need no answer.
 constexpr uint64_t kUnbounded = uint64_t{1} << 32;
@@ -81,7 +82,7 @@ class Coverage {
 // Such a frame carries a whole cluster state, or makes a node walk over its slots.
 bool IsCostly(uint8_t type) { return IsControlType(type) || type == CountRequest::kType; }
 
-sim::WorldOptions OptionsOfWorld(Evicts evicts) {
+sim::WorldOptions OptionsOfWorld(Evicts evicts, bool is_strict) {
   sim::WorldOptions options;
   options.nodes = kLiar + 1;
   options.spares = 1;
@@ -92,12 +93,14 @@ sim::WorldOptions OptionsOfWorld(Evicts evicts) {
   options.expects_forgeries = true;
   options.programs = sim::kSmallSlices;
   options.evicts = evicts;
+  if (is_strict) options.strict = options.settings.keys.together = {kStrictDb, kStrictDb};
   return options;
 }
 
 class Play : public sim::WorldObserver {
  public:
-  explicit Play(Evicts evicts) : evicts_(evicts), world_(OptionsOfWorld(evicts), this) {
+  Play(Evicts evicts, bool is_strict)
+      : evicts_(evicts), is_strict_(is_strict), world_(OptionsOfWorld(evicts, is_strict), this) {
     for (int node = 0; node <= kLiar; ++node) world_.Start(node);
     world_.Follow(0);  // or it would not read reports of changes
     for (int waits = 0; !IsSettled(); ++waits) {
@@ -112,6 +115,8 @@ class Play : public sim::WorldObserver {
       SayBurst(what % Forger::kTypes, seed);
     } else if (what < kTamper) {
       Ask(static_cast<int>(seed % kVictims), seed);
+      // The forger learns calls and their replies from those of the liar.
+      if (is_strict_) Ask(kLiar, seed + 1);
     } else if (what < kWait) {
       to_change_ += seed % 64;
     } else if (what < kBreakLinks) {
@@ -171,6 +176,7 @@ class Play : public sim::WorldObserver {
   void OnDelivery(sim::Delivery* delivery) {
     if (delivery->to == kLiar) forger_.Hear(delivery->frame);
     if (delivery->from != kLiar || !world_.IsUp(delivery->to)) return;
+    if (is_strict_ && !delivery->frame.empty()) forger_.Hear(delivery->frame, true);
     if (to_change_ > 0 && !delivery->frame.empty()) {
       delivery->frame = forger_.Change(delivery->frame, to_change_--);
     }
@@ -221,6 +227,7 @@ class Play : public sim::WorldObserver {
   void CheckServes(int node, const std::string& value);
 
   const Evicts evicts_;
+  const bool is_strict_;
   sim::World world_;
   Forger forger_;
   uint64_t to_change_ = 0;  // how many of the liar's next frames to change
@@ -238,7 +245,7 @@ void Play::Evict(int node, const Key& key) {
 void Play::Ask(int node, uint64_t seed) {
   if (!world_.IsUp(node)) return;
   Random random(seed);
-  const Key key{0, "k" + std::to_string(random.Below(8))};
+  const Key key{is_strict_ ? kStrictDb : 0, "k" + std::to_string(random.Below(8))};
   const auto number = static_cast<int64_t>(random.Below(1000));
   switch (random.Below(32)) {
     case 0: return Submit(node, ReadOperation{.key = key, .explain = true});
@@ -323,7 +330,9 @@ void Play::CheckServes(int node, const std::string& value) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   constexpr Evicts kRings[] = {Evicts::kNothing, Evicts::kAll,     Evicts::kNothing,
                                Evicts::kAll,     Evicts::kNothing, Evicts::kExpiring};
-  Play play(kRings[size == 0 ? 0 : data[0] % std::size(kRings)]);
+  constexpr size_t kStrictRing = 4;
+  const size_t ring = size == 0 ? 0 : data[0] % std::size(kRings);
+  Play play(kRings[ring], ring == kStrictRing);
   for (; size >= kStepBytes; data += kStepBytes, size -= kStepBytes) {
     play.Step(data[0], uint64_t{data[0]} << 16 | uint64_t{data[1]} << 8 | data[2]);
   }

@@ -60,10 +60,11 @@ uint8_t Forger::DecodedType(std::string_view frame) {
   return decoded ? type : 0;
 }
 
-void Forger::Hear(std::string_view frame) {
+void Forger::Hear(std::string_view frame, bool is_own) {
   const std::vector<std::string_view> fields = FieldsOf(frame);
-  DecodeData(fields, [this](const auto& message) {
+  DecodeData(fields, [=, this](const auto& message) {
     using Message = std::decay_t<decltype(message)>;
+    if (is_own && !requires { message.name.life; }) return;
     if constexpr (requires { message.request; }) Note(message.request, kMostHeard, &requests_);
     if constexpr (requires { message.operation; })
       Note(message.operation, kMostHeard, &operations_);
@@ -80,6 +81,18 @@ void Forger::Hear(std::string_view frame) {
     }
     if constexpr (std::is_same_v<Message, MissesRequest>) misses_asked_ = message.stamp;
     if constexpr (std::is_same_v<Message, TreeRequest>) tree_entries_ = message.entries;
+    if constexpr (std::is_same_v<Message, SerialRequest>) serial_asked_ = message;
+    if constexpr (std::is_same_v<Message, CallsRequest>) marks_ = message.marks;
+    if constexpr (std::is_same_v<Message, FeedResponse>) {
+      home_ballot_ = message.promise;
+      serial_ = message.received;
+    }
+    if constexpr (requires(Message copy) {
+                    copy.name.life;
+                    copy.body();
+                  }) {
+      if (Message copy = message; !copy.body().empty()) bodies_[Message::kType] = copy.body();
+    }
   });
 }
 

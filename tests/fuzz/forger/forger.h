@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -36,8 +37,8 @@ class Forger {
   // The frame's type when a node can decode it, or 0.
   static uint8_t DecodedType(std::string_view frame);
 
-  // Notes a frame that the member has received.
-  void Hear(std::string_view frame);
+  // Notes a frame that the member has received, or one of a strict database that it has sent.
+  void Hear(std::string_view frame, bool is_own = false);
   std::string Make(size_t number, const Known& known, uint64_t seed);
   // The frame with a number or a field of it changed.
   std::string Change(std::string_view frame, uint64_t seed);
@@ -119,6 +120,16 @@ class Forger {
   void Fill(ChangeReport* m);
   void Fill(MissesRequest* m);
   void Fill(MissesResponse* m);
+  void Fill(SerialRequest* m);
+  void Fill(SerialResponse* m);
+  void Fill(FeedRequest* m);
+  void Fill(FeedResponse* m);
+  void Fill(CallsRequest* m);
+  void Fill(CallsResponse* m);
+  void Fill(PieceRequest* m);
+  void Fill(PieceResponse* m);
+  void Fill(SwitchRequest* m);
+  void Fill(SwitchResponse* m);
 
   void Fill(Digest* m);
   void Fill(StatePush* m);
@@ -193,6 +204,11 @@ class Forger {
   std::string_view Objects();
   Member AnyMember();
   Release AnyRelease();
+  uint64_t Near(uint64_t right) { return Mostly(Flag() ? right : right + random_.Below(4) - 1); }
+  StrictName AnyStrictName();
+  HomeBallot AnyHomeBallot();
+  Serial AnySerial();
+  std::string_view HeardBody(uint8_t type);
   std::string Damaged(std::string bytes);
 
   Random random_{0};
@@ -205,6 +221,12 @@ class Forger {
   std::deque<std::string> objects_;
   Stamp misses_asked_;        // of the last MissesRequest
   std::string tree_entries_;  // of the last comparison
+  // The latest of a strict database.
+  HomeBallot home_ballot_;
+  Serial serial_;
+  LaneMarks marks_;
+  SerialRequest serial_asked_;
+  std::map<uint8_t, std::string> bodies_;  // by message type
 };
 
 }  // namespace cartwheel

@@ -348,6 +348,28 @@ void CheckBatches(Frames* frames) {
   frames->Check("WritesRequest.plain", WritesRequest{.request = kRequest, .epoch = kEpoch,
       .stamp = kStamp, .writes = "writes", .slot = kSlot, .is_plain = true});
 }
+
+void CheckStrict(Frames* frames) {
+  constexpr StrictName kName{9, 0x1010};
+  constexpr HomeBallot kHome{0x1011, 0x1012, kNodeA};
+  constexpr Serial kSerial{{0x1013, 0x1014, kNodeB}, 0x1015};
+  frames->Check("SerialRequest", SerialRequest{kName, kEpoch, 0x1018, 0x1019, kHome, true});
+  frames->Check("SerialResponse", SerialResponse{kName, kPlacement, 0x1018, 0x1019, kHome,
+      kSerial, 0x101a, Recovery::kAsks, 5, true, false});
+  frames->Check("FeedRequest", FeedRequest{kName, kEpoch, kHome, 0x101b, 0x101c, kSerial, 0x101d, 5,
+      FeedRequest::Kind::kBatch, {kHome, 0x101e}, {kHome, 0x101f}, "batch"});
+  frames->Check("FeedResponse", FeedResponse{kName, kPlacement, kHome, 0x101b, kSerial, 9, true});
+  frames->Check("CallsRequest", CallsRequest{kName, kEpoch, kNodeB, kHome, {0x1018, 7, 6, 5}, 8, 2,
+      "calls"});
+  frames->Check("CallsResponse", CallsResponse{kName, kNodeB, kSerial, 0x1018, 6, true, 7, false,
+      ScriptKind::kFunction, "replies"});
+  frames->Check("PieceRequest", PieceRequest{kName, kEpoch, kRequest, {kSlot, 1, 2}, 4, 0x1020,
+      "one sum."});
+  frames->Check("PieceResponse", PieceResponse{kName, kRequest, kSerial, {kSlot, 1, 2}, true,
+      "piece"});
+  frames->Check("SwitchRequest", SwitchRequest{9, kEpoch, kRequest, SwitchStep::kCompare});
+  frames->Check("SwitchResponse", SwitchResponse{9, kRequest, 0x1021, true, false});
+}
 // clang-format on
 
 template <typename... Messages>
@@ -368,6 +390,7 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckNotices(&level2);
   CheckDraining(&level2);
   CheckBatches(&level2);
+  CheckStrict(&level2);
 
   std::set<uint8_t> types = TypesOf(DataMessage());
   types.merge(TypesOf(ControlMessage()));

@@ -56,6 +56,17 @@ TEST(FormatOfStates, WithImportsStaysAsFrozen) {
   CheckState(&samples, "with_import", state);
 }
 
+TEST(FormatOfStates, WithStrictDatabasesStaysAsFrozen) {
+  Samples samples(2, "strict_states");
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kStrict);
+  state.settings.keys.together = {1, 15};
+  state.strict = {{1, {StrictMode::kOn, 0x1010, 0x1011, kWallMs}},
+                  {2, {StrictMode::kHeld, 0x1012}},
+                  {15, {StrictMode::kDraining, 0x1013}}};
+  CheckState(&samples, "each_mode", state);
+}
+
 ClusterState InNextEpoch(ClusterState state) {
   state.history.insert(state.history.begin(), {++state.epoch, kWallMs, kNodeB, "fourth"});
   return state;
@@ -118,6 +129,18 @@ TEST(FormatOfControlImages, AtLevel1StaysAsFrozen) {
   std::string with_users = ImageOf({.level = 1, .state = BytesOf(after)});
   PutBytes(&with_users, std::string("\0\3app\2\7\1\2on", 11));
   CheckImage(&samples, "with_users", with_users, kNodeA, after);
+}
+
+TEST(FormatOfControlImages, WithAStrictPromiseStaysAsFrozen) {
+  Samples samples(2, "control_images");
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kStrict);
+  state.settings.keys.together = {1, 15};
+  state.strict = {{9, {StrictMode::kOn, 0x1010}}};
+  std::string image = ImageOf({.level = 2, .state = BytesOf(state)});
+  PutBytes(&image, "");
+  PutBytes(&image, "\x09" + BytesOfNumbers({0x1010}) + "\3\4" + BytesOfNumbers({kNodeB}) + "\2");
+  CheckImage(&samples, "with_promise", image, kNodeA, state);
 }
 
 }  // namespace

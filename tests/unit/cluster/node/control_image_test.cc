@@ -19,6 +19,17 @@ TEST(ControlImages, HaveTheOldFormatOnlyAtLevel0) {
   }
 }
 
+TEST(ControlImages, KeepStrictPromisesWithAndWithoutUsers) {
+  for (const char* users : {"", "users"}) {
+    const std::string bytes = EncodeControlImage({2, 7, false, "membership", users, "promises"});
+    const Result<ControlImage> read = DecodeControlImage(bytes, kThisRelease);
+    ASSERT_TRUE(read.has_value());
+    EXPECT_EQ(read->users, users);
+    EXPECT_EQ(read->strict, "promises");
+    EXPECT_FALSE(DecodeControlImage(bytes.substr(0, bytes.size() - 1), kThisRelease));
+  }
+}
+
 TEST(ControlImages, OfALaterReleaseAreRefusedWithBothVersions) {
   std::string bytes = EncodeControlImage({3, 7, false, "of a form that we cannot know"});
   EXPECT_EQ(Node::CheckControl(bytes).error().message,

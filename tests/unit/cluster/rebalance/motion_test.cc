@@ -113,7 +113,8 @@ class MotionNode {
   Membership membership_{context_.options, &context_.random, &context_.clock};
   Transfer transfer_{&context_};
   Coordinator coordinator_{&context_};
-  Motion motion_{&context_, &membership_, &transfer_, &coordinator_.hand_over()};
+  strict::Databases strict_{&context_, &membership_, {&coordinator_, nullptr, nullptr}};
+  Motion motion_{&context_, &membership_, &transfer_, &coordinator_.hand_over(), &strict_};
   std::vector<std::pair<NodeId, uint64_t>> asked_;
 };
 

@@ -50,7 +50,7 @@ class OnlyMember {
       replies.push_back(outcome->reply);
       return true;
     };
-    EXPECT_EQ(node_->PlaceOfRuns(), RunPlace::kHere);
+    EXPECT_EQ(node_->PlaceOfRuns(0), RunPlace::kHere);
     const Ran ran = node_->RunHere(now_, run, keep, &effects_);
     EXPECT_EQ(ran.commands, replies.size());
     EXPECT_TRUE(engine_->Flush());
