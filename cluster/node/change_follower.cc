@@ -53,7 +53,9 @@ void ChangeFollower::Note(const NodeStep& step, NodeId from, KeyChange change) {
     due_.push_back({step.now.mono_us + kGatherUs, change.version});
   }
   const auto all_reads_find_it = [&] {
-    return version.replicas.size() + context_->ring->r() > replicas.size();
+    // The home of a strict database answers all its reads, and has each version first.
+    return context_->state->IsStrict(version.key.db) ||
+           version.replicas.size() + context_->ring->r() > replicas.size();
   };
   if (version.announced && all_reads_find_it()) return;
   if (!Contains(version.replicas, from)) version.replicas.push_back(from);

@@ -22,6 +22,13 @@ void ChangeReporter::Note(const NodeStep& step, const KeyChange& change) {
   if (changes_.size() >= kReportBytes) Flush(step);
 }
 
+void ChangeReporter::NoteAll(const NodeStep& step) {
+  for (auto& [node, follower] : followers_) {
+    follower.number += 2;
+    step.Respond(node, ChangeReport{follower.number, reported_epoch_, {}});
+  }
+}
+
 void ChangeReporter::Flush(const NodeStep& step) {
   if (followers_.empty()) return;
   std::erase_if(followers_,

@@ -22,6 +22,8 @@ class ChangeReporter {
   void OnRequest(const NodeStep& step, NodeId from);
   // Keeps the change for the next report.
   void Note(const NodeStep& step, const KeyChange& change);
+  // Any key may have changed. The followers see a gap in the reports.
+  void NoteAll(const NodeStep& step);
   // Sends a report if there are changes, or if the epoch has changed.
   void Flush(const NodeStep& step);
 

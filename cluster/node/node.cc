@@ -209,6 +209,10 @@ void Node::EndTurn(const Now& now, Effects* effects) {
   }
   while (parts_->strict.HasWork() && serves()) {
     parts_->strict.EndTurn(step);
+    if (parts_->strict.TakeWiped()) {
+      parts_->reporter.NoteAll(step);
+      parts_->follower.AnnounceAll(step);
+    }
     parts_->Finish(step);
   }
   parts_->coordinator.reads().batches().SendAll(step);

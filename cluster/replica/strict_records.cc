@@ -33,6 +33,12 @@ void StrictRecords::Erase(const KeyRef& key) {
   NoteWritten(replica_->engine_->Drop(key.position));
 }
 
+void StrictRecords::EraseQuietly(const KeyRef& key) {
+  const bool notes = std::exchange(replica_->notes_changes_, false);
+  Erase(key);
+  replica_->notes_changes_ = notes;
+}
+
 bool StrictRecords::Apply(const KeyRef& key, const Edit& edit) {
   TakenKey& taken = editing_.taken;
   editing_.is_taken = replica_->Take(key, false, &taken, &editing_.object);

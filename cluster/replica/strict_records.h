@@ -26,6 +26,8 @@ class StrictRecords {
   void Install(const KeyRef& key, const Object& object);
   void Install(const KeyRef& key, const Cell& cell);
   void Erase(const KeyRef& key);
+  // The same without a report of the change, for a flush.
+  void EraseQuietly(const KeyRef& key);
   // These two return false, and write nothing, unless the result has the hash that the home's has.
   bool Apply(const KeyRef& key, const Edit& edit);
   bool Apply(const KeyRef& key, uint64_t hash, absl::FunctionRef<bool(Object*)> change);

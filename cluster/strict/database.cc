@@ -177,8 +177,8 @@ void Database::Work(const NodeStep& step) {
   }
   if (!tenure_) copy_.records()->findings()->due.clear();
   if (to_drop_)
-    DropSome(group_, &copy_, &*to_drop_, [](const KeyRef&) {}) ? group_.TickSoon(step)
-                                                               : to_drop_.reset();
+    DropSome(group_, &copy_, &*to_drop_, [](const Position&) {}) ? group_.TickSoon(step)
+                                                                 : to_drop_.reset();
   copy_.StoreDamage();
   pieces_.AskForHoles(step);
 }

@@ -110,12 +110,14 @@ void Tracking::EndReads(Session* client, const TrackedCall& tracked) {
 void Tracking::EndWrites(Session* client, const TrackedCall& tracked) {
   TrackingState& state = client->tracking;
   const bool put_all = tracked.puts == tracked.written.size();
+  // The home of a strict database stores each such call by itself.
+  const bool has_own_versions = node_->state().IsStrict(client->db);
   const bool missed_changes = last_change_of_all_ > tracked.began;
   for (const auto& [key, by_program] : tracked.written) {
     TrackingState::OwnWrites& own = state.own_writes[key];
     // A home stores one version for the programs of several clients. With BCAST the client relies
     // on hearing of the later ones. Without it, its own write ends the tracking of the key.
-    if (put_all || (by_program && !state.mode.broadcast)) ++own.made;
+    if (put_all || (by_program && (!state.mode.broadcast || has_own_versions))) ++own.made;
     if (--own.in_flight > 0) continue;
     if (own.heard > own.made || (missed_changes && MayCache(state, key)))
       invalidations_.Send(client, key);

@@ -94,7 +94,7 @@ void ApplyWrite(const KeyWrite& write, const Bytes& source, const Group& group, 
   if (write.lacks_name) {
     const auto drop = group.context()->replica.RecordAt(position);
     if (drop && drop->key.db == group.db())
-      copy->records()->Erase({position, drop->key.db, drop->key.bytes});
+      copy->records()->EraseQuietly({position, drop->key.db, drop->key.bytes});
     return;
   }
   const std::optional<uint64_t> missing = TryWrite(write, source, copy->records());
@@ -110,7 +110,7 @@ void ApplyWrite(const KeyWrite& write, const Bytes& source, const Group& group, 
 }
 
 bool DropSome(const Group& group, Copy* copy, Position* from,
-              absl::FunctionRef<void(const KeyRef&)> on_drop) {
+              absl::FunctionRef<void(const Position&)> on_drop) {
   constexpr size_t kMostRecords = 2048;
   StrictRecords* const records = copy->records();
   std::vector<std::string> keys;
@@ -123,8 +123,8 @@ bool DropSome(const Group& group, Copy* copy, Position* from,
       });
   for (const std::string& name : keys) {
     const KeyRef key = records->Locate(name);
-    records->Erase(key);
-    on_drop(key);
+    records->EraseQuietly(key);
+    on_drop(key.position);
   }
   if (stop && *stop) *from = **stop;
   return !stop || stop->has_value();

@@ -22,7 +22,7 @@ struct KeyWrite {
   bool lacks_name = false;
 };
 
-// Drops a record whose key the home has lost. Its frame has the database kMaxDatabases, and the
+// For a flush. A hole does not tell its key. Its frame has the database kMaxDatabases, and the
 // position as the key.
 void AppendDropAt(const Position& position, std::string* writes);
 
@@ -38,6 +38,6 @@ void ApplyWrite(const KeyWrite& write, const Bytes& source, const Group& group, 
 
 // Drops some records from `*from` on, and tells `on_drop` of each. Returns false at the end.
 bool DropSome(const Group& group, Copy* copy, Position* from,
-              absl::FunctionRef<void(const KeyRef&)> on_drop);
+              absl::FunctionRef<void(const Position&)> on_drop);
 
 }  // namespace cartwheel::strict

@@ -11,11 +11,6 @@
 
 namespace cartwheel::strict {
 
-void Chores::NoteDropped(const KeyRef& key) {
-  AppendWritten({key.db, key.bytes}, {}, executor_->writes()->tail());
-  tickets_->Touch(key.bytes);
-}
-
 void Chores::Wipe(Progress* progress) {
   progress->chore = Chore::kWipe;
   from_ = copy_->records()->first();
@@ -23,12 +18,12 @@ void Chores::Wipe(Progress* progress) {
 }
 
 void Chores::GoOnWiping(Progress* progress) {
-  if (DropSome(*group_, copy_, &from_, [this](const KeyRef& key) { NoteDropped(key); })) {
+  const auto drop = [this](const Position& at) { AppendDropAt(at, executor_->writes()->tail()); };
+  if (DropSome(*group_, copy_, &from_, drop)) {
     return group_->TickSoon(executor_->step());
   }
-  // Only the followers know the keys of the holes.
-  for (const auto& [position, hole] : std::exchange(copy_->holes(), {}))
-    AppendDropAt(position, executor_->writes()->tail());
+  tickets_->TouchAll();
+  for (const auto& [position, hole] : std::exchange(copy_->holes(), {})) drop(position);
   progress->chore = Chore::kNone;
 }
 
@@ -79,7 +74,8 @@ void Chores::Sweep(const KeyRef& key) {
     context->counters.tombstones_dropped += is_tombstone ? 1 : 0;
     context->expired_events.OnRead(step, {key.db, key.bytes}, object);
     copy_->records()->Erase(key);
-    return NoteDropped(key);
+    tickets_->Touch(key.bytes);
+    return AppendWritten({key.db, key.bytes}, {}, executor_->writes()->tail());
   }
   if (HasCollection(object)) {
     version = {};  // so that the fields go in place

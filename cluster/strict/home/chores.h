@@ -25,7 +25,6 @@ class Chores {
   void GoOnUniting(Progress* progress);
   void Unite(const KeyRef& key);
   void Sweep(const KeyRef& key);
-  void NoteDropped(const KeyRef& key);
 
   const Group* const group_;
   Copy* const copy_;

@@ -164,6 +164,7 @@ bool Service::Run(Inlet* inlet, const LaneCall& call) {
       return ReplyText(inlet, {});
     case CallKind::kFlush:
       chores_.Wipe(progress_);
+      group_->common()->has_wiped = true;
       inlet->NoteWrite();
       return ReplyText(inlet, {});
   }

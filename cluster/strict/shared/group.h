@@ -16,6 +16,7 @@ struct Common {
   int64_t now_us = 1;
   int64_t tick_us = 0;  // in mono_us
   bool is_control_dirty = false;
+  bool has_wiped = false;
   bool ends = false;    // the process does
   int64_t ends_us = 0;  // since then
 };
