@@ -17,6 +17,7 @@ std::variant<Messages...> AsOfLevel0(std::variant<Messages...> message) {
           m.imports.clear();
         }
         if constexpr (requires { m.occupant; }) m.occupant = 0;
+        if constexpr (requires { m.has_strict; }) m.has_strict = false;
         if constexpr (requires { m.lean; }) m.lean = false;
         if constexpr (requires { m.terms; }) m.terms = {};
         if constexpr (requires { m.is_behind; }) m.is_behind = m.is_full = false;
