@@ -87,6 +87,12 @@ UNITS = [
 ]
 # This test runs but does not count. The next test needs the key that it moves.
 RUN_ANYWAY = {"MOVE basic usage"}
+# In a strict database, an EXEC deletes the keys of its FLUSHDB one by one. And it serves blocked
+# clients before its commands without keys run.
+NOT_IF_STRICT = [
+    "flushdb tracking invalidation message is not interleaved with transaction response",
+    "SLOWLOG - Rewritten commands are logged as their original command",
+]
 POLICIES = ["allkeys-random", "allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu",
             "volatile-random", "volatile-ttl"]
 # These take most of their units' time: --quick leaves them out.
@@ -427,6 +433,7 @@ def main():
         return 2
     logs = arguments.logs or os.path.join(suite_sources.cache_directory(), "logs")
     slow = (SLOW if arguments.quick else []) + ([] if speed.TIMED else TIMED)
+    slow += NOT_IF_STRICT if arguments.strict else []
     return run(Suite(source, logs, skips, slow, arguments.tls, arguments.strict), units, arguments)
 
 

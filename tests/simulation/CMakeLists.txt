@@ -6,7 +6,7 @@ add_library(simulation STATIC ${simulation_sources})
 target_link_libraries(simulation PUBLIC cluster absl::btree absl::flat_hash_map absl::flat_hash_set)
 use_headers(simulation headers)
 
-add_executable(cartwheel-sim main.cc)
+add_executable(cartwheel-sim program/main.cc)
 target_link_libraries(cartwheel-sim simulation)
 use_headers(cartwheel-sim headers)
 if(NOT SANITIZE)

@@ -11,7 +11,7 @@ namespace {
 constexpr int64_t kClockSlackUs = 20'000;
 
 // State i is the one after i writes.
-class Replay {
+class OrderReplay {
  public:
   // Returns whether the transaction sees in that state what its client saw.
   bool Play(const Transaction& transaction, size_t state) {
@@ -78,7 +78,7 @@ bool Contradicts(std::optional<uint64_t> shown, uint64_t value) {
 }  // namespace
 
 Finding CheckTransactions(const std::vector<Transaction>& history, const Names& order) {
-  Replay replay;
+  OrderReplay replay;
   std::map<uint64_t, size_t> places;
   for (const uint64_t name : order) {
     const auto write = std::ranges::lower_bound(history, name, {},
