@@ -69,7 +69,7 @@ bool Layout(auto& frame, Is<FeedResponse> auto& m) {
       .Number(m.placement)
       .Number(m.beat)
       .Number(m.stored)
-      .Flags(m.counts)
+      .Flags(m.counts, m.lacks_memory)
       .End();
 }
 

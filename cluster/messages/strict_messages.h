@@ -101,6 +101,7 @@ struct FeedResponse {
   Serial received;      // the next batch should follow this
   uint64_t stored = 0;  // the number of a stored serial with the promised ballot, or 0
   bool counts = false;
+  bool lacks_memory = false;  // its memory engine is full
 };
 
 // Where a lane stands.

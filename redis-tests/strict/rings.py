@@ -42,6 +42,10 @@ def insist(node: Node, *command: object, passing: tuple[str, ...] = PASSING_ERRO
     return reply
 
 
+def blocked_clients(node: Node) -> int:
+    return int(ask(node, "INFO", "clients").split(b"blocked_clients:")[1].split()[0])
+
+
 def rows(node: Node) -> dict[int, dict[str, Any]]:
     """The rows of DYN.STRICT, by database."""
     return {row["db"]: row for row in map(pairs, insist(node, "DYN.STRICT"))}
@@ -49,7 +53,7 @@ def rows(node: Node) -> dict[int, dict[str, Any]]:
 
 def counting(row: dict[str, Any]) -> int:
     """The number of replicas that count."""
-    return row["replicas"] if isinstance(row["replicas"], int) else len(row["replicas"])
+    return int(row["replicas"])
 
 
 def by_role(ring: Cluster) -> list[Node]:

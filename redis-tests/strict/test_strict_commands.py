@@ -7,7 +7,7 @@ import unittest
 
 from cluster import Cluster, wait_until
 from ctl import run_ctl
-from strict.rings import STRICT, StrictTest, ask, by_role, insist
+from strict.rings import STRICT, StrictTest, ask, blocked_clients, by_role, insist
 
 # A write, its reply, a read, and its reply. The key follows each command's name.
 TYPES = [
@@ -24,10 +24,6 @@ TYPES = [
 ]
 LARGE_VALUE = random.Random(0).randbytes(20 << 20)
 ELEMENTS = [b"%040d" % number for number in range(20000)]
-
-
-def blocked_clients(node):
-    return int(ask(node, "INFO", "clients").split(b"blocked_clients:")[1].split()[0])
 
 
 def master_port(node):

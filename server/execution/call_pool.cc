@@ -34,6 +34,8 @@ void CallPool::Return(Call* call) {
 }
 
 void CallPool::NoteBlocked(uint64_t id) {
+  // After a switch of its database, a client begins to wait a second time.
+  if (calls_[id >> 32]->blocked()) return;
   --operations_;
   calls_[id >> 32]->NoteBlocked(id);
 }

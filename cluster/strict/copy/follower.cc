@@ -145,6 +145,8 @@ void Follower::Work(const NodeStep& step, bool is_sound) {
   if (!owes_serial_ && !owes_beat_) return;
   FeedResponse response{group_->name(), group_->context()->placement(), ballot_, beat_, Received()};
   response.counts = is_sound && IsInStep();
+  response.lacks_memory =
+      group_->context()->options.programs.in_memory && !group_->HasRoom(group_->self());
   // A slow disk must not look like silence.
   const bool waits = std::exchange(owes_serial_, false);
   if (response.counts && (waits || group_->IsStored(copy_->sequence())))

@@ -69,12 +69,16 @@ void Chores::Sweep(const KeyRef& key) {
   if (!IsAlive(object, view)) {
     // WATCH needs young tombstones.
     const bool is_tombstone = !HoldsValue(object) && !LacksTombstone(object);
-    const int64_t age_ms = step.now.wall_ms - HybridClock::ToWall(object.LatestTime());
-    if (is_tombstone && age_ms < context->options.tombstone_min_age_ms) return;
+    const uint64_t latest = object.LatestTime();
+    const int64_t age_ms = step.now.wall_ms - HybridClock::ToWall(latest);
+    const bool is_young = age_ms < context->options.tombstone_min_age_ms;
+    if (is_tombstone && is_young) return;
     context->counters.tombstones_dropped += is_tombstone ? 1 : 0;
     context->expired_events.OnRead(step, {key.db, key.bytes}, object);
-    copy_->records()->Erase(key);
     tickets_->Touch(key.bytes);
+    // The tombstone keeps the time, so a WATCH that has seen the key as expired sees no change.
+    if (is_young) return executor_->Overwrite(key, std::move(version), {}, latest);
+    copy_->records()->Erase(key);
     return AppendWritten({key.db, key.bytes}, {}, executor_->writes()->tail());
   }
   if (HasCollection(object)) {

@@ -41,14 +41,13 @@ class Executor::Keys final : public KeySource {
   const ScriptKeys stored_;
 };
 
-void Executor::BeginRound(const NodeStep& step, int64_t least_ms) {
+void Executor::BeginRound(const NodeStep& step, int64_t least_ms, bool has_room) {
   step_.now = step.now;
   step_.now.wall_ms = std::max(step.now.wall_ms, least_ms);
   step_.effects = step.effects;
-  const auto has_room = [this](NodeId node) { return group_->HasRoom(node); };
-  room_ = has_room(group_->self()) && group_->IsQuorum(has_room) ? Workspace::Room::kEnough
-          : context_->replica.disk().TakesNothing()              ? Workspace::Room::kNone
-                                                                 : Workspace::Room::kForRemovals;
+  room_ = has_room                                  ? Workspace::Room::kEnough
+          : context_->replica.disk().TakesNothing() ? Workspace::Room::kNone
+                                                    : Workspace::Room::kForRemovals;
 }
 
 // --- in place ---
@@ -237,10 +236,11 @@ void Executor::DropSliced() {
   if (sliced_) std::exchange(sliced_, nullptr)->Kill("the call is gone");
 }
 
-void Executor::Overwrite(const KeyRef& key, StoredVersion&& current, Versions&& versions) {
+void Executor::Overwrite(const KeyRef& key, StoredVersion&& current, Versions&& versions,
+                         uint64_t time) {
   Replica& replica = context_->replica;
   if (versions.size() > 1) versions.resize(1);
-  const uint64_t time = replica.TimeAbove(current.object.LatestTime(), step_.now.wall_ms);
+  if (time == 0) time = replica.TimeAbove(current.object.LatestTime(), step_.now.wall_ms);
   const Minted minted = replica.Overwrite(
       key, std::move(current), {context_->NewOperation(), time, std::move(versions)}, view());
   AppendWritten({key.db, key.bytes}, minted.delta, minted.encoded, &writes_);

@@ -38,7 +38,7 @@ class Executor final : private RunHost {
   Executor& operator=(const Executor&) = delete;
 
   // The round runs at this time, or later.
-  void BeginRound(const NodeStep& step, int64_t least_ms);
+  void BeginRound(const NodeStep& step, int64_t least_ms, bool has_room);
   const NodeStep& step() const { return step_; }
   View view() const { return context_->ViewOf(group_->db(), step_.now); }
   Rope* writes() override { return &writes_; }
@@ -63,7 +63,9 @@ class Executor final : private RunHost {
   // Returns false for a hole.
   bool Load(const KeyRef& key, StoredVersion* version, bool needs_values = true);
   std::optional<KeyPage> List(uint64_t cursor, uint32_t count);
-  void Overwrite(const KeyRef& key, StoredVersion&& current, Versions&& versions);
+  // Without a hybrid time, it takes a new one.
+  void Overwrite(const KeyRef& key, StoredVersion&& current, Versions&& versions,
+                 uint64_t time = 0);
 
  private:
   class Keys;

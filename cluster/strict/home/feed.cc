@@ -44,6 +44,14 @@ bool Feed::HasQuorum() const {
       WithSelf([this](const Peer& peer) { return peer.counts && Answers(peer); }));
 }
 
+// A follower with a full disk falls behind. One in memory takes every batch, so it needs room.
+bool Feed::HasRoom() const {
+  const auto has_room = [this](NodeId node) { return group_->HasRoom(node); };
+  const auto lacks_memory = [this](const Peer& peer) { return peer.lacks_memory && Answers(peer); };
+  return has_room(group_->self()) && group_->IsQuorum(has_room) &&
+         std::ranges::none_of(peers_, lacks_memory);
+}
+
 uint8_t Feed::Counting() const {
   constexpr uint64_t kMostLag = 64 * kMostOpenBatches;
   const auto counts = WithSelf([this](const Peer& peer) {
@@ -110,6 +118,7 @@ void Feed::OnResponse(NodeId from, const FeedResponse& response) {
     return;
   const int64_t now_us = peer->heard_us = group_->now_us();
   peer->counts = response.counts;
+  peer->lacks_memory = response.lacks_memory;
   if (response.counts) {
     peer->beat = std::max(peer->beat, response.beat);
     peer->stored = std::max(peer->stored, response.stored);

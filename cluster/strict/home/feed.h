@@ -27,6 +27,8 @@ class Feed {
   bool HearsMajority() const;
   // Whether the followers that count, and answer, are enough.
   bool HasQuorum() const;
+  // Whether calls may add values.
+  bool HasRoom() const;
   uint8_t counting() const { return told_counting_; }
   // After Allow.
   bool IsBusy() const { return group_->now_us() < busy_until_us_; }
@@ -53,6 +55,7 @@ class Feed {
     uint64_t stored = 0;
     uint64_t beat = 0;
     bool counts = false;
+    bool lacks_memory = false;
     bool goes_back = false;  // to `received`
     int64_t heard_us = 0;
     int64_t busy_until_us = 0;

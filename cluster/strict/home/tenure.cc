@@ -22,7 +22,8 @@ Tenure::Tenure(const Group* group, Copy* copy, const HomeBallot& ballot)
 
 bool Tenure::HandsOver() const {
   if (group_->common()->ends && !was_ending_) return group_->voters().size() > 1;
-  if (group_->HasRoom(group_->self()) || group_->now_us() < since_us_ + 2 * group_->TimeoutUs())
+  if (!group_->context()->full_disks.IsOwnFull() ||
+      group_->now_us() < since_us_ + 2 * group_->TimeoutUs())
     return false;
   return group_->IsMajority([this](NodeId node) {
     return group_->HasRoom(node) && group_->context()->liveness.IsAlive(node);
@@ -101,7 +102,7 @@ void Tenure::RunCalls(const NodeStep& step) {
 void Tenure::RunRound(const NodeStep& step) {
   Progress& progress = news_.progress;
   Executor* const executor = service_.executor();
-  executor->BeginRound(step, progress.time_ms);
+  executor->BeginRound(step, progress.time_ms, feed_.HasRoom());
   progress.time_ms = executor->step().now.wall_ms;
   service_.BeginRound();
   WatchLanes();

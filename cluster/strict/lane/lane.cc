@@ -121,10 +121,10 @@ void Lane::TakeReply(const NodeStep& step, const LaneReply& reply, uint64_t afte
   if (reply.kind >= ReplyKind::kWaits) return caller_->OnReply(step, nullptr, reply, after);
   if (reply.number != floor_ || parcels_.empty()) return;  // it has failed before
   last_answered_ = reply.number;
-  const bool is_lost = reply.kind == ReplyKind::kNotKept;
-  const Errand errand = Pop(is_lost && !reply.changed);
-  if (!is_lost) caller_->OnReply(step, &errand, reply, after);
-  if (is_lost && reply.changed) caller_->OnFailure(step, errand, true);
+  const Errand errand = Pop(false);
+  // Even a read must not come again: later calls of its client may have run.
+  if (reply.kind == ReplyKind::kNotKept) return caller_->OnFailure(step, errand, true);
+  caller_->OnReply(step, &errand, reply, after);
 }
 
 void Lane::TakeReceipts(const NodeStep& step, const Proof& proof) {

@@ -46,21 +46,18 @@ void AppendOutcome(ReplyKind kind, uint64_t number, const ProgramOutcome& outcom
     rest.ends = outcome.ends;
     EncodeOutcome(rest, &more);
   }
-  const bool has_effect = outcome.changed || !outcome.messages.empty();
-  LaneReply{kind, number, has_effect, outcome.hits, outcome.misses, outcome.reply, more}.AppendTo(
-      replies);
+
+  LaneReply{kind, number, outcome.changed, outcome.hits, outcome.misses, outcome.reply, more}
+      .AppendTo(replies);
 }
 
 Bytes WithoutLargeReplies(const Bytes& replies) {
-  // A call that has only read can run again.
-  constexpr size_t kMostReadBytes = 16 << 10;
-  if (replies.size() <= kMostReadBytes) return replies;
+  if (!replies.is_large()) return replies;
   std::string kept;
   for (Reader in(replies); in.ok() && !in.done();) {
     LaneReply reply = LaneReply::Read(&in);
-    const bool is_large = reply.text.size() > (reply.changed ? Bytes::kLarge : kMostReadBytes);
-    if (is_large && reply.kind == ReplyKind::kDone)
-      reply = {ReplyKind::kNotKept, reply.number, reply.changed};
+    const bool is_large = reply.text.size() > Bytes::kLarge;
+    if (is_large && reply.kind == ReplyKind::kDone) reply = {ReplyKind::kNotKept, reply.number};
     reply.AppendTo(&kept);
   }
   return kept;
