@@ -2,6 +2,8 @@
 
 import pathlib
 
+from strict_mutants import STRICT_MUTANTS
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 
@@ -488,6 +490,7 @@ MUTANTS = [
     ("any sum confirms a read", BATCHES, " && context->HasSum(key.slot, key.slot_sum)", "", SIMULATION),
     ("a batch of SETs needs no W copies", "cluster/requests/writes/write_batches.cc",
      " && batch.write.Enough(batch.replicas))", ")", SIMULATION),
+    *STRICT_MUTANTS,
 ]
 
 

@@ -100,6 +100,37 @@ TEST_F(LargeWritesTest, ACloseWritesAllParts) {
   EXPECT_EQ(ImageOf(engine.get(), "large"), Large("large", 1));
 }
 
+// The engine dies within the turn's Flush, or right after it.
+TEST_F(LargeWritesTest, AFinishedOneSurvivesOnlyWithItsTurn) {
+  for (const bool finishes_first : {false, true}) {
+    for (const bool tears : {false, true}) {
+      SCOPED_TRACE(testing::Message() << "first " << finishes_first << ", torn " << tears);
+      const ScratchDirectory directory;
+      FaultyFileSystem files;
+      LmdbOptions options = SmallParts();
+      options.dir = directory.path();
+      options.files = &files;
+      options.fsync = FsyncPolicy::kNo;  // no sync may take the fault in place of the write
+      auto engine = Open(options);
+      ASSERT_TRUE(engine->Flush());
+      const uint64_t large = Put(engine.get(), "large", 1, kLargeBytes);
+      if (finishes_first) engine->FinishLargeWrite(large);
+      // A torn write keeps its first half. That has the whole large value, or some small ones.
+      constexpr int kSmall = 60;
+      for (int key = 0; key < kSmall; ++key) Put(engine.get(), std::to_string(key), 1, 500);
+      engine->FinishLargeWrite(large);
+      if (tears) files.DieAt(1, true);
+      EXPECT_EQ(engine->Flush().has_value(), !tears);
+      if (!tears) files.DieAt(1, false);
+      engine.reset();
+      files.Revive();
+      engine = Open(options);
+      EXPECT_TRUE(ImageOf(engine.get(), "large") == (tears ? "" : Large("large", 1)));
+      EXPECT_EQ(engine->stats().records, tears ? 0U : kSmall + 1U);
+    }
+  }
+}
+
 // The engine dies at every call to its log's disk. Afterwards all stored writes are there, and
 // every key has one of its versions.
 TEST_F(LargeWritesTest, SurviveDeathAtEveryCall) {

@@ -1,0 +1,152 @@
+"""The mutants of strict databases, for mutant_table.py.
+
+Each breaks one rule of docs/internals/strict.md, and names the test of that rule. The word in
+front of its name is the rule's. A rule that several places keep has a mutant for each."""
+
+Mutant = tuple[str, str, str, str, tuple[str, ...]]
+
+ELECTION = "cluster/strict/election.cc"
+DATABASES = "cluster/strict/databases.cc"
+FOLLOWER = "cluster/strict/copy/follower.cc"
+PIECES = "cluster/strict/copy/pieces.cc"
+FEED = "cluster/strict/home/feed.cc"
+INLET = "cluster/strict/home/inlet.cc"
+LANE = "cluster/strict/lane/lane.cc"
+ENGINE = "storage/lmdb/lmdb_engine.cc"
+
+
+def mutant(name: str, file: str, text: str, becomes: str, test: str) -> Mutant:
+    program = "unit_storage" if file == ENGINE else "unit_simulation"
+    return f"strict: {name}", file, text, becomes, (program, f"--gtest_filter=*.{test}")
+
+
+STRICT_MUTANTS = [
+    # Elections
+    mutant("promise: a replica follows a ballot below its promise", ELECTION,
+           "if (ballot < promise()) return false;",
+           "if (ballot < promise()) pledged_->promise = ballot;",
+           "AReplicaRefusesABallotBelowItsPromise"),
+    mutant("forget: a restart forgets the promise", ELECTION,
+           "= ballot;\n  group_->common()->is_control_dirty = true;", "= ballot;",
+           "APromiseOutlivesARestart"),
+    mutant("vote: a candidate wins although a voter has a higher serial", ELECTION,
+           "RankOfCopy(*voter) <= own && ", "", "NoCandidateWinsWithAVoterThatIsAhead"),
+    mutant("first: a new home takes its copy for chosen", FEED,
+           "peer->counts = response.counts;",
+           "peer->counts = response.counts; if (peer->stored == 0) {"
+           " copy_->NoteChosen(copy_->serial(), 0); peer->beat = response.beat; }",
+           "ANewHomeRunsNoCallBeforeItsFirstBatchIsChosen"),
+    mutant("first: a new home writes before its first batch is chosen", FEED,
+           "if (chosen.ballot != ballot_) return false;", "",
+           "ANewHomeRunsNoCallBeforeItsFirstBatchIsChosen"),
+
+    # After a possible loss
+    mutant("lost: a replica that may have lost data counts at once", DATABASES,
+           "if (may_have_lost) pledged.recovery = Recovery::kAsks;", "",
+           "ARestoredReplicaCompletesNoMajority"),
+    mutant("ask: it does not ask the others for their promises", ELECTION,
+           "if (!std::ranges::all_of(group_->voters(), has_told)) return;", "",
+           "ARestoredReplicaFirstLearnsAllPromises"),
+    mutant("early: it counts before it has reached the home's serial", ELECTION,
+           " || copy_->serial() < to_reach_", "", "ARestoredReplicaCountsOnlyAtTheHomesSerial"),
+    mutant("early: its vote counts while it catches up", ELECTION,
+           " && Fresh(node)->recovery == Recovery::kSound", "",
+           "ARestoredReplicaCountsOnlyAtTheHomesSerial"),
+    mutant("nobody: no election counts such replicas, even if all answer", ELECTION,
+           "if (!std::ranges::all_of(group_->voters(), agrees)) return false;", "return false;",
+           "TheBestCopyServesAfterAllHaveLostPower"),
+
+    # Placements
+    mutant("joint: the serving placement alone chooses a batch", "cluster/strict/shared/group.h",
+           " && (!Switches() || HasMost(target(), is))", "",
+           "DuringTheSwitchABatchNeedsBothMajorities"),
+    mutant("settle: the switch ends without a batch that the target holds", DATABASES,
+           "one.second.election().IsChosenInPlacement()", "true",
+           "TheSwitchLastsUntilTheTargetHoldsABatch"),
+    mutant("placement: a replica follows a ballot of an earlier placement", ELECTION,
+           "if (ballot.placement != group_->context()->placement()) return false;", "",
+           "ABallotEndsWithItsPlacement"),
+    mutant("placement: a home outlives its placement", ELECTION,
+           "Resign();\n  heard_.clear();", "heard_.clear();", "ABallotEndsWithItsPlacement"),
+
+    # Batches
+    mutant("door: repair merges a peer's key", "cluster/context/local_writes.h",
+           "if (replica_->IsStrict(key->db)) return OnlyByBatch();", "", "NoMergeChangesARecord"),
+    mutant("gap: a follower applies a batch that does not follow its serial", FOLLOWER,
+           "queued_.find(at_)", "queued_.begin()", "AFollowerSkipsNoBatch"),
+    mutant("whole: a batch leaves its large values behind", "cluster/strict/copy/copy.cc",
+           "records_.JoinWrites();", "", "EachReplicaJoinsTheWritesOfABatch"),
+    mutant("whole: only a part of a large value joins its turn", ENGINE,
+           "while (!large_->empty() && sequence >", "if (!large_->empty() && sequence >",
+           "AFinishedOneSurvivesOnlyWithItsTurn"),
+    mutant("whole: a large value is outside its turn's group", ENGINE,
+           "log_->BeginGroup();\n    unsynced_parts_", "unsynced_parts_",
+           "AFinishedOneSurvivesOnlyWithItsTurn"),
+    mutant("stored: the home sends a batch before it is stored", FEED,
+           "next->bytes, copy_->sequence()", "next->bytes, 0", "AWriteWaitsForBothDisks"),
+    mutant("stored: a follower acknowledges a batch before it is stored", FOLLOWER,
+           "waits ? copy_->sequence() : 0", "0", "AWriteWaitsForBothDisks"),
+    mutant("stored: the answer to a heartbeat acknowledges such a batch", FOLLOWER,
+           " && (waits || group_->IsStored(copy_->sequence()))", "", "AWriteWaitsForBothDisks"),
+    mutant("stored: an early receipt does not wait for the disk", LANE,
+           "next.is_early ? proof.sequence : next.after", "next.after", "AWriteWaitsForBothDisks"),
+    mutant("time: a call runs at a time before the last batch", "cluster/strict/home/executor.cc",
+           "std::max(step.now.wall_ms, least_ms)", "step.now.wall_ms",
+           "TimeNeverGoesBackBehindABatch"),
+    mutant("expired: a read shows an expiry without a batch", "cluster/strict/home/tenure.cc",
+           "executor->TakeSawExpiry()", "false", "NoLaterHomeShowsAKeyThatAReadSawExpired"),
+
+    # Copying
+    mutant("merge: a copy merges the home's version with the follower's", PIECES,
+           "record.object ? records->Install(key, *record.object) : records->Erase(key);",
+           "StoredVersion own; (void)context_->replica.Load(key, &own);"
+           " if (record.object) MergeInto(&own.object, *record.object);"
+           " record.object ? records->Install(key, own.object) : records->Erase(key);",
+           "ACopyUndoesWhatADeposedHomeWroteAlone"),
+    mutant("merge: a copy keeps a key that only the follower has", PIECES,
+           "piece->records[position].key = met.Head()->key;", "",
+           "ACopyUndoesWhatADeposedHomeWroteAlone"),
+    mutant("piece: a follower takes a piece of another serial", FOLLOWER,
+           "at_ != copying_->piece->serial || ", "", "APieceWaitsForTheBatchesUpToItsSerial"),
+    mutant("tear: a follower gives up its serial although no later one is chosen", FOLLOWER,
+           "copy_->serial().empty() || chosen_ > copy_->serial()", "true",
+           "AFollowerKeepsASerialThatAMajorityMayNeed"),
+    mutant("keep: a follower that copies in steps keeps its serial", FOLLOWER,
+           "if (in_steps) copy_->GiveUpSerial();", "", "AHalfMadeCopyHasNoSerial"),
+    mutant("keep: a follower that keeps its serial stores single pieces", FOLLOWER,
+           "return copying_->in_steps ?", "return true ?", "ACopyWithASerialStoresNoSinglePiece"),
+
+    # Replies
+    mutant("alone: the home answers before the batch is chosen", FEED,
+           "if (copy_->chosen() < Serial{ballot_, mark.number}) return false;", "",
+           "AWriteWaitsUntilItsBatchIsChosen"),
+    mutant("pair: a follower and the home count as a quorum in any placement", FEED,
+           "group_->IsPair(node, ballot_.node)", "true", "TwoOfFiveReplicasAnswerNothing"),
+    mutant("old: a later home's batch confirms an early receipt", LANE,
+           "proof.serial.ballot != home_ || ", "", "AnEarlyReceiptEndsWithItsBallot"),
+    mutant("beat: the home answers a read without a later acknowledgement", FEED,
+           "beat_ + 1}", "0}", "ADeposedHomeAnswersNoRead"),
+    mutant("dirty: the home answers a read before its serial is chosen", INLET,
+           "kept.mark = feed->Mark();",
+           "kept.mark = feed->Mark(); if (!kept.is_stored) kept.mark.number = 0;",
+           "AReadWaitsUntilWhatItSawIsChosen"),
+    mutant("mark: a follower takes an early receipt without its serial", LANE,
+           " || proof.serial < next.serial", "", "AnEarlyReceiptWaitsForItsSerial"),
+
+    # Lanes
+    mutant("receipt: a new home knows no receipts", INLET,
+           "if (of == node) marks_ = marks;", "return;", "ANewHomeAnswersFromItsReceipts"),
+    mutant("floor: the home runs a call below its lane's floor", INLET,
+           "std::max(marks_.call, request.marks.call)", "request.marks.call",
+           "AFailedCallNeverRunsBehindALaterOne"),
+    mutant("order: the home takes a call before the one in front of it", INLET,
+           "if (parcel.next > marks_.call) break;",
+           "marks_.call = std::max(marks_.call, parcel.next);", "ACallWaitsForTheOneInFrontOfIt"),
+    mutant("run: the home takes a call of a coordinator's earlier run", INLET,
+           "if (request.marks.run < marks_.run) return;", "", "TheHomeRefusesACallOfAnEarlierRun"),
+    mutant("put-back: a pop's receipt is settled while its put-back is open", LANE,
+           "if (floor_ <= last_put_back_) return;", "", "APopsReceiptStaysWhileItsPutBackIsOpen"),
+    mutant("put-back: a repeated put-back does not count as open", LANE,
+           "if (floor_ <= last_put_back_) last_put_back_ = floor_ + open_.size();", "",
+           "APopsReceiptStaysWhileItsPutBackIsOpen"),
+]
