@@ -210,6 +210,7 @@ bool Election::WouldWin(bool by_promises) const {
 }
 
 bool Election::ShouldStand() {
+  if (group_->context()->replica.disk().TakesNothing() && !group_->ReadsWithoutRoom()) return false;
   const int64_t now_us = group_->now_us();
   const int64_t timeout_us = group_->TimeoutUs();
   const auto merit = [](const SerialResponse& one) {

@@ -9,6 +9,7 @@ import unittest
 import cluster
 import small_disk
 import speed
+from strict.rings import STRICT, by_role, rows
 from upgrades import samples
 
 SKIPPED = 77
@@ -35,7 +36,13 @@ class FullDiskTest(unittest.TestCase):
             return connection.ask("SET", "room", "1") == "OK"
 
     def test_a_node_without_room_serves_reads_restarts_and_heals(self):
-        nodes = cluster.Cluster(1, n=1, r=1, w=1)
+        self.serve_restart_and_heal()
+
+    def test_a_strict_database_without_room_serves_reads_restarts_and_heals(self):
+        self.serve_restart_and_heal(together="0-15", strict="0-15")
+
+    def serve_restart_and_heal(self, **options):
+        nodes = cluster.Cluster(1, n=1, r=1, w=1, **options)
         self.addCleanup(nodes.stop)
         node = nodes.nodes[0]
         disk = self.disk(nodes, "disk", 200, node)
@@ -185,6 +192,20 @@ class FullDiskTest(unittest.TestCase):
         self.assertEqual(connection.call("DBSIZE"), len(keys) + len(["list", "log"]))
         for key in sorted(keys)[::50]:
             self.assertIsNotNone(connection.call("GET", key), key)
+
+    def test_a_strict_home_without_room_hands_over(self):
+        nodes = cluster.Cluster(3, **STRICT)
+        self.addCleanup(nodes.stop)
+        disks = {node: self.disk(nodes, str(node.port), 300, node) for node in nodes.nodes}
+        home, follower, _ = by_role(nodes.start())
+        disks[home].fill()
+        with follower.connect(cluster.PATIENT_SECONDS) as connection:
+            for number in range(250):
+                connection.call("SET", "k%d" % number, b"v" * 300000)
+                self.assertEqual(connection.call("INCR", "counter"), number + 1)
+        self.assertNotEqual(rows(follower)[0]["home"], home.id().encode())
+        disks[home].make_room()
+        by_role(nodes)
 
     def test_others_take_the_writes_of_a_full_node(self):
         nodes = cluster.Cluster(3)

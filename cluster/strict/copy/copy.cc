@@ -88,6 +88,7 @@ bool Copy::Decode(std::string_view note) {
 
 void Copy::Advance(const Serial& serial, Ledger* news, Rope batch) {
   CHECK(serial > serial_);
+  const bool is_first = serial.ballot != serial_.ballot;
   tail_.Add(serial_, serial, std::move(batch));
   serial_ = serial;
   ledger_.progress = news->progress;
@@ -101,7 +102,7 @@ void Copy::Advance(const Serial& serial, Ledger* news, Rope batch) {
     StoreIfLarge(&ledger_.receipts.emplace_back(std::move(receipt)));
   }
   news->receipts.clear();
-  Store();
+  if (!is_first || !group_->ReadsWithoutRoom()) Store();
 }
 
 void Copy::Become(const Serial& serial, Ledger ledger) {

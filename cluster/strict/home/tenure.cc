@@ -12,6 +12,7 @@ Tenure::Tenure(const Group* group, Copy* copy, const HomeBallot& ballot)
       copy_(copy),
       since_us_(group->now_us()),
       was_ending_(group->common()->ends),
+      had_room_(group->HasRoom(group->self())),
       feed_(group, copy, ballot),
       news_{copy->ledger().progress, {}} {
   news_.progress.flushed = std::max(news_.progress.flushed, group->entry().flushed);
@@ -23,7 +24,7 @@ Tenure::Tenure(const Group* group, Copy* copy, const HomeBallot& ballot)
 bool Tenure::HandsOver() const {
   if (group_->common()->ends && !was_ending_) return group_->voters().size() > 1;
   if (!group_->context()->full_disks.IsOwnFull() ||
-      group_->now_us() < since_us_ + 2 * group_->TimeoutUs())
+      (!had_room_ && group_->now_us() < since_us_ + 2 * group_->TimeoutUs()))
     return false;
   return group_->IsMajority([this](NodeId node) {
     return group_->HasRoom(node) && group_->context()->liveness.IsAlive(node);
@@ -108,7 +109,8 @@ void Tenure::RunRound(const NodeStep& step) {
   WatchLanes();
   RunCalls(step);
   const Progress& stored = copy_->ledger().progress;
-  bool needs_batch = executor->TakeSawExpiry() && progress.time_ms > stored.time_ms;
+  bool needs_batch =
+      executor->TakeSawExpiry() && progress.time_ms > stored.time_ms && !group_->ReadsWithoutRoom();
   needs_batch = needs_batch || !executor->writes()->empty() || progress.chore != stored.chore ||
                 progress.flushed != stored.flushed;
   for (auto& [node, inlet] : inlets_) needs_batch = inlet.EndRound(&news_) || needs_batch;

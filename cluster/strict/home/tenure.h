@@ -39,6 +39,7 @@ class Tenure {
   Copy* const copy_;
   const int64_t since_us_;
   const bool was_ending_;
+  const bool had_room_;
   Feed feed_;
   Ledger news_;  // of the next batch
   Inlets inlets_;

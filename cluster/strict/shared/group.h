@@ -70,6 +70,10 @@ class Group {
   bool HasRoom(NodeId node) const {
     return node == self() ? !context_->replica.disk().Full() : !context_->full_disks.IsFull(node);
   }
+  // The only replica needs no stored batch for its reads, so it serves them on a full disk.
+  bool ReadsWithoutRoom() const {
+    return context_->replica.disk().TakesNothing() && holders().size() == 1;
+  }
   bool IsStored(uint64_t sequence) const {
     return context_->replica.disk().sequences().stored >= sequence;
   }
