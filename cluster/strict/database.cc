@@ -95,6 +95,7 @@ void Database::On(const NodeStep& /*step*/, NodeId from, const FeedResponse& res
 
 void Database::On(const NodeStep& step, NodeId from, const CallsRequest& request) {
   const NodeId home = request.ballot.node;
+  if (request.coordinator == group_.self()) return;
   if (tenure_ && request.ballot == election_.promise()) {
     tenure_->OnCalls(from, request, step.source.Keep(request.calls));
   } else if (home != group_.self() && from == request.coordinator && group_.Votes(home)) {
@@ -147,7 +148,8 @@ void Database::Elect(const NodeStep& step) {
   tenure_ = std::make_unique<Tenure>(&group_, &copy_, election_.promise());
 }
 
-void Database::Coordinate(const NodeStep& step) {
+bool Database::Coordinate(const NodeStep& step) {
+  bool has_own_calls = false;
   Lane::Proof proof{{}, copy_.sequence()};
   if (follower_ && follower_->IsInStep() && election_.is_sound()) proof.serial = copy_.serial();
   desk_.lane()->TakeReceipts(step, proof);
@@ -157,15 +159,16 @@ void Database::Coordinate(const NodeStep& step) {
                      [&](const CallsRequest& request, const Bytes& calls) {
                        if (way != group_.self()) return step.RequestWith(way, request, calls);
                        if (tenure_) tenure_->OnCalls(way, request, calls);
-                       has_own_calls_ = true;
+                       has_own_calls = true;
                      });
+  return has_own_calls;
 }
 
 void Database::Work(const NodeStep& step) {
   if (follower_) follower_->Work(step, election_.is_sound());
   Elect(step);
   Coordinate(step);
-  for (has_own_calls_ = true; tenure_ && std::exchange(has_own_calls_, false);) {
+  if (tenure_) {
     bool has_answers = false;
     tenure_->Work(step, [&](const CallsResponse& response, const Bytes& replies) {
       const bool is_alone = group_.IsPair(group_.self(), group_.self());
@@ -173,7 +176,8 @@ void Database::Work(const NodeStep& step) {
       has_answers = true;
     });
     election_.NoteCounting(tenure_->feed()->counting());
-    if (has_answers) Coordinate(step);
+    // An answer may cause a call, which needs another round.
+    if (has_answers && Coordinate(step)) group_.TickSoon(step);
   }
   if (!tenure_) copy_.records()->findings()->due.clear();
   if (to_drop_)

@@ -54,7 +54,8 @@ class Database {
   // Ends the roles of earlier promises.
   void FollowPromise();
   void Elect(const NodeStep& step);
-  void Coordinate(const NodeStep& step);
+  // Returns whether it has given calls to the home at this node.
+  bool Coordinate(const NodeStep& step);
 
   Group group_;
   Copy copy_{&group_};
@@ -66,7 +67,6 @@ class Database {
   std::pair<uint64_t, uint64_t> placement_;  // the ring's id, and its version
   std::optional<Position> to_drop_;          // at a node that is no replica
   std::optional<uint64_t> fetched_;          // a storage sequence
-  bool has_own_calls_ = false;               // that the home here has not seen
 };
 
 }  // namespace cartwheel::strict

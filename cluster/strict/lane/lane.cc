@@ -94,7 +94,7 @@ void Lane::BeginRun(const NodeStep& step, uint64_t run) {
 
 void Lane::OnResponse(const NodeStep& step, const CallsResponse& response, Bytes replies,
                       uint64_t after) {
-  if (response.serial.ballot != home_ || response.run < run_) return;
+  if (response.serial.ballot != home_ || response.run < run_ || response.run == UINT64_MAX) return;
   is_probing_ = false;
   if (response.run > run_) return BeginRun(step, response.run);
   busy_ = response.busy;
