@@ -112,8 +112,11 @@ Finding CheckTransactions(const std::vector<Transaction>& history, const Names& 
   return std::nullopt;
 }
 
-RegisterCheck::RegisterCheck(std::vector<Access> history, bool has_right_clocks)
-    : history_(std::move(history)), has_right_clocks_(has_right_clocks) {
+RegisterCheck::RegisterCheck(std::vector<Access> history, bool has_right_clocks,
+                             std::vector<int64_t> offs_us)
+    : history_(std::move(history)),
+      has_right_clocks_(has_right_clocks),
+      offs_us_(std::move(offs_us)) {
   std::erase_if(history_, [](const Access& access) { return access.span.fate == Fate::kRefused; });
   history_.insert(history_.begin(),
                   {.span = {0, 0, -1, -1, Fate::kDone}, .written = Access::kNothing});
@@ -143,7 +146,12 @@ bool RegisterCheck::Explains(const Access& write, const Span& read, uint64_t val
   return std::ranges::none_of(history_, [&](const Access& other) {
     const auto shown = other.written ? other.written : other.seen;
     if (!other.span.Precedes(read) || !Contradicts(shown, name)) return false;
-    if (has_expired && shown == Access::kNothing) return false;
+    const auto is_between = [&](int64_t us) {
+      return other.span.began_us <= us && us <= read.ended_us;
+    };
+    const bool may_return = !has_right_clocks_ && write.lasts_us != 0 && !other.written &&
+                            std::ranges::any_of(offs_us_, is_between);
+    if ((has_expired || may_return) && shown == Access::kNothing) return false;
     return std::ranges::any_of(proofs,
                                [&](const Span* proof) { return proof->Precedes(other.span); });
   });

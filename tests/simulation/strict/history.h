@@ -62,8 +62,10 @@ struct Access {
 // no access to another value may lie between the two.
 class RegisterCheck {
  public:
-  // With wrong clocks a value may expire at any time, but only once.
-  RegisterCheck(std::vector<Access> history, bool has_right_clocks);
+  // With wrong clocks a value may expire at any time, but only once. A switch ends the database's
+  // own time, so a slow clock may then show it again. `offs_us` has the times of the switches.
+  RegisterCheck(std::vector<Access> history, bool has_right_clocks,
+                std::vector<int64_t> offs_us = {});
 
   Finding Check() const;
   bool MaySee(const Span& read, uint64_t value) const;
@@ -75,6 +77,7 @@ class RegisterCheck {
 
   std::vector<Access> history_;
   bool has_right_clocks_;
+  std::vector<int64_t> offs_us_;
 };
 
 // An INCR or a GET of one counter, or a DBSIZE.

@@ -126,10 +126,10 @@ void RegisterClients::AddFlush() {
   });
 }
 
-Finding RegisterClients::Check(bool has_right_clocks) const {
+Finding RegisterClients::Check(bool has_right_clocks, const std::vector<int64_t>& offs_us) const {
   std::vector<RegisterCheck> counted;
   for (const Register& one : registers_) {
-    RegisterCheck check(one.history, has_right_clocks);
+    RegisterCheck check(one.history, has_right_clocks, offs_us);
     if (const Finding wrong = check.Check()) return one.key.bytes + ": " + *wrong;
     if (one.key.db == kFlushedDb) counted.push_back(std::move(check));
   }

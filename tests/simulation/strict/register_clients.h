@@ -15,7 +15,7 @@ class RegisterClients {
 
   void AddAny();
   void AddLastReads();
-  Finding Check(bool has_right_clocks) const;
+  Finding Check(bool has_right_clocks, const std::vector<int64_t>& offs_us) const;
 
  private:
   enum class Use : uint8_t { kPlain, kLock, kField };

@@ -75,7 +75,8 @@ class StrictRun : public WorldObserver {
   AimedFaults aimed_{&world_, &nemesis_, plot_.aimed, random_.Next()};
   Stage stage_ = Stage::kStrict;
   uint64_t first_loose_id_ = 0;
-  uint64_t command_id_ = 0;  // the operator's latest
+  std::vector<int64_t> offs_us_;  // when the operator has asked for OFF
+  uint64_t command_id_ = 0;       // the operator's latest
   bool is_command_done_ = false;
   bool is_on_asked_ = false;
   int64_t next_command_us_ = 0;
@@ -165,6 +166,7 @@ void StrictRun::Operate(int node) {
     const uint64_t oldest = requests_.OldestOpen();
     if (!plot_.IsCalm() && oldest != 0 && oldest < first_loose_id_) return;
     stage_ = Stage::kLoose;
+    offs_us_.push_back(world_.now_us());
     AskOperator(node, StrictOperation{kMainDb, false});
   } else if (stage_ == Stage::kLoose && is_on_asked_ && is_command_done_ && IsOnEverywhere()) {
     stage_ = Stage::kStrict;
@@ -287,8 +289,8 @@ void StrictRun::Judge() {
   const bool has_right_clocks =
       !plot_.Has(FaultKind::kClockJump) && !plot_.Has(FaultKind::kClockDrift);
   const bool has_silences = !HomesAgree(plot_.lasting) || !HomesAgree(plot_.aimed);
-  for (const Finding& wrong :
-       {transactions_.Check(), registers_.Check(has_right_clocks), elements_.Check(has_silences)}) {
+  for (const Finding& wrong : {transactions_.Check(), registers_.Check(has_right_clocks, offs_us_),
+                               elements_.Check(has_silences)}) {
     if (wrong) requests_.Fail(*wrong);
   }
 }
