@@ -12,6 +12,7 @@ PIECES = "cluster/strict/copy/pieces.cc"
 FEED = "cluster/strict/home/feed.cc"
 INLET = "cluster/strict/home/inlet.cc"
 LANE = "cluster/strict/lane/lane.cc"
+STEPS = "cluster/strict/switch/switch_steps.cc"
 ENGINE = "storage/lmdb/lmdb_engine.cc"
 
 
@@ -30,7 +31,7 @@ STRICT_MUTANTS = [
            "= ballot;\n  group_->common()->is_control_dirty = true;", "= ballot;",
            "APromiseOutlivesARestart"),
     mutant("vote: a candidate wins although a voter has a higher serial", ELECTION,
-           "RankOfCopy(*voter) <= own && ", "", "NoCandidateWinsWithAVoterThatIsAhead"),
+           " && RankOfCopy(*Fresh(node)) <= RankOfCopy(own)", "", "NoCandidateWinsWithAVoterThatIsAhead"),
     mutant("first: a new home takes its copy for chosen", FEED,
            "peer->counts = response.counts;",
            "peer->counts = response.counts; if (peer->stored == 0) {"
@@ -112,7 +113,7 @@ STRICT_MUTANTS = [
            "copy_->serial().empty() || chosen_ > copy_->serial()", "true",
            "AFollowerKeepsASerialThatAMajorityMayNeed"),
     mutant("keep: a follower that copies in steps keeps its serial", FOLLOWER,
-           "if (in_steps) copy_->GiveUpSerial();", "", "AHalfMadeCopyHasNoSerial"),
+           "if (in_steps) copy_->BecomePartial();", "", "AHalfMadeCopyHasNoSerial"),
     mutant("keep: a follower that keeps its serial stores single pieces", FOLLOWER,
            "return copying_->in_steps ?", "return true ?", "ACopyWithASerialStoresNoSinglePiece"),
 
@@ -149,4 +150,32 @@ STRICT_MUTANTS = [
     mutant("put-back: a repeated put-back does not count as open", LANE,
            "if (floor_ <= last_put_back_) last_put_back_ = floor_ + open_.size();", "",
            "APopsReceiptStaysWhileItsPutBackIsOpen"),
+
+    # Damage, and copies that are half made
+    mutant("doubt: a home feeds a copy with a hole that only it could fill", PIECES,
+           "if (request.depth != 0 && copy_->DoubtsElection()) return;", "",
+           "ADamagedWriteThatWasNotChosenReplacesNoIntactOne"),
+    mutant("doubt: a copy with such a hole wins by a bare majority", ELECTION,
+           "own.is_doubtful ? group_->IsMajority(is_equal) : group_->IsMajority(counts)",
+           "group_->IsMajority(is_equal) || group_->IsMajority(counts)",
+           "ACopyWithSuchDamageWaitsForAllReplicas"),
+    mutant("doubt: no intact copy passes over a batch that was not chosen", ELECTION,
+           "if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return true;", "",
+           "TheIntactOneOfTwoReplicasPassesOverSuchAWrite"),
+    mutant("partial: a half-made copy counts as a lost disk", ELECTION,
+           " && !Fresh(node)->is_partial", "", "AHalfMadeCopyIsNoLostDisk"),
+
+    # The switch
+    mutant("off: the home does not learn of a coordinator's restart", "cluster/strict/database.cc",
+           "desk_.lane()->Add({}, {CallKind::kSync});", "",
+           "OffPutsBackThePopOfACoordinatorThatHasRestarted"),
+    mutant("off: receipts with pops end with the strict mode", STEPS,
+           "if (std::ranges::any_of(strict->copy->ledger().receipts, has_pops)) return false;",
+           "(void)has_pops;", "OffPutsBackThePopOfACoordinatorThatHasGone"),
+    mutant("off: a key that all copies have lost vanishes", STEPS,
+           "task->figure = strict.copy->holes().size();", "",
+           "OffNeedsForceWhileAllCopiesOfAKeyAreDamaged"),
+    mutant("on: damage after the comparison leaves no hole", "cluster/replica/strict_records.cc",
+           "if (position.slot == slot) findings_->damaged.emplace_back(position, 0);",
+           "(void)position;", "OnKeepsAKeyWhoseDamageShowsAfterTheComparison"),
 ]

@@ -66,6 +66,8 @@ struct SerialResponse {
   uint8_t counting = 0;       // as in FeedRequest
   bool hears_home = false;    // the one of its promise, or it is that home
   bool is_unwilling = false;  // it stops, or has no room
+  bool is_doubtful = false;   // Copy::HasDoubtfulHole
+  bool is_partial = false;    // it has given up its serial for a copy
 };
 
 // From a home to a follower.
@@ -172,7 +174,7 @@ struct PieceResponse {
 
 // The steps of DYN.STRICT. All members finish one before the next begins.
 enum class SwitchStep : uint8_t {
-  kPrepare,   // replicas repair, and count the keys with siblings
+  kPrepare,   // replicas repair, and count the keys with siblings, or the damaged ones
   kEndWork,   // coordinators finish their operations
   kHandOver,  // hints, left-overs and flushed records go
   kCompare,   // replicas sync their copies, and tell their sums or serials

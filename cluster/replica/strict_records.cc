@@ -7,6 +7,10 @@ namespace cartwheel {
 StrictRecords::StrictRecords(Replica* replica, uint32_t db, uint16_t slot)
     : replica_(replica), db_(db), slot_(slot), findings_(&replica->strict_[db]) {
   findings_->slot = slot;
+  // The replicas of a switch have compared their copies before this damage showed.
+  for (const Position& position : replica->missing_) {
+    if (position.slot == slot) findings_->damaged.emplace_back(position, 0);
+  }
 }
 
 StrictRecords::~StrictRecords() { replica_->strict_.erase(db_); }

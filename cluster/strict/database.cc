@@ -14,7 +14,11 @@ Database::Database(NodeContext* context, Common* common, uint32_t db, Pledged* p
 
 void Database::OnState() {
   NodeContext* const context = group_.context();
-  if (group_.entry().mode == StrictMode::kDraining) desk_.blocked()->Renew();
+  if (group_.entry().mode == StrictMode::kDraining) {
+    desk_.blocked()->Renew();
+    // Only a call tells the home of this run. It then puts back the pops of the last one.
+    desk_.lane()->Add({}, {CallKind::kSync});
+  }
   const std::pair placement(context->state->ring_id, context->placement());
   if (std::exchange(placement_, placement) == placement) return;
   election_.OnPlacementChanged();

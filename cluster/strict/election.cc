@@ -105,7 +105,9 @@ SerialResponse Election::Own() const {
           .recovery = pledged_->recovery,
           .counting = counting_,
           .hears_home = HearsHome(),
-          .is_unwilling = group_->common()->ends || !group_->HasRoom(group_->self())};
+          .is_unwilling = group_->common()->ends || !group_->HasRoom(group_->self()),
+          .is_doubtful = copy_->HasDoubtfulHole(),
+          .is_partial = copy_->is_partial()};
 }
 
 void Election::OnRequest(const NodeStep& step, NodeId from, const SerialRequest& request) {
@@ -194,18 +196,32 @@ std::optional<SerialResponse> Election::Fresh(NodeId node) const {
 }
 
 bool Election::WouldWin(bool by_promises) const {
-  const auto agrees = [&, own = RankOfCopy(Own())](NodeId node) {
+  const SerialResponse own = Own();
+  if (own.is_partial && !may_lose_) return false;
+  const auto answers = [&](NodeId node) {
     const std::optional<SerialResponse> voter = Fresh(node);
-    if (!voter || voter->recovery == Recovery::kAsks) return false;
-    return RankOfCopy(*voter) <= own && (!by_promises || voter->promise == promise());
+    return voter && voter->recovery != Recovery::kAsks &&
+           (!by_promises || voter->promise == promise());
+  };
+  const auto agrees = [&](NodeId node) {
+    return answers(node) && RankOfCopy(*Fresh(node)) <= RankOfCopy(own);
   };
   const auto counts = [&](NodeId node) {
     return agrees(node) && Fresh(node)->recovery == Recovery::kSound;
   };
-  if (group_->IsMajority(counts)) return true;
+  // Such a voter need not copy, so it keeps the records of this node's holes.
+  const auto is_equal = [&](NodeId node) {
+    return counts(node) && !own.serial.empty() && Fresh(node)->serial == own.serial;
+  };
+  if (own.is_doubtful ? group_->IsMajority(is_equal) : group_->IsMajority(counts)) return true;
+  if (!std::ranges::all_of(group_->voters(), answers)) return false;
+  // A batch that half of the replicas lack was never chosen. So an intact copy may pass over it.
+  if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return true;
   if (!std::ranges::all_of(group_->voters(), agrees)) return false;
   // After a power loss, the best of all copies serves. The loss of most disks needs an operator.
-  const auto is_wiped = [this](NodeId node) { return !RankOfCopy(*Fresh(node)).second; };
+  const auto is_wiped = [this](NodeId node) {
+    return !RankOfCopy(*Fresh(node)).second && !Fresh(node)->is_partial;
+  };
   return may_lose_ || !group_->IsMajority(is_wiped) || is_wiped(group_->self());
 }
 
@@ -214,7 +230,7 @@ bool Election::ShouldStand() {
   const int64_t now_us = group_->now_us();
   const int64_t timeout_us = group_->TimeoutUs();
   const auto merit = [](const SerialResponse& one) {
-    return std::pair(RankOfCopy(one), !one.is_unwilling);
+    return std::tuple(!one.is_doubtful, RankOfCopy(one), !one.is_unwilling);
   };
   const auto own = merit(Own());
   bool is_earlier = true;  // in the preference list
@@ -264,6 +280,7 @@ void Election::Look(const NodeStep& step) {
   }
   if (role_ != Role::kCandidate || !WouldWin(true)) return;
   role_ = Role::kHome;
+  copy_->AcceptHoles();
   promises_ = 0;
   looks_since_us_ = quiet_until_us_ = 0;
   SetRecovery(Recovery::kSound);

@@ -72,6 +72,7 @@ bool Copy::Decode(std::string_view note) {
   in.Fixed64();
   serial_ = ReadSerial(&in);
   chosen_ = ReadSerial(&in);
+  is_partial_ = in.Byte() != 0;
   ledger_.progress.Decode(&in);
   holes_ = DecodeHoles(&in);
   for (auto& [position, hole] : holes_) hole.since = serial_;
@@ -91,6 +92,7 @@ void Copy::Advance(const Serial& serial, Ledger* news, Rope batch) {
   const bool is_first = serial.ballot != serial_.ballot;
   tail_.Add(serial_, serial, std::move(batch));
   serial_ = serial;
+  is_partial_ = false;
   ledger_.progress = news->progress;
   std::erase_if(ledger_.receipts, [this](const Receipt& receipt) {
     if (receipt.IsNeeded(ledger_.progress)) return false;
@@ -118,9 +120,28 @@ void Copy::GiveUpSerial() {
   free_notes_.clear();
   last_note_ = 0;
   serial_ = {};
+  is_partial_ = false;
   ledger_ = {};
   tail_.Clear();
   for (auto& [position, hole] : holes_) hole.since = {};
+}
+
+void Copy::BecomePartial() {
+  const bool had_serial = is_partial_ || !serial_.empty();
+  GiveUpSerial();
+  is_partial_ = had_serial;
+  if (is_partial_) Store();
+}
+
+bool Copy::HasDoubtfulHole() {
+  return std::ranges::any_of(holes(), [this](const auto& one) {
+    const Hole& hole = one.second;
+    return !hole.is_accepted && (hole.since.empty() || hole.since > chosen_);
+  });
+}
+
+void Copy::AcceptHoles() {
+  for (auto& [position, hole] : holes()) hole.is_accepted = true;
 }
 
 void Copy::NoteChosen(const Serial& chosen, uint64_t needless) {
@@ -169,6 +190,7 @@ void Copy::Store() {
   out.Fixed64(group_->name().life);
   WriteSerial(serial_, &out);
   WriteSerial(chosen_, &out);
+  out.Byte(is_partial_ ? 1 : 0);
   ledger_.progress.Encode(&out);
   EncodeHoles(holes_, &out);
   out.Varint(ledger_.receipts.size());

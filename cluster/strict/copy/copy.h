@@ -1,7 +1,8 @@
 // Copy: this node's copy of a strict database. If it has a serial, it equals the home's copy after
 // that batch, apart from its holes. Each change stores note 0 in the same turn as its records.
 //
-//   note 0 := life:fixed64 serial chosen:serial progress count { position:18 hash:fixed64 }
+//   note 0 := life:fixed64 serial chosen:serial is_partial:byte progress
+//             count { position:18 hash:fixed64 }
 //             count { note:varint [receipt, if the note is 0] }
 //   serial := placement:varint counter:varint node:fixed64 number:varint
 //
@@ -22,8 +23,9 @@ namespace cartwheel::strict {
 
 // A record that was damaged.
 struct Hole {
-  uint64_t hash = 0;  // of the missing version; 0: unknown
-  Serial since = {};  // no later batch has written it; empty until the copy is stored
+  uint64_t hash = 0;         // of the missing version; 0: unknown
+  Serial since = {};         // no later batch has written it; empty until the copy is stored
+  bool is_accepted = false;  // this node has won an election in spite of it
 };
 using Holes = std::map<Position, Hole>;
 
@@ -54,6 +56,9 @@ class Copy {
   // The records are those of that serial.
   void Become(const Serial& serial, Ledger ledger);
   void GiveUpSerial();
+  // The same for a copy in steps. A later start can still tell it from a lost disk.
+  void BecomePartial();
+  bool is_partial() const { return is_partial_; }
   // All followers have the batches up to `needless`.
   void NoteChosen(const Serial& chosen, uint64_t needless);
   // For a new home. After a forced loss, a batch that was chosen may be gone.
@@ -64,6 +69,13 @@ class Copy {
     if (!records_.findings()->damaged.empty()) TakeDamage();
     return holes_;
   }
+  // Whether a hole may hide a version that no other replica has got. If the others became equal to
+  // this copy, they would drop the key's last intact version.
+  bool HasDoubtfulHole();
+  void AcceptHoles();
+  // For a home: such a hole has shown before its first batch was chosen. So another copy may be the
+  // better one.
+  bool DoubtsElection() { return chosen_.ballot != serial_.ballot && HasDoubtfulHole(); }
   // When the last hole has appeared, by Group::now_us.
   int64_t hole_us() const { return hole_us_; }
   // Only between batches: stores the notes again if the replica has found damage.
@@ -79,6 +91,7 @@ class Copy {
   StrictRecords records_;
   Serial serial_;
   Serial chosen_;
+  bool is_partial_ = false;
   Ledger ledger_;
   Tail tail_;
   Holes holes_;

@@ -35,7 +35,7 @@ void Follower::OnFeed(const NodeStep& step, const FeedRequest& request) {
 // stands still, so the pieces wait in memory and are stored together.
 void Follower::BeginCopy() {
   const bool in_steps = copy_->serial().empty() || chosen_ > copy_->serial();
-  if (in_steps) copy_->GiveUpSerial();
+  if (in_steps) copy_->BecomePartial();
   copying_ = {group_->context()->NewOperation(), copy_->records()->first(), in_steps};
 }
 

@@ -109,6 +109,8 @@ void Pieces::Give(const NodeStep& step, NodeId to, const PieceRequest& request) 
   std::optional<Ranges> ranges = Differing(request, &response);
   Rope writes;
   if (!ranges || !Collect(step, &*ranges, &response, &writes)) return;
+  if (request.depth != 0 && copy_->DoubtsElection()) return;
+
   Rope piece;
   Holes holes;
   Writer out(piece.tail());

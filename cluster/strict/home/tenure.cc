@@ -22,6 +22,7 @@ Tenure::Tenure(const Group* group, Copy* copy, const HomeBallot& ballot)
 }
 
 bool Tenure::HandsOver() const {
+  if (copy_->DoubtsElection()) return true;
   if (group_->common()->ends && !was_ending_) return group_->voters().size() > 1;
   if (!group_->context()->full_disks.IsOwnFull() ||
       (!had_room_ && group_->now_us() < since_us_ + 2 * group_->TimeoutUs()))
@@ -32,7 +33,7 @@ bool Tenure::HandsOver() const {
 }
 
 bool Tenure::IsOver() const {
-  if (!feed_.HearsMajority()) return true;
+  if (!feed_.HearsMajority() || copy_->DoubtsElection()) return true;
   // A follower can win at once only if it has the last batch.
   return HandsOver() && (feed_.IsAllChosen() || !feed_.HasQuorum() ||
                          group_->context()->replica.disk().TakesNothing());

@@ -20,7 +20,7 @@ class Tenure {
   Tenure(const Group* group, Copy* copy, const HomeBallot& ballot);
 
   Feed* feed() { return &feed_; }
-  // Whether this node stops or lacks room, and so runs no more calls.
+  // Whether this node stops, lacks room or doubts its copy, and so runs no more calls.
   bool HandsOver() const;
   // Whether another replica should be the home.
   bool IsOver() const;

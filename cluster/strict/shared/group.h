@@ -58,6 +58,11 @@ class Group {
   bool IsMajority(const Is& is) const {
     return HasMost(serving(), is);
   }
+  // Whether each majority has one of these nodes.
+  template <typename Is>
+  bool IsHalf(const Is& is) const {
+    return 2 * static_cast<size_t>(std::ranges::count_if(voters(), is)) >= serving().count;
+  }
   // Whether these nodes choose a batch.
   template <typename Is>
   bool IsQuorum(const Is& is) const {

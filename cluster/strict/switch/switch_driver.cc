@@ -125,6 +125,11 @@ Result<bool> SwitchDriver::Judge(SwitchStep asked) {
   if (asked == SwitchStep::kPrepare) {
     switch_->since_us = common_->now_us;
     if (*figures.rbegin() == 0 || operation.force) return true;
+    if (!operation.on) {
+      return NoSwitch(fmt::format(
+          "{} keys are damaged, and no replica has them: give them up with DEL, or use FORCE",
+          *figures.rbegin()));
+    }
     return NoSwitch(
         fmt::format("{} keys have siblings, and would keep only the one that GET shows: merge them "
                     "with DYN.GET and DYN.PUT, or use FORCE",

@@ -26,8 +26,7 @@ bool SwitchSteps::IsDone(const NodeStep& step, SwitchStep asked, const OfStrict*
   const bool holds = context_->Holds(task->slot, context_->self());
   switch (asked) {
     case SwitchStep::kPrepare:
-      if (strict != nullptr)
-        return strict->is_clean && strict->copy->ledger().progress.chore != Chore::kWipe;
+      if (strict != nullptr) return IsReadyForOff(step, *strict, task);
       if (holds && !task->is_repaired && HasRepaired(step, task))
         task->to_count = Position{task->slot, 0, 0};
       return (!holds || (task->is_repaired && !task->to_count)) && HasHandedOver(*task);
@@ -45,7 +44,18 @@ bool SwitchSteps::IsDone(const NodeStep& step, SwitchStep asked, const OfStrict*
   if (serial.empty() || progress.chore == Chore::kWipe ||
       progress.flushed < context_->state->FlushedBefore(task->db))
     return false;
+  // The receipts end with the strict mode, and some have the only copy of a popped element.
+  const auto has_pops = [](const Receipt& receipt) { return !receipt.put_backs.empty(); };
+  if (std::ranges::any_of(strict->copy->ledger().receipts, has_pops)) return false;
   return HasSynced(Hash64({reinterpret_cast<const char*>(&serial), sizeof(serial)}), task);
+}
+
+// Under Dynamo's rules, a key that all copies have lost reads as if it had never existed.
+bool SwitchSteps::IsReadyForOff(const NodeStep& step, const OfStrict& strict, Task* task) const {
+  task->figure = strict.copy->holes().size();
+  const bool may_be_mended = step.now.mono_us < task->since_us + 2 * context_->timeouts.ReplicaUs();
+  if (task->figure > 0 && may_be_mended) return false;
+  return strict.is_clean && strict.copy->ledger().progress.chore != Chore::kWipe;
 }
 
 bool SwitchSteps::HasHandedOver(const Task& task) const {

@@ -21,7 +21,7 @@ class SwitchSteps {
     const FlushSweep* flushes;
   };
   struct OfStrict {
-    const Copy* copy;
+    Copy* copy;
     bool is_idle;   // its lane
     bool is_clean;  // Database::IsClean
     bool is_whole;  // all its replicas count
@@ -52,6 +52,7 @@ class SwitchSteps {
   };
 
   bool IsDone(const NodeStep& step, SwitchStep asked, const OfStrict* strict, Task* task);
+  bool IsReadyForOff(const NodeStep& step, const OfStrict& strict, Task* task) const;
   bool HasHandedOver(const Task& task) const;
   bool HasRepaired(const NodeStep& step, Task* task);
   // Notes the figure at the first call.

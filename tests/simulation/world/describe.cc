@@ -226,7 +226,8 @@ struct Words {
   std::string operator()(const SerialResponse& m) const {
     return fmt::format("db{} serial {} promised {} recovery {}{}{}", m.name.db, Of(m.serial),
                        Of(m.promise), static_cast<int>(m.recovery),
-                       m.hears_home ? ", hears home" : "", m.is_unwilling ? ", unwilling" : "");
+                       m.hears_home ? ", hears home" : "", m.is_unwilling ? ", unwilling" : "") +
+           (m.is_doubtful ? ", doubtful" : "") + (m.is_partial ? ", partial" : "");
   }
   std::string operator()(const FeedRequest& m) const {
     std::string text = fmt::format("db{} feed {} beat {} chosen {}", m.name.db, Of(m.ballot),

@@ -204,13 +204,17 @@ std::optional<Position> SimEngine::Flip(uint64_t choice) {
   }
   if (whole.empty()) return std::nullopt;
   const Position position = whole[choice % whole.size()];
+  Flip(position, choice / whole.size(), static_cast<int>(choice >> 60) % 8);
+  return position;
+}
+
+void SimEngine::Flip(const Position& position, uint64_t offset, int bit) {
   Stored& stored = contents_.records.at(position);
   stored.written = stored.image;
   Close(position);
-  char& byte = stored.image[choice / whole.size() % stored.image.size()];
-  byte = static_cast<char>(byte ^ 1 << (choice >> 60) % 8);
+  char& byte = stored.image[offset % stored.image.size()];
+  byte = static_cast<char>(byte ^ 1 << bit);
   CHECK(!RecordIntact(stored.image));
-  return position;
 }
 
 std::string_view SimEngine::Written(const Position& position) const {

@@ -100,6 +100,7 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   void MarkSynced(uint64_t sequence);
   // Changes a byte of a synced record, which `choice` selects. Returns nothing if there is none.
   std::optional<Position> Flip(uint64_t choice);
+  void Flip(const Position& position, uint64_t offset, int bit);
   void set_victim(const Position& position) { victim_ = position; }
   // As in the memory engine, a write opens a collection. Otherwise only a read does.
   void set_opens_at_write(bool opens) { opens_at_write_ = opens; }

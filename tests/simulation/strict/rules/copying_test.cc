@@ -95,5 +95,70 @@ TEST(StrictCopying, AHalfMadeCopyHasNoSerial) {
   EXPECT_TRUE(ring.lost()[0].As<SerialResponse>()->serial.empty());
 }
 
+TEST(StrictCopying, AHalfMadeCopyIsNoLostDisk) {
+  HandRing ring;
+  LeaveTheLastNodeBehind(&ring);
+  CopyAllButTheLastPiece(&ring);
+  ring.CopyDisk(2);
+  ring.Restart(2, Loss::kSinceCopy);
+  ring.Restart(1, Loss::kAll);
+  ring.Restart(0);
+  EXPECT_EQ(ring.Ask(0, {"get", "k"}), "v");
+}
+
+TEST(StrictCopying, AHalfMadeCopyNeverServes) {
+  HandRing ring;
+  LeaveTheLastNodeBehind(&ring);
+  CopyAllButTheLastPiece(&ring);
+  ring.Restart(0, Loss::kAll);
+  ring.Restart(1, Loss::kAll);
+  ring.Restart(2);
+  EXPECT_EQ(ring.Ask(2, {"get", "k"}), kCallFailed);
+}
+
+// Only the first home has the key's last version, and that record is damaged.
+void DamageAWriteThatWasNotChosen(HandRing* ring) {
+  ASSERT_EQ(ring->Ask(0, {"set", "k", "chosen"}), "OK");
+  ring->Only({0});
+  ring->Begin(0, {"set", "k", "alone"});
+  ring->Damage(0, "k");
+  ring->Restart(0);
+}
+
+TEST(StrictCopying, ADamagedWriteThatWasNotChosenReplacesNoIntactOne) {
+  HandRing ring;
+  DamageAWriteThatWasNotChosen(&ring);
+  ring.Only({0, 1, 2});
+  EXPECT_EQ(ring.Ask(1, {"get", "k"}), "chosen");
+}
+
+TEST(StrictCopying, TheIntactOneOfTwoReplicasPassesOverSuchAWrite) {
+  HandRing ring(2);
+  DamageAWriteThatWasNotChosen(&ring);
+  ring.Only({0, 1});
+  EXPECT_EQ(ring.Ask(1, {"get", "k"}), "chosen");
+}
+
+TEST(StrictCopying, ACopyWithSuchDamageWaitsForAllReplicas) {
+  HandRing ring;
+  DamageAWriteThatWasNotChosen(&ring);
+  ring.Only({0, 1});
+  EXPECT_EQ(ring.Ask(1, {"get", "other"}), kCallFailed);
+  ring.Only({0, 1, 2});
+  EXPECT_EQ(ring.Ask(1, {"get", "k"}), "chosen");
+}
+
+TEST(StrictCopying, AKeyThatAllHaveLostDelaysNoLaterElection) {
+  HandRing ring;
+  ASSERT_EQ(ring.Ask(0, {"set", "k", "v"}), "OK");
+  for (size_t node = 0; node < 3; ++node) ring.Damage(node, "k");
+  ASSERT_EQ(ring.Ask(0, {"get", "k"}), kCallFailed);
+  ring.Run(HandRing::kTimeoutMs);
+  ring.Only({0, 1});
+  ASSERT_EQ(ring.Ask(0, {"set", "other", "v"}), "OK");
+  ring.Only({1, 2});
+  EXPECT_EQ(ring.Ask(2, {"get", "other"}), "v");
+}
+
 }  // namespace
 }  // namespace cartwheel::sim

@@ -114,6 +114,11 @@ void HandRing::CopyDisk(size_t node) {
   machines_[node]->copied_control = machines_[node]->control;
 }
 
+void HandRing::Damage(size_t node, std::string_view key) {
+  constexpr uint64_t kInTheObject = 40;
+  disk(node).Flip(machines_[node]->node->Place({kDb, key}), kInTheObject, 0);
+}
+
 void HandRing::Restart(size_t node, Loss loss) {
   Machine& machine = *machines_[node];
   machine.node.reset();

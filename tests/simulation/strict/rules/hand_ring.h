@@ -67,6 +67,7 @@ class HandRing {
   // Returns false if it has not come true within twenty seconds.
   bool RunUntil(const std::function<bool()>& holds);
   bool RunUntilElected(size_t node);
+  int64_t wall_ms() const { return now_.wall_ms; }
   void SetClocksBack(int64_t ms) { now_.wall_ms -= ms; }
 
   // --- clients. The second word of a command is its key.
@@ -93,6 +94,7 @@ class HandRing {
     Encode(message, &frame);
     Deliver({Parse(from, to, frame)});
   }
+  void Damage(size_t node, std::string_view key);
   // For Loss::kSinceCopy.
   void CopyDisk(size_t node);
   void Restart(size_t node, Loss loss = Loss::kNothing);
