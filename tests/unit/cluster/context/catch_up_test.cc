@@ -29,10 +29,10 @@ TEST(CatchUpTest, AnswersCountOnceEnoughReplicasWereComparedWith) {
   EXPECT_FALSE(catch_up.IsBehind(kReplicas, kW));
 }
 
-TEST(CatchUpTest, WithWOfNOneReplicaIsEnough) {
+TEST(CatchUpTest, AWAboveAMajorityNeedsAsManyComparisons) {
   CatchUp catch_up(1, true);
   catch_up.OnCompared(2);
-  EXPECT_FALSE(catch_up.IsBehind(kReplicas, 3));
+  EXPECT_TRUE(catch_up.IsBehind(kReplicas, 3)) << "W may have risen since a write";
 }
 
 TEST(CatchUpTest, ANewLossNeedsNewComparisons) {
