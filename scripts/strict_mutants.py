@@ -163,7 +163,13 @@ STRICT_MUTANTS = [
            "if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return true;", "",
            "TheIntactOneOfTwoReplicasPassesOverSuchAWrite"),
     mutant("partial: a half-made copy counts as a lost disk", ELECTION,
-           " && !Fresh(node)->is_partial", "", "AHalfMadeCopyIsNoLostDisk"),
+           "replica.remains == Remains::kNothing && ", "replica.serial.empty() && ",
+           "AHalfMadeCopyIsNoLostDisk"),
+    mutant("run: two starts that hear of one run both take the next", LANE,
+           " + group_->context()->random.Below(kMostRunLeap)", "", "TwoStartsFromOneCopyTakeTwoRuns"),
+    mutant("scan: a listing passes over a record with a damaged head",
+           "cluster/requests/ranges/local_keys.cc", "checks_all_ && !met.Head()", "false",
+           "AListingWaitsForAKeyWithADamagedHead"),
 
     # The switch
     mutant("off: the home does not learn of a coordinator's restart", "cluster/strict/database.cc",

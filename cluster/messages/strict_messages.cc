@@ -49,7 +49,8 @@ bool Layout(auto& frame, Is<SerialResponse> auto& m) {
       .Number(m.chosen_in)
       .Number(m.recovery, Recovery::kAsks)
       .Number(m.counting)
-      .Flags(m.hears_home, m.is_unwilling, m.is_doubtful, m.is_partial)
+      .Flags(m.hears_home, m.is_unwilling, m.is_doubtful)
+      .Number(m.remains, Remains::kNothing)
       .End();
 }
 

@@ -42,6 +42,13 @@ enum class Recovery : uint8_t {
   kAsks,     // it may have forgotten a promise, too
 };
 
+// What a copy without a serial has.
+enum class Remains : uint8_t {
+  kRecords,  // the keys from before the first batch
+  kPart,     // it has given up its serial for a copy in steps
+  kNothing,  // no key, as after the loss of its disk; or only pieces since then
+};
+
 // Asks a replica how it stands. A home never sends this.
 struct SerialRequest {
   static constexpr uint8_t kType = 160;
@@ -67,7 +74,7 @@ struct SerialResponse {
   bool hears_home = false;    // the one of its promise, or it is that home
   bool is_unwilling = false;  // it stops, or has no room
   bool is_doubtful = false;   // Copy::HasDoubtfulHole
-  bool is_partial = false;    // it has given up its serial for a copy
+  Remains remains = Remains::kRecords;
 };
 
 // From a home to a follower.

@@ -11,6 +11,23 @@ StrictRecords::StrictRecords(Replica* replica, uint32_t db, uint16_t slot)
   for (const Position& position : replica->missing_) {
     if (position.slot == slot) findings_->damaged.emplace_back(position, 0);
   }
+  DropHints();
+}
+
+// A switch has handed over all acknowledged writes. But a late message or a restored directory can
+// still leave a hint, which no replica would take.
+void StrictRecords::DropHints() {
+  if (!replica_->hints().AnyIn(slot_)) return;
+  std::vector<std::pair<Position, size_t>> hints;
+  const auto note = [&](const Position& place, ScannedRecord& met) {
+    if (met.Head() && met.Head()->db == db_) hints.emplace_back(place, met.ByteSize());
+    return true;
+  };
+  (void)replica_->engine_->Scan(HintPosition(1, first()), HintPosition(UINT64_MAX, last()), note);
+  for (const auto& [place, bytes] : hints) {
+    replica_->CountHint(place, bytes, 0);
+    replica_->engine_->Drop(place);
+  }
 }
 
 StrictRecords::~StrictRecords() { replica_->strict_.erase(db_); }

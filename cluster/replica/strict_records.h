@@ -52,6 +52,7 @@ class StrictRecords {
   StrictFindings* findings() { return findings_; }
 
  private:
+  void DropHints();
   KeyRef NoteAt(uint32_t number) const;
 
   Replica* const replica_;

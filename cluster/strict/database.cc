@@ -8,7 +8,7 @@ Database::Database(NodeContext* context, Common* common, uint32_t db, Pledged* p
     : group_(context, common, {db, pledged->life}), election_(&group_, &copy_, pledged) {
   // A start with `recover yes` may have skipped a part of any batch.
   if (copy_.Load() && context->replica.disk().stats().damaged_skipped == 0) return;
-  copy_.GiveUpSerial();
+  copy_.Forget();
   if (pledged->promise.node != 0) pledged->recovery = Recovery::kAsks;
 }
 
@@ -27,7 +27,7 @@ void Database::OnState() {
   fetched_.reset();
   to_drop_.reset();
   if (group_.Holds(group_.self())) return;
-  copy_.GiveUpSerial();
+  copy_.Forget();
   copy_.holes().clear();
   to_drop_ = copy_.records()->first();
 }

@@ -10,9 +10,14 @@ namespace {
 constexpr int64_t kForcedForMs = 60'000;
 constexpr int64_t kLongestPollUs = 50'000;
 
+bool IsWiped(const SerialResponse& replica) {
+  return replica.remains == Remains::kNothing && replica.recovery != Recovery::kSound;
+}
+
 // Copies without a serial are equal when the database becomes strict, unless one was lost since.
 auto RankOfCopy(const SerialResponse& replica) {
-  return std::pair(replica.serial, !replica.serial.empty() || replica.recovery == Recovery::kSound);
+  return std::tuple(replica.serial, !replica.serial.empty() || replica.recovery == Recovery::kSound,
+                    !IsWiped(replica));
 }
 
 }  // namespace
@@ -107,7 +112,7 @@ SerialResponse Election::Own() const {
           .hears_home = HearsHome(),
           .is_unwilling = group_->common()->ends || !group_->HasRoom(group_->self()),
           .is_doubtful = copy_->HasDoubtfulHole(),
-          .is_partial = copy_->is_partial()};
+          .remains = copy_->remains()};
 }
 
 void Election::OnRequest(const NodeStep& step, NodeId from, const SerialRequest& request) {
@@ -197,7 +202,7 @@ std::optional<SerialResponse> Election::Fresh(NodeId node) const {
 
 bool Election::WouldWin(bool by_promises) const {
   const SerialResponse own = Own();
-  if (own.is_partial && !may_lose_) return false;
+  if (own.remains == Remains::kPart && !may_lose_) return false;
   const auto answers = [&](NodeId node) {
     const std::optional<SerialResponse> voter = Fresh(node);
     return voter && voter->recovery != Recovery::kAsks &&
@@ -219,9 +224,7 @@ bool Election::WouldWin(bool by_promises) const {
   if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return true;
   if (!std::ranges::all_of(group_->voters(), agrees)) return false;
   // After a power loss, the best of all copies serves. The loss of most disks needs an operator.
-  const auto is_wiped = [this](NodeId node) {
-    return !RankOfCopy(*Fresh(node)).second && !Fresh(node)->is_partial;
-  };
+  const auto is_wiped = [this](NodeId node) { return IsWiped(*Fresh(node)); };
   return may_lose_ || !group_->IsMajority(is_wiped) || is_wiped(group_->self());
 }
 

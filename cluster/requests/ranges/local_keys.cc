@@ -29,8 +29,8 @@ bool IsWanted(const Replica& replica, const ScanRequest& request, uint32_t slot)
 // Lists the records of one run of slots after another.
 class PageFiller {
  public:
-  PageFiller(const ScanRequest& request, const View& view, LocalPage* page)
-      : request_(request), view_(view), page_(page) {}
+  PageFiller(const ScanRequest& request, const View& view, bool checks_all, LocalPage* page)
+      : request_(request), view_(view), checks_all_(checks_all), page_(page) {}
 
   // The page also ends with the records that a thread has read first.
   void LimitForCold(const SliceTimer& timer) {
@@ -56,7 +56,7 @@ class PageFiller {
     bytes_ += std::min(met.ByteSize(), kLargeObjectBytes);
     const bool skips = request_.lean && !met.HoldsValueOf(request_.db);
     spent_ += skips ? 1 : kSkipsPerLook;
-    if (!skips) List(position, met);
+    if (!skips || (checks_all_ && !met.Head())) List(position, met);
     return true;
   }
 
@@ -75,6 +75,8 @@ class PageFiller {
 
   const ScanRequest& request_;
   const View view_;
+  // Damage may hide a value. In a strict database, no second replica would list it.
+  const bool checks_all_;
   LocalPage* const page_;
   uint64_t most_records_ = UINT64_MAX;
   uint64_t most_bytes_ = UINT64_MAX;
@@ -137,7 +139,7 @@ LocalPage ScanLocally(const Replica& replica, const ScanRequest& request, const 
   };
   LocalPage page;
   page.next = CursorAfterSlot(request.last_slot);
-  PageFiller filler(request, view, &page);
+  PageFiller filler(request, view, replica.IsStrict(request.db), &page);
   if (replica.MayBeCold()) filler.LimitForCold(timer);
   WalkBudget budget;  // the page has its own bounds
   const auto goes_on = [&] { return !page.failed && !filler.is_full(); };

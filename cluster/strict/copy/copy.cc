@@ -57,7 +57,11 @@ bool Copy::Load() {
   const bool is_ours = note && !note->empty() && Reader(*note).Fixed64() == group_->name().life;
   if (!is_ours || !Decode(*note)) {
     GiveUpSerial();
-    return note && !is_ours;
+    // A damaged note leaves records of any batch.
+    const bool is_new = note && !is_ours;
+    const bool has_keys = group_->context()->replica.ValueCount(group_->db(), group_->slot()) > 0;
+    remains_ = is_new && has_keys ? Remains::kRecords : Remains::kNothing;
+    return is_new;
   }
   for (const uint32_t number : records_.ListNotes()) {
     last_note_ = number;
@@ -72,7 +76,7 @@ bool Copy::Decode(std::string_view note) {
   in.Fixed64();
   serial_ = ReadSerial(&in);
   chosen_ = ReadSerial(&in);
-  is_partial_ = in.Byte() != 0;
+  remains_ = std::min(static_cast<Remains>(in.Byte()), Remains::kNothing);
   ledger_.progress.Decode(&in);
   holes_ = DecodeHoles(&in);
   for (auto& [position, hole] : holes_) hole.since = serial_;
@@ -92,7 +96,6 @@ void Copy::Advance(const Serial& serial, Ledger* news, Rope batch) {
   const bool is_first = serial.ballot != serial_.ballot;
   tail_.Add(serial_, serial, std::move(batch));
   serial_ = serial;
-  is_partial_ = false;
   ledger_.progress = news->progress;
   std::erase_if(ledger_.receipts, [this](const Receipt& receipt) {
     if (receipt.IsNeeded(ledger_.progress)) return false;
@@ -120,17 +123,15 @@ void Copy::GiveUpSerial() {
   free_notes_.clear();
   last_note_ = 0;
   serial_ = {};
-  is_partial_ = false;
   ledger_ = {};
   tail_.Clear();
   for (auto& [position, hole] : holes_) hole.since = {};
 }
 
 void Copy::BecomePartial() {
-  const bool had_serial = is_partial_ || !serial_.empty();
+  if (!serial_.empty()) remains_ = Remains::kPart;
   GiveUpSerial();
-  is_partial_ = had_serial;
-  if (is_partial_) Store();
+  if (remains_ != Remains::kRecords) Store();
 }
 
 bool Copy::HasDoubtfulHole() {
@@ -190,7 +191,7 @@ void Copy::Store() {
   out.Fixed64(group_->name().life);
   WriteSerial(serial_, &out);
   WriteSerial(chosen_, &out);
-  out.Byte(is_partial_ ? 1 : 0);
+  out.Byte(static_cast<uint8_t>(remains_));
   ledger_.progress.Encode(&out);
   EncodeHoles(holes_, &out);
   out.Varint(ledger_.receipts.size());

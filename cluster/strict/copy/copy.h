@@ -1,7 +1,7 @@
 // Copy: this node's copy of a strict database. If it has a serial, it equals the home's copy after
 // that batch, apart from its holes. Each change stores note 0 in the same turn as its records.
 //
-//   note 0 := life:fixed64 serial chosen:serial is_partial:byte progress
+//   note 0 := life:fixed64 serial chosen:serial remains:byte progress
 //             count { position:18 hash:fixed64 }
 //             count { note:varint [receipt, if the note is 0] }
 //   serial := placement:varint counter:varint node:fixed64 number:varint
@@ -56,9 +56,15 @@ class Copy {
   // The records are those of that serial.
   void Become(const Serial& serial, Ledger ledger);
   void GiveUpSerial();
-  // The same for a copy in steps. A later start can still tell it from a lost disk.
+  // The same if the records are worth nothing.
+  void Forget() {
+    GiveUpSerial();
+    remains_ = Remains::kNothing;
+  }
+  // The same for a copy in steps. A later start still knows what the copy was before.
   void BecomePartial();
-  bool is_partial() const { return is_partial_; }
+  // Only without a serial.
+  Remains remains() const { return serial_.empty() ? remains_ : Remains::kRecords; }
   // All followers have the batches up to `needless`.
   void NoteChosen(const Serial& chosen, uint64_t needless);
   // For a new home. After a forced loss, a batch that was chosen may be gone.
@@ -91,7 +97,7 @@ class Copy {
   StrictRecords records_;
   Serial serial_;
   Serial chosen_;
-  bool is_partial_ = false;
+  Remains remains_ = Remains::kRecords;
   Ledger ledger_;
   Tail tail_;
   Holes holes_;

@@ -12,6 +12,7 @@ namespace {
 constexpr size_t kMostParcelBytes = 256 << 10;
 constexpr size_t kMostUnansweredBytes = 16 << 20;
 constexpr int64_t kSettleEveryUs = 4000;
+constexpr uint64_t kMostRunLeap = uint64_t{1} << 32;
 
 }  // namespace
 
@@ -84,7 +85,8 @@ void Lane::FailAll(const NodeStep& step) {
 void Lane::BeginRun(const NodeStep& step, uint64_t run) {
   const bool is_closed = run == run_ + 1 || next_receipt_ > 1;
   while (is_closed && !parcels_.empty() && parcels_.front().sent_us != 0) FailFirst(step);
-  run_ = run + 1;
+  // An earlier start may have heard of the same run, so the next number could be taken.
+  run_ = run + 1 + group_->context()->random.Below(kMostRunLeap);
   next_receipt_ = 1;
   arrived_.clear();
   held_.clear();
@@ -94,7 +96,9 @@ void Lane::BeginRun(const NodeStep& step, uint64_t run) {
 
 void Lane::OnResponse(const NodeStep& step, const CallsResponse& response, Bytes replies,
                       uint64_t after) {
-  if (response.serial.ballot != home_ || response.run < run_ || response.run == UINT64_MAX) return;
+  if (response.serial.ballot != home_ || response.run < run_ ||
+      response.run >= UINT64_MAX - kMostRunLeap)
+    return;
   is_probing_ = false;
   if (response.run > run_) return BeginRun(step, response.run);
   busy_ = response.busy;

@@ -55,6 +55,7 @@ void SwitchDriver::Start(const NodeStep& step, uint64_t client, const StrictOper
 void SwitchDriver::OnResponse(const NodeStep& /*step*/, NodeId from,
                               const SwitchResponse& response) {
   if (!switch_ || response.request != switch_->request) return;
+  switch_->heard_us[from] = common_->now_us;
   if (response.evicts && switch_->operation.on) evicting_ = from;
   if (response.is_done) switch_->figures[from] = response.figure;
 }
@@ -90,7 +91,11 @@ Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSel
     if (asks && node == context_->self()) OnResponse(step, node, ask_self(request));
     if (asks && node != context_->self()) step.Request(node, request);
     if (switch_->figures.contains(node)) continue;
-    if (context_->liveness.IsAlive(node)) {
+    // One slow request marks a node as down, even if it answers all others.
+    const auto heard = switch_->heard_us.find(node);
+    const bool answers = heard != switch_->heard_us.end() &&
+                         common_->now_us < heard->second + context_->timeouts.ReplicaUs();
+    if (answers || context_->liveness.IsAlive(node)) {
       awaited = node;
     } else if (asked != SwitchStep::kLearn) {
       return NeedsMember(node);

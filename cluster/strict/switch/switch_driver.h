@@ -35,6 +35,7 @@ class SwitchDriver {
     std::deque<Stage> stages;
     uint64_t epoch = 0;
     int64_t since_us = 0;  // of the database's present mode
+    std::map<NodeId, int64_t> heard_us = {};
     // Of the first stage:
     uint64_t request = 0;
     int64_t ask_us = 0;

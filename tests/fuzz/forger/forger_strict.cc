@@ -39,7 +39,9 @@ void Forger::Fill(SerialResponse* m) {
         Small(Recovery::kAsks),
         Small<uint8_t>(255),
         Flag(),
-        Flag()};
+        Flag(),
+        Flag(),
+        Small(Remains::kNothing)};
 }
 
 void Forger::Fill(FeedRequest* m) {

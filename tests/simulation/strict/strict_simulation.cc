@@ -34,6 +34,7 @@ class StrictRun : public WorldObserver {
     TraceRecord(node, "drops", image);
   }
   void OnStep(int node, const CausalContext*) override {
+    RenewCopy(node);
     if (world_.node(node).counters().strict_mismatches == 0 || !IsWell()) return;
     requests_.Fail(fmt::format("a batch does not fit the copy of node {}", node + 1));
   }
@@ -43,6 +44,7 @@ class StrictRun : public WorldObserver {
   enum class Stage : uint8_t { kStrict, kBeforeOff, kLoose };
 
   bool IsWell() const { return !world_.broken() && !requests_.failure(); }
+  void RenewCopy(int node);
   void TraceRecord(int node, std::string_view verb, std::string_view image);
   void RunFor(int64_t us) { world_.RunUntil(world_.now_us() + us); }
   // Fails the run unless the obstacle goes in time. Returns IsWell().
@@ -74,6 +76,7 @@ class StrictRun : public WorldObserver {
   Nemesis nemesis_{&world_, plot_.lasting, plot_.world, random_.Next()};
   AimedFaults aimed_{&world_, &nemesis_, plot_.aimed, random_.Next()};
   Stage stage_ = Stage::kStrict;
+  std::map<int, std::pair<bool, bool>> modes_;  // by node: strict, and alone
   uint64_t first_loose_id_ = 0;
   std::vector<int64_t> offs_us_;  // when the operator has asked for OFF
   uint64_t command_id_ = 0;       // the operator's latest
@@ -86,6 +89,17 @@ class StrictRun : public WorldObserver {
 void StrictRun::OnNodeDown(int node) {
   requests_.OnNodeDown(node);
   if (restarts_nodes_) nemesis_.OnNodeDown(node);
+}
+
+// The manual forbids two kinds of old directories: one from before an OFF, and that of a ring of
+// one which has grown since. So the operator copies the disk again.
+void StrictRun::RenewCopy(int node) {
+  if (!world_.node(node).ready()) return;
+  const ClusterState& state = world_.node(node).state();
+  const std::pair now(state.IsStrict(kMainDb), state.members.size() == 1);
+  const auto before = std::exchange(modes_[node], now);
+  if (before.first <= now.first && before.second <= now.second) return;
+  world_.Call(world_.now_us(), [this, node] { world_.CopyDisk(node); });
 }
 
 void StrictRun::TraceRecord(int node, std::string_view verb, std::string_view image) {

@@ -227,7 +227,7 @@ struct Words {
     return fmt::format("db{} serial {} promised {} recovery {}{}{}", m.name.db, Of(m.serial),
                        Of(m.promise), static_cast<int>(m.recovery),
                        m.hears_home ? ", hears home" : "", m.is_unwilling ? ", unwilling" : "") +
-           (m.is_doubtful ? ", doubtful" : "") + (m.is_partial ? ", partial" : "");
+           (m.is_doubtful ? ", doubtful" : "") + (m.remains == Remains::kPart ? ", partial" : "");
   }
   std::string operator()(const FeedRequest& m) const {
     std::string text = fmt::format("db{} feed {} beat {} chosen {}", m.name.db, Of(m.ballot),

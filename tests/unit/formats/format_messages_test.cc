@@ -355,7 +355,7 @@ void CheckStrict(Frames* frames) {
   constexpr Serial kSerial{{0x1013, 0x1014, kNodeB}, 0x1015};
   frames->Check("SerialRequest", SerialRequest{kName, kEpoch, 0x1018, 0x1019, kHome, true});
   frames->Check("SerialResponse", SerialResponse{kName, kPlacement, 0x1018, 0x1019, kHome,
-      kSerial, 0x101a, Recovery::kAsks, 5, true, false});
+      kSerial, 0x101a, Recovery::kAsks, 5, true, false, true, Remains::kPart});
   frames->Check("FeedRequest", FeedRequest{kName, kEpoch, kHome, 0x101b, 0x101c, kSerial, 0x101d, 5,
       FeedRequest::Kind::kBatch, {kHome, 0x101e}, {kHome, 0x101f}, "batch"});
   frames->Check("FeedResponse", FeedResponse{kName, kPlacement, kHome, 0x101b, kSerial, 9, true});

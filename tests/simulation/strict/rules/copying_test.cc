@@ -160,5 +160,14 @@ TEST(StrictCopying, AKeyThatAllHaveLostDelaysNoLaterElection) {
   EXPECT_EQ(ring.Ask(2, {"get", "other"}), "v");
 }
 
+TEST(StrictCopying, AListingWaitsForAKeyWithADamagedHead) {
+  HandRing ring;
+  ASSERT_EQ(ring.Ask(0, {"set", "k", "v"}), "OK");
+  ring.disk(0).Flip(ring.node(0).Place({HandRing::kDb, "k"}), kRecordFlagsAt, 1);
+  ring.Await(ring.Submit(0, ScanOperation{.db = HandRing::kDb, .count = 10}));
+  EXPECT_FALSE(ring.disk(0).HasDamaged());
+  EXPECT_TRUE(ring.Has(0, "k"));
+}
+
 }  // namespace
 }  // namespace cartwheel::sim

@@ -70,5 +70,26 @@ TEST(StrictLanes, APopsReceiptStaysWhileItsPutBackIsOpen) {
   }
 }
 
+TEST(StrictLanes, TwoStartsFromOneCopyTakeTwoRuns) {
+  HandRing ring(4);
+  ring.CopyDisk(3);
+  for (int start = 0; start < 3; ++start) ring.Restart(3);
+  ASSERT_EQ(ring.Ask(3, {"set", "k", "first"}), "OK");
+  ring.Restart(3, Loss::kSinceCopy);
+  ring.Lose(&HandFrame::Is<CallsResponse>);
+  const uint64_t call = ring.Begin(3, {"set", "k", "second"});
+  ASSERT_TRUE(ring.RunUntil([&] { return !ring.lost().empty(); }));
+  const std::vector<HandFrame> refusal = ring.lost();
+  ring.LoseNothing();
+  ASSERT_EQ(ring.Await(call), "OK");
+  ring.Restart(3, Loss::kSinceCopy);
+  ring.Lose(&HandFrame::Is<CallsResponse>);
+  const uint64_t read = ring.Begin(3, {"get", "k"});
+  ASSERT_TRUE(ring.RunUntil([&] { return !ring.lost().empty(); }));
+  ring.LoseNothing();
+  ring.Deliver(refusal);
+  EXPECT_EQ(ring.Await(read), "second");
+}
+
 }  // namespace
 }  // namespace cartwheel::sim

@@ -67,5 +67,17 @@ TEST(StrictSwitch, OnKeepsAKeyWhoseDamageShowsAfterTheComparison) {
   EXPECT_EQ(ring.Ask(1, {"get", "k"}), "v");
 }
 
+TEST(StrictSwitch, ReplicasThatLosePowerBeforeTheFirstBatchNeedNoForce) {
+  HandRing ring;
+  ASSERT_EQ(ring.Ask(0, {"set", "k", "v"}), "OK");
+  ASSERT_TRUE(Switches(&ring, false));
+  ring.Lose(&HandFrame::Is<SerialRequest>);
+  ASSERT_TRUE(Switches(&ring, true));
+  ring.Restart(0, Loss::kTail);
+  ring.Restart(1, Loss::kTail);
+  ring.LoseNothing();
+  EXPECT_EQ(ring.Ask(2, {"get", "k"}), "v");
+}
+
 }  // namespace
 }  // namespace cartwheel::sim
