@@ -38,6 +38,8 @@ enum class Feature : uint32_t {
   kPollingConsumers = 2,    // an empty poll of a stream lists its consumer
   kBatches = 2,             // commands travel in batches, and collections' writes as edits
   kStrict = 2,              // a database may be strict
+  kOrigins = 2,             // copies of a value name their origin, and resets cut increments
+  kForkedStreams = 2,       // a stream's head notes that two sides have written it
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

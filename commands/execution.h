@@ -395,7 +395,7 @@ class Execution {
   // The live versions, to be written again with another expiry or a sum.
   Versions KeptVersions(Workspace::Entry* entry) const;
   bool EditChunks(Workspace::Entry* entry, const String& old, std::span<const StringEdit> edits,
-                  uint64_t length);
+                  uint64_t length, bool is_copy);
   void SetStringExpiry(Workspace::Entry* entry, int64_t expires_at_ms);
 
   const CommandRow& row_;

@@ -62,7 +62,10 @@ Versions Execution::KeptVersions(Workspace::Entry* entry) const {
   Versions versions;
   if (IsChunked(*entry)) {
     const std::optional<String> string = NewestOf(*entry);
-    if (string) versions.push_back({string->expires_at_ms, Joined(entry, *string)});
+    if (!string) return versions;
+    Sibling version = entry->object.siblings.front();
+    version.bytes = Joined(entry, *string);
+    versions.push_back(CopyOf(version));
     return versions;
   }
   if (!entry->changed && entry->cell != nullptr) {
@@ -129,9 +132,9 @@ std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
     const std::optional<String> string = NewestOf(*entry);
     if (string) values.push_back({Joined(entry, *string), string->expires_at_ms});
   } else {
-    for (const Sibling& sibling : entry->object.siblings) {
-      if (IsShown(entry->object, sibling, entry->view))
-        values.push_back({sibling.bytes, sibling.expires_at_ms});
+    for (const Sibling* const sibling : InShownOrder(entry->object)) {
+      if (IsShown(entry->object, *sibling, entry->view))
+        values.push_back({sibling->bytes, sibling->expires_at_ms});
     }
   }
   return values;
@@ -166,18 +169,18 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
   Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return;
   Versions versions = KeptVersions(entry);
-  const bool begins = versions.empty() && !entry->changed;
+  const bool begins = versions.empty();
   versions.resize(1);
   SiblingCopy& number = versions.front();
-  if (begins) {
+  if (begins) number.origin.from_nothing = true;
+  if (begins && !entry->changed) {
     number.counter = entry->cell != nullptr ? entry->cell->NewCounter(entry->view)
                                             : NewCounter(entry->object, entry->view);
   }
-  if (number.counter) number.added += amount.value_or(0);
-  if (!amount || !InRange(number.added) || !ParseAmount(sum)) {
-    number.counter = {};
-    number.added = 0;
-  }
+  number.added += amount.value_or(0);
+  number.counts = true;
+  number.stands_apart = false;
+  if (!amount || !InRange(number.added) || !ParseAmount(sum)) number = {number.expires_at_ms, {}};
   number.bytes = std::move(sum);
   PutVersions(key, std::move(versions));
 }
@@ -193,7 +196,7 @@ bool Execution::Edit(const KeyName& key, std::span<const StringEdit> edits, uint
   const bool is_little = std::max(written, length - old.size) <= kMostPatchBytes;
   if (is_little && length >= workspace_->chunks_from() && length <= UINT32_MAX &&
       !HasCollection(entry->object)) {
-    return EditChunks(entry, old, edits, length);
+    return EditChunks(entry, old, edits, length, false);
   }
   if (!AffordsCopy(length)) return false;
   std::string bytes;
@@ -211,7 +214,7 @@ bool Execution::Edit(const KeyName& key, std::span<const StringEdit> edits, uint
 }
 
 bool Execution::EditChunks(Workspace::Entry* entry, const String& old,
-                           std::span<const StringEdit> edits, uint64_t length) {
+                           std::span<const StringEdit> edits, uint64_t length, bool is_copy) {
   uint64_t written = length - (old.chunked != nullptr ? old.size : 0);
   for (const StringEdit& edit : edits) written += edit.bytes.size();
   if (!Affords(2 * written)) return false;
@@ -222,7 +225,7 @@ bool Execution::EditChunks(Workspace::Entry* entry, const String& old,
   const Bytes kept = entry->changed && old.size != 0 ? KeptVersions(entry).front().bytes : Bytes();
   const std::string_view plain = entry->changed ? kept.view() : old.plain;
   workspace_->Change(entry, {old.chunked != nullptr ? std::nullopt : std::optional(plain), edits,
-                             length, old.expires_at_ms});
+                             length, old.expires_at_ms, is_copy});
   return true;
 }
 
@@ -231,11 +234,12 @@ void Execution::SetStringExpiry(Workspace::Entry* entry, int64_t expires_at_ms) 
   constexpr size_t kTimesLarger = 32;
   String string = NewestOf(*entry).value_or(String());
   const bool is_lone = !entry->changed && entry->object.siblings.size() == 1 &&
-                       !HasCollection(entry->object) && string.size <= UINT32_MAX;
+                       !entry->object.siblings[0].IsCounted() && !HasCollection(entry->object) &&
+                       string.size <= UINT32_MAX;
   const uint64_t size = string.chunked != nullptr ? UINT32_MAX : string.size / kTimesLarger;
   if (is_lone && size >= workspace_->chunks_from()) {
     string.expires_at_ms = expires_at_ms;
-    EditChunks(entry, string, {}, string.size);
+    EditChunks(entry, string, {}, string.size, true);
     return;
   }
   Versions versions = KeptVersions(entry);

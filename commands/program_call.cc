@@ -274,7 +274,7 @@ uint64_t LiveVersion(const Object& object, const View& view) {
     const uint64_t dot[] = {sibling.dot.actor.node, sibling.dot.actor.birth, sibling.dot.counter};
     hash = Hash64({reinterpret_cast<const char*>(dot), sizeof(dot)}, hash + 1);
     // A number changes without a new newest version when another side's INCRs arrive.
-    if (sibling.counter) hash = Hash64(sibling.bytes, hash);
+    if (sibling.IsCounted()) hash = Hash64(sibling.bytes, hash);
   }
   if (HasCollection(object) && TypeOf(object, view) > KeyType::kNone) {
     // Only the context shows an element that came and went. A field expires without an event.

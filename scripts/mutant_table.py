@@ -2,6 +2,7 @@
 
 import pathlib
 
+from origin_mutants import ORIGIN_MUTANTS
 from strict_mutants import STRICT_MUTANTS
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -52,13 +53,13 @@ MUTANTS = [
      "if (!mine->context.Contains(sibling.dot)) mine->siblings.push_back",
      "mine->siblings.push_back", STORAGE),
     ("parts that one replica has added up are lost", "storage/object.cc",
-     " || PartsIn(*copy) > PartsIn(siblings[i])", "", STORAGE),
+     " || PartsIn(*copy) > PartsIn(*own)", "", STORAGE),
     ("a number that ended with a replaced sibling hashes as a live one", "storage/object.cc",
      "if (EndedWithoutExpiry(object, sibling))", "if (false)", STORAGE),
     ("an emptied side of a number counts no more", "storage/shown.cc",
-     "  Join(emptied, number);\n", "", STORAGE),
+     "  Join(own, version);\n", "", STORAGE),
     ("merge forgets to join the contexts", "storage/object.cc",
-     "  mine->context.Join(theirs.context);\n", "", STORAGE),
+     "  mine->context.Join(theirs->context);\n", "", STORAGE),
     ("the first read of a batch decides for all", BATCHES,
      "response.same[i] == 1", "response.same[0] == 1", SIMULATION),
     ("a batch counts a peer under a later placement", BATCHES,
@@ -296,10 +297,7 @@ MUTANTS = [
      "return CountOf(replicas, besides) >=", "return CountOf(replicas, besides) + 1U >=",
      SIMULATION),
     ("simulated: a home sees one side of a counter", "cluster/requests/rounds/round_runner.cc",
-     "    UniteCounters(&entry.object, entry.view);\n", "", SIMULATION),
-    ("simulated: an INCR is in no part", "cluster/replica/replica.cc",
-     "    if (by.versions[i].added != 0) next.siblings[i].counter->Add(dot, by.versions[i].added);\n",
-     "", SIMULATION),
+     "    UniteSiblings(&entry.object, entry.view);\n", "", SIMULATION),
     ("simulated: each INCR begins a part that has all before it", "storage/counter/counter.cc",
      "  CounterPart* own = LatestOf(dot.actor, &parts);\n",
      "  amount += SumOf(parts);\n  parts.clear();\n  CounterPart* own = nullptr;\n", SIMULATION),
@@ -491,6 +489,7 @@ MUTANTS = [
     ("a batch of SETs needs no W copies", "cluster/requests/writes/write_batches.cc",
      " && batch.write.Enough(batch.replicas))", ")", SIMULATION),
     *STRICT_MUTANTS,
+    *ORIGIN_MUTANTS,
 ]
 
 

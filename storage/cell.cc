@@ -7,12 +7,9 @@
 namespace cartwheel {
 namespace {
 
-// The kind's byte of a value with a counter (storage/object.h).
-constexpr uint8_t kCountedValue = 8;
-
-bool IsOneCounter(std::string_view bytes, size_t actors) {
+bool IsOneCounter(std::string_view bytes, size_t actors, bool has_cuts) {
   Reader in(bytes);
-  SkipCounter(&in, actors);
+  SkipCounter(&in, actors, has_cuts);
   return in.done();
 }
 
@@ -32,7 +29,19 @@ bool IsOneCounter(std::string_view bytes, size_t actors) {
   return true;
 }
 
-[[gnu::flatten]] bool Cell::Read(std::string_view encoded) {
+bool Cell::TakeOrigin() {
+  Reader in({sibling_.origin, sibling_.value.data()});
+  if (has_cuts()) origin_.operation = Reader(sibling_.counter).Fixed64();
+  return ReadOrigin(&in, actors(), sibling_.dot, hybrid_time(), has_cuts(), &origin_) &&
+         origin_.dot.counter <= HighestCounter(origin_.dot.actor);
+}
+
+[[gnu::flatten, gnu::noinline]] bool Cell::CheckLevel2() {
+  return (!has_cuts() || IsOneCounter(sibling_.counter, actor_count_, true)) &&
+         (!has_origin() || TakeOrigin());
+}
+
+[[gnu::flatten]] bool Cell::Skim(std::string_view encoded) {
   Reader in(encoded);
   if (!ReadActors(&in) || in.Byte() != 0 || in.Byte() != 1) return false;
   const size_t actor = in.Byte();
@@ -41,39 +50,61 @@ bool IsOneCounter(std::string_view bytes, size_t actors) {
   sibling_.time = in.Fixed64();
   sibling_.operation = in.Fixed64();
   sibling_.expires_at_ms = static_cast<int64_t>(in.Varint());
-  const uint8_t kind = in.Byte();
+  const uint8_t flags = in.Byte();
+  const uint8_t kind = flags % kSiblingHasOrigin;
   sibling_.kind = kind == static_cast<uint8_t>(Kind::kTombstone) ? Kind::kTombstone : Kind::kValue;
+  sibling_.flags = flags - kind;
+  sibling_.counter = {};
+  if (has_cuts()) sibling_.counter = LeapOverCuts(&in, actor_count_);
+  if (has_origin()) {
+    sibling_.origin = in.rest().data();
+    // The hash of a value that has ended without an expiry has more words.
+    if ((LeapOverOrigin(&in, has_cuts()) & kOriginIsOrphan) != 0 ||
+        (!has_value() && expires_at_ms() == 0)) {
+      return false;
+    }
+  }
   sibling_.value = in.Bytes();
-  sibling_.counter = in.rest();
+  if (flags == kSiblingCounts) sibling_.counter = in.rest();
   encoded_ = encoded;
-  const bool is_whole = kind == kCountedValue
-                            ? IsOneCounter(in.rest(), actor_count_)
+  const bool is_whole = flags == kSiblingCounts
+                            ? IsOneCounter(in.rest(), actor_count_, false)
                             : kind == static_cast<uint8_t>(sibling_.kind) && in.done();
   return is_whole && in.ok() && sibling_.dot.counter - 1 < actors_[actor].counter &&
          hybrid_time() <= kLatestTime && value().size() <= (has_value() ? kMostValueBytes : 0);
 }
 
 bool Cell::ReadChecked(std::string_view encoded) {
-  if (!Read(encoded)) return false;
+  if (!Skim(encoded) || (has_origin() && !TakeOrigin())) return false;
+  if (!has_counter() && !has_cuts()) return true;
+  Reader in(sibling_.counter);
+  Counter counter;
+  return ReadCounter(&in, actors(), has_cuts(), &counter) && in.done();
+}
+
+Boxed<Counter> Cell::DecodeCounter() const {
   Reader in(sibling_.counter);
   Boxed<Counter> counter;
-  return sibling_.counter.empty() || ReadCounter(&in, actors(), &counter);
+  if (!ReadCounter(&in, actors(), has_cuts(), &counter)) counter = {};
+  return counter;
 }
 
 SiblingCopy Cell::Copy() const {
   SiblingCopy copy{expires_at_ms(), value()};
-  if (!sibling_.counter.empty()) {
-    Reader in(sibling_.counter);
-    if (!ReadCounter(&in, actors(), &copy.counter)) copy.counter = {};
-  } else if (ParseAmount(value())) {
-    copy.counter = Counter{.base = operation()};
-  }
+  if (has_counter()) copy.counter = DecodeCounter();
+  copy.stands_apart = (sibling_.flags & kSiblingStandsApart) != 0;
+  copy.origin = has_origin() ? origin_
+                             : Origin{copy.counter ? copy.counter->base : operation(), sibling_.dot,
+                                      hybrid_time()};
+  if (!has_counter() && ParseAmount(value())) copy.counter = Counter{.base = copy.origin.operation};
   return copy;
 }
 
 Counter Cell::NewCounter(const View& view) const {
-  const bool has_ended = hybrid_time() >= view.flushed_before && expires_at_ms() > 0;
-  return {.base = has_ended ? static_cast<uint64_t>(expires_at_ms()) : view.flushed_before};
+  if (hybrid_time() < view.flushed_before) return {.base = view.flushed_before};
+  if (has_cuts() && expires_at_ms() == 0) return {.base = operation()};
+  return {.base =
+              expires_at_ms() > 0 ? static_cast<uint64_t>(expires_at_ms()) : view.flushed_before};
 }
 
 uint64_t Cell::VersionHash(const Position& position) const {
@@ -106,12 +137,16 @@ uint64_t Cell::VersionHash(const Position& position) const {
     }
   }
   actors_[index] = {dot.actor, dot.counter};
-  sibling_ = {dot, time, operation, 0, Kind::kTombstone, {}, {}};
+  sibling_ = {dot, time, operation, 0, Kind::kTombstone, 0, {}, {}};
   encoded_ = {};
   if (version == nullptr) return;
   sibling_.kind = Kind::kValue;
   sibling_.expires_at_ms = version->expires_at_ms;
   sibling_.value = version->bytes;
+  if (version->stands_apart) sibling_.flags = kSiblingStandsApart;
+  if (version->origin.dot.counter == 0) return;
+  sibling_.flags |= kSiblingHasOrigin;
+  origin_ = version->origin;
 }
 
 [[gnu::flatten]] void Cell::Encode(const Counter* counter, Writer* out) const {
@@ -127,9 +162,13 @@ uint64_t Cell::VersionHash(const Position& position) const {
   out->Fixed64(hybrid_time());
   out->Fixed64(operation());
   out->Varint(static_cast<uint64_t>(expires_at_ms()));
-  out->Byte(counter != nullptr ? kCountedValue : static_cast<uint8_t>(sibling_.kind));
+  const bool cuts = counter != nullptr && counter->has_cuts;
+  const uint8_t counts = cuts ? kSiblingHasCuts : counter != nullptr ? kSiblingCounts : 0;
+  out->Byte(static_cast<uint8_t>(sibling_.kind) | sibling_.flags | counts);
+  if (cuts) WriteCuts(*counter, actors(), out);
+  if (has_origin()) WriteOrigin(origin_, actors(), cuts, out);
   out->Bytes(value());
-  if (counter != nullptr) WriteCounter(*counter, actors(), out);
+  if (counts == kSiblingCounts) WriteCounter(*counter, actors(), out);
 }
 
 }  // namespace cartwheel

@@ -65,7 +65,7 @@ void DueTimes::Lower(const DueTimes& other) {
   for (const Sibling& sibling : object.siblings) {
     if (sibling.kind == Kind::kValue) NoteEnd(object.ExpiryOf(sibling), &times);
     may_go = may_go || sibling.kind == Kind::kTombstone;
-    last_ms = std::max(last_ms, LastEventOf(sibling.time, sibling.expires_at_ms));
+    last_ms = std::max(last_ms, LastEventOf(sibling.time, sibling.EndMs()));
   }
   if (may_go && !object.siblings.empty() && !object.elements) times[DueKind::kReaping] = last_ms;
   return times;

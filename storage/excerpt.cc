@@ -15,7 +15,8 @@ std::optional<LoneString> LoneString::Of(const RecordView& record) {
   string.record_ = record;
   const auto& siblings = string.outline_.siblings;
   if (record.CountPieces() == 0 || !DecodeOutline(record.outline, &string.outline_) ||
-      siblings.size() != 1 || siblings.front().kind != Kind::kValue || siblings.front().counter) {
+      siblings.size() != 1 || siblings.front().kind != Kind::kValue ||
+      siblings.front().IsCounted()) {
     return std::nullopt;
   }
   Object front = string.outline_;

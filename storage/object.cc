@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "storage/collection/chunks.h"
 #include "storage/collection/merge.h"
+#include "storage/orphans.h"
 
 namespace cartwheel {
 namespace {
@@ -90,6 +91,14 @@ void DropTwins(Object* mine, Object* theirs) {
   Drop(in_theirs, &theirs->siblings);
 }
 
+// Of two copies of a sibling, one may have added up its parts. The parts themselves win. One may
+// also have been marked as it ended together with others (DropDeadBytes).
+void TakeCounter(Sibling* copy, Sibling* own) {
+  if (own->origin && (!copy->has_cuts() || copy->base() != own->base())) return;
+  if (!own->counter || PartsIn(*copy) > PartsIn(*own)) own->counter = std::move(copy->counter);
+  if (copy->origin && !own->origin && own->has_cuts()) own->origin = own->OwnOrigin();
+}
+
 // Narrows `winner` to its surviving siblings. If its context covers the other's, that is the whole
 // merge. The other then has no survivor that `winner` lacks, so no sibling moves.
 void MergeCovered(Object* winner, Object* covered) {
@@ -109,9 +118,7 @@ void MergeCovered(Object* winner, Object* covered) {
       siblings[i].kind = copy->kind;
       siblings[i].bytes = copy->bytes;
     }
-    // One replica may have added up the parts of a counter. The parts themselves win.
-    if (!siblings[i].counter || PartsIn(*copy) > PartsIn(siblings[i]))
-      siblings[i].counter = std::move(copy->counter);
+    if (copy->counter) TakeCounter(copy, &siblings[i]);
     ++i;
   }
 }
@@ -119,7 +126,27 @@ void MergeCovered(Object* winner, Object* covered) {
 // A number was emptied because another of its siblings had expired, and that sibling has been
 // replaced. A replica that still holds the value cannot find this out by its clock.
 bool EndedWithoutExpiry(const Object& object, const Sibling& sibling) {
-  return sibling.kind == Kind::kTombstone && sibling.counter && object.ExpiryOf(sibling) == 0;
+  const bool was_value =
+      sibling.origin ? !sibling.is_orphan() : sibling.counter && !sibling.has_cuts();
+  return sibling.kind == Kind::kTombstone && was_value && object.ExpiryOf(sibling) == 0;
+}
+
+// MergeInto, for objects without elements, and without regard to origins.
+void MergeSiblings(Object* mine, Object* theirs) {
+  if (theirs->context.Covers(mine->context)) {
+    MergeCovered(theirs, mine);
+    *mine = std::move(*theirs);
+    return;
+  }
+  MergeCovered(mine, theirs);
+  DropTwins(mine, theirs);
+  const size_t before = mine->siblings.size();
+  for (Sibling& sibling : theirs->siblings) {
+    if (!mine->context.Contains(sibling.dot)) mine->siblings.push_back(std::move(sibling));
+  }
+  mine->context.Join(theirs->context);
+  if (mine->siblings.size() == before) return;
+  std::sort(mine->siblings.begin(), mine->siblings.end(), IsNewer);
 }
 
 }  // namespace
@@ -140,10 +167,15 @@ bool Object::Replaces(uint64_t operation) const {
 int64_t Object::ExpiryOf(const Sibling& sibling) const {
   int64_t expires_at_ms = sibling.expires_at_ms;
   if (siblings.size() == 1) return expires_at_ms;
+  bool persists = false;
+  bool is_counted = false;
   for (const Sibling& other : siblings) {
-    if (AreOneNumber(sibling, other)) expires_at_ms = std::max(expires_at_ms, other.expires_at_ms);
+    if (!AreOneVersion(sibling, other)) continue;
+    expires_at_ms = std::max(expires_at_ms, other.expires_at_ms);
+    persists = persists || (other.origin && other.kind == Kind::kValue && other.expires_at_ms == 0);
+    is_counted = is_counted || other.IsCounted();
   }
-  return expires_at_ms;
+  return persists && !is_counted ? 0 : expires_at_ms;
 }
 
 bool Object::IsLive(const Sibling& sibling, const View& view) const {
@@ -165,29 +197,21 @@ bool HoldsValue(const Object& object) {
 }
 
 const Sibling* Object::Newest(const View& view) const {
+  const Sibling* best = nullptr;
   for (const Sibling& sibling : siblings) {
-    if (IsLive(sibling, view)) return &sibling;
+    if (best != nullptr && sibling.OwnOrigin().Rank() <= best->OwnOrigin().Rank()) continue;
+    if (IsLive(sibling, view)) best = &sibling;
   }
-  return nullptr;
+  return best;
 }
 
 void MergeInto(Object* mine, Object&& theirs) {
   if (IsChunked(*mine) || IsChunked(theirs)) return MergeChunked(mine, std::move(theirs));
   if (mine->elements || theirs.elements) return MergeCollections(mine, std::move(theirs));
-  if (theirs.context.Covers(mine->context)) {
-    MergeCovered(&theirs, mine);
-    *mine = std::move(theirs);
-    return;
-  }
-  MergeCovered(mine, &theirs);
-  DropTwins(mine, &theirs);
-  const size_t before = mine->siblings.size();
-  for (Sibling& sibling : theirs.siblings) {
-    if (!mine->context.Contains(sibling.dot)) mine->siblings.push_back(std::move(sibling));
-  }
-  mine->context.Join(theirs.context);
-  if (mine->siblings.size() == before) return;
-  std::sort(mine->siblings.begin(), mine->siblings.end(), IsNewer);
+  const bool has_copies = HasCopies(*mine) || HasCopies(theirs);
+  if (has_copies) MarkOrphans(mine, &theirs);
+  MergeSiblings(mine, &theirs);
+  if (has_copies) EmptyOrphans(mine);
 }
 
 void UniteTwins(Object* object) {
@@ -248,6 +272,7 @@ void PutInto(Object* object, const CausalContext& given, Sibling sibling) {
         return true;
       });
   siblings.erase(dropped, siblings.end());
+  if (!siblings.empty()) MarkOrphans(given, object);
   if (object->elements) {
     // This same event ends the covered elements.
     Object ended{.context = given, .siblings = siblings};
@@ -260,6 +285,7 @@ void PutInto(Object* object, const CausalContext& given, Sibling sibling) {
   siblings.push_back(std::move(sibling));
   if (alone) return;
   std::sort(siblings.begin(), siblings.end(), IsNewer);
+  EmptyOrphans(object);
 }
 
 Object DeltaOf(const CausalContext& given, Sibling sibling) {
@@ -272,12 +298,19 @@ Object DeltaOf(const CausalContext& given, Sibling sibling) {
 
 bool DropDeadBytes(Object* object, const View& view) {
   bool dropped = false;
+  // Emptying one sibling of a version may change the expiry of the others.
+  absl::InlinedVector<Sibling*, 2> dead;
   for (Sibling& sibling : object->siblings) {
-    if (object->IsLive(sibling, view)) continue;
+    if (!object->IsLive(sibling, view)) dead.push_back(&sibling);
+  }
+  for (Sibling* const one : dead) {
+    Sibling& sibling = *one;
     dropped = dropped || sibling.kind != Kind::kTombstone || !sibling.bytes.empty();
-    // A plain write that ends with its number must be known as a number.
-    if (!sibling.counter && sibling.LiveAt(view))
-      sibling.counter = Counter{.base = sibling.operation};
+    // A plain write that ends with its copies must be known as one of them.
+    if (!sibling.origin && sibling.LiveAt(view)) {
+      if (!sibling.counter) sibling.counter = Counter{.base = sibling.operation};
+      if (sibling.has_cuts()) sibling.origin = sibling.OwnOrigin();
+    }
     // A node whose clock is behind must not show the emptied value as a live one.
     sibling.kind = Kind::kTombstone;
     sibling.bytes.clear();
@@ -292,8 +325,10 @@ Object WithoutBytes(const Object& object) {
   copy.siblings.reserve(object.siblings.size());
   for (const Sibling& sibling : object.siblings) {
     copy.siblings.push_back({sibling.dot, sibling.time, sibling.operation, sibling.expires_at_ms,
-                             sibling.kind, sibling.attempt, 0, Bytes(), sibling.replaces});
-    if (sibling.counter) copy.siblings.back().counter = Counter{.base = sibling.counter->base};
+                             sibling.kind, sibling.attempt, 0, Bytes(), sibling.replaces,
+                             sibling.counter, sibling.origin, sibling.stands_apart});
+    if (sibling.counter && !sibling.has_cuts())
+      copy.siblings.back().counter = Counter{.base = sibling.counter->base};
   }
   return copy;
 }
@@ -316,6 +351,7 @@ Object WithoutBytes(const Object& object) {
   }
   for (const Sibling& sibling : object.siblings) append(sibling.dot.actor, sibling.dot.counter);
   for (const Sibling& sibling : object.siblings) {
+    if (sibling.is_orphan()) add(sibling.operation);
     if (EndedWithoutExpiry(object, sibling)) append(sibling.dot.actor, sibling.dot.counter);
     if (sibling.attempt != 0) add(sibling.operation, sibling.attempt);
   }
@@ -330,6 +366,7 @@ Object WithoutBytes(const Object& object) {
   for (const Sibling& sibling : object.siblings) {
     size += sizeof(Sibling) + sibling.bytes.size();
     if (sibling.counter) size += sizeof(Counter) + PartsIn(sibling) * sizeof(CounterPart);
+    if (sibling.origin) size += sizeof(Origin);
   }
   if (object.elements) size += object.elements->ByteSize();
   return size;

@@ -20,6 +20,7 @@
 #include "storage/causal_context.h"
 #include "storage/collection/elements.h"
 #include "storage/counter/counter.h"
+#include "storage/origin.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -66,14 +67,30 @@ struct Sibling {
   // The retried siblings that this one replaced, directly or indirectly, the latest last. The
   // siblings of their earlier attempts count as replaced, too. The list is fixed with the dot.
   std::vector<Replaced> replaces = {};
-  // Set if INCR wrote the number, or if it got another expiry. Also set if the sibling ended
-  // together with such a number.
+  // The increments in this value, and from level 2 on those that it has replaced. Below that, it
+  // is also set if a number got another expiry, or if the sibling ended together with one.
   Boxed<Counter> counter = {};
+  // Set for a copy. Its counter then has cuts, and the origin's operation as its base.
+  Boxed<Origin> origin = {};
+  // A client has written the value beside others, with a context. So it takes none of their
+  // increments, and no part of their values.
+  bool stands_apart = false;
 
   size_t size() const { return chunked_bytes + bytes.size(); }
   // The base from which the number grew. A plain write is a base itself. Its operation names it,
   // because a retried write may have two dots.
-  uint64_t base() const { return counter ? counter->base : operation; }
+  uint64_t base() const {
+    if (counter) return counter->base;
+    return origin ? origin->operation : operation;
+  }
+  // What is no copy is its own origin.
+  Origin OwnOrigin() const { return origin ? *origin : Origin{base(), dot, time}; }
+  bool is_orphan() const { return origin && origin->is_orphan; }
+  bool has_cuts() const { return counter && counter->has_cuts; }
+  // Whether it is a number under the rules of counters. Such a value is short.
+  bool IsCounted() const { return counter && (!counter->has_cuts || counter->Counts()); }
+  // The expiry that its record must outlast.
+  int64_t EndMs() const { return is_orphan() && kind == Kind::kTombstone ? 0 : expires_at_ms; }
   // Whether the sibling is live on its own. Object::IsLive also considers the rest of its number.
   bool LiveAt(const View& view) const {
     return kind == Kind::kValue && (expires_at_ms == 0 || expires_at_ms > view.wall_ms) &&
@@ -90,9 +107,9 @@ struct Sibling {
   bool operator==(const Sibling&) const = default;
 };
 
-// Whether both siblings count from one base, so that clients see one number.
-inline bool AreOneNumber(const Sibling& a, const Sibling& b) {
-  return (a.counter || b.counter) && a.base() == b.base();
+// Whether both siblings build on one base, so that clients see one version.
+inline bool AreOneVersion(const Sibling& a, const Sibling& b) {
+  return (a.counter || b.counter || a.origin || b.origin) && a.base() == b.base();
 }
 
 struct Object {
@@ -107,14 +124,14 @@ struct Object {
   const Sibling* Find(uint64_t operation) const;
   // Whether a sibling replaces that operation.
   bool Replaces(uint64_t operation) const;
-  // When the sibling expires, 0: never. Siblings of one number expire together: an expiry beats
-  // none, and the later one wins. Otherwise an INCR that had missed the EXPIRE would stay for ever.
+  // When the sibling expires, 0: never. Siblings of one version expire together, at the latest
+  // time. A PERSIST beats that, except in a counter: there an INCR may have missed the EXPIRE.
   int64_t ExpiryOf(const Sibling& sibling) const;
   bool IsLive(const Sibling& sibling, const View& view) const;
   // The hybrid time of the latest version, also of a removed one; 0 if the object is empty.
   uint64_t LatestTime() const;
-  // The newest live sibling, or nullptr. If a number has several siblings, UniteCounters gives its
-  // value (storage/shown.h).
+  // The live sibling with the latest origin, or nullptr. Only after UniteSiblings does a number
+  // have all its increments (storage/shown.h).
   const Sibling* Newest(const View& view) const;
   bool operator==(const Object&) const = default;
 };
@@ -135,7 +152,8 @@ inline bool LacksTombstone(const Object& object) {
 
 // Joins the contexts. A sibling survives if both sides have it, or if the side that lacks it has
 // not seen its dot. One exception: an unseen sibling goes if a new sibling of the other side
-// replaced a later attempt of its operation. The merge is commutative and idempotent. It is
+// replaced a later attempt of its operation. A copy that survives its origin's replacement becomes
+// an orphan (storage/orphans.h). The merge is commutative and idempotent. It is
 // associative except for retried operations, which still converge.
 void MergeInto(Object* mine, Object&& theirs);
 inline void MergeInto(Object* mine, const Object& theirs) { MergeInto(mine, Object(theirs)); }
@@ -177,13 +195,13 @@ Object DeltaOf(const CausalContext& given, Sibling sibling);
 // and its expiry (storage/shown.h).
 bool DropDeadBytes(Object* object, const View& view);
 
-// A copy without any value bytes and parts, for listings.
+// A copy without any value bytes, for listings. Only counters with cuts keep their parts.
 Object WithoutBytes(const Object& object);
 
-// 64 bits over the position, the context, the siblings' dots and attempts, and a collection's hash.
-// It also covers which numbers have ended without an expiry that shows it. Equal versions have
-// equal hashes. Never 0, which stands for "nothing there". Merkle leaves add it up, and "same"
-// answers compare it.
+// 64 bits over the position, the context, the siblings' dots, attempts and orphans' marks, and a
+// collection's hash. It also covers which numbers have ended without an expiry that shows it. Equal
+// versions have equal hashes. Never 0, which stands for "nothing there". Merkle leaves add it up,
+// and "same" answers compare it.
 uint64_t VersionHash(const Position& position, const Object& object);
 
 // The rough size in memory and on the wire. Bounds use it.
@@ -194,17 +212,26 @@ size_t ByteSize(const Object& object);
 //              count { actor:varint first:varint more:varint }       actor: index into the first
 //              list; more: the run's last dot - first
 //   object  := context count { actor:varint counter:varint time:fixed64 operation:fixed64
-//                              expires_at_ms:varint kind:byte bytes
+//                              expires_at_ms:varint kind:byte
+//                              [length:byte counter when kind & 64] [origin when kind & 32] bytes
 //                              [attempt:byte when kind & 2] [replaces when kind & 4]
 //                              [counter when kind & 8] }
 //              [elements] (storage/collection/elements.h)
 //              kind & 16 exists from level 1 on: `bytes` is then only the length of a chunked value
+//              The flags from 32 on exist from level 2 on, and never beside 8. 128: it stands
+//              apart.
+//              `length` is that of the counter, or 0 if that is above 255.
+//   origin := flags:byte actor:varint counter:varint time:fixed64
+//             [operation:fixed64 unless kind & 64]    flags & 1: from nothing; flags & 2: an orphan
 //   replaces := count { operation:fixed64 attempt:byte }   of which no attempt is 0
 //   counter := base:fixed64 count { actor:varint [node:fixed64 birth:fixed64] first:varint
-//                                   more:varint whole:signed fraction:signed }
+//                                   more:varint whole:signed fraction:signed [cut when kind & 64] }
 //              The context may have forgotten a part's actor. Then `actor` is the length of the
 //              first list, and the actor itself follows. `more` is 0 where CounterPart::latest is,
 //              else latest - first + 1. The sum is whole + fraction / 10^17.
+//   cut := form:byte [distance:varint whole:signed fraction:signed when form & 2]
+//              form & 1: the part is cut whole; form & 2: at a rank that is `distance` lower;
+//              form & 4: it is a total
 //   signed := a varint with the sign in its lowest bit
 // Decoders accept only the encoders' form: sorted, nothing twice, every sibling's dot within the
 // context. They return kInvalid for all else. They never allocate much more than their input.
@@ -223,7 +250,10 @@ bool DecodeHead(std::string_view bytes, Object* object);
 // Whether `next` replaces all of an intact encoded object, and shares no sibling with it. Their
 // merge is then just `next`. Costs far less than decoding. For rare forms it always returns false.
 bool Supersedes(const Object& next, std::string_view bytes);
-void EncodeReplaces(const std::vector<Replaced>& replaces, std::string* out);
-bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces);
+//   replaced := [0 counter] [replaces]      the counter has cuts, and exists from level 2 on
+// `seen` has the increments that a write replaces. Without either, the bytes are empty.
+void EncodeReplaces(const std::vector<Replaced>& replaces, const Boxed<Counter>& seen,
+                    std::string* out);
+bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces, Boxed<Counter>* seen);
 
 }  // namespace cartwheel

@@ -12,6 +12,7 @@
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 #include "storage/object_outline.h"
+#include "storage/origin_coding.h"
 
 namespace cartwheel {
 namespace {
@@ -23,11 +24,7 @@ constexpr size_t kLargeObject = 64 << 10;
 constexpr size_t kLeastActorBytes = 17;
 constexpr size_t kLeastRunBytes = 3;
 constexpr size_t kLeastSiblingBytes = 21;
-// Flags in the byte of the kind.
-constexpr uint8_t kRetried = 2;
-constexpr uint8_t kReplaces = 4;
-constexpr uint8_t kCounts = 8;
-constexpr uint8_t kChunked = 16;
+constexpr uint8_t kOfLevel2 = kSiblingHasOrigin | kSiblingHasCuts | kSiblingStandsApart;
 
 using ActorList = absl::InlinedVector<CausalContext::Entry, 4>;
 
@@ -75,6 +72,16 @@ void WriteReplaces(const std::vector<Replaced>& replaces, Writer* out) {
   }
 }
 
+// Writes the byte of the kind with these flags, and all that follows it in front of the value.
+[[gnu::noinline]] void WriteLevel2(const Sibling& sibling, uint8_t flags, Actors actors,
+                                   Writer* out) {
+  out->Byte(flags | (sibling.origin ? kSiblingHasOrigin : 0) |
+            (sibling.has_cuts() ? kSiblingHasCuts : 0) |
+            (sibling.stands_apart ? kSiblingStandsApart : 0));
+  if (sibling.has_cuts()) WriteCuts(*sibling.counter, actors, out);
+  if (sibling.origin) WriteOrigin(*sibling.origin, actors, sibling.has_cuts(), out);
+}
+
 // With a rope, `text` is its tail.
 [[gnu::flatten, gnu::noinline]] void WriteObject(const Object& object, std::string* text,
                                                  Rope* rope) {
@@ -89,11 +96,17 @@ void WriteReplaces(const std::vector<Replaced>& replaces, Writer* out) {
     out.Fixed64(sibling.time);
     out.Fixed64(sibling.operation);
     out.Varint(static_cast<uint64_t>(sibling.expires_at_ms));
-    const uint8_t retried = sibling.attempt != 0 ? kRetried : 0;
-    const uint8_t replaces = sibling.replaces.empty() ? 0 : kReplaces;
-    const uint8_t counts = sibling.counter ? kCounts : 0;
-    const uint8_t chunked = sibling.chunked_bytes != 0 ? kChunked : 0;
-    out.Byte(static_cast<uint8_t>(sibling.kind) | retried | replaces | counts | chunked);
+    const uint8_t retried = sibling.attempt != 0 ? kSiblingRetried : 0;
+    const uint8_t replaces = sibling.replaces.empty() ? 0 : kSiblingReplaces;
+    const uint8_t counts = sibling.counter && !sibling.has_cuts() ? kSiblingCounts : 0;
+    const uint8_t chunked = sibling.chunked_bytes != 0 ? kSiblingChunked : 0;
+    const uint8_t flags =
+        static_cast<uint8_t>(sibling.kind) | retried | replaces | counts | chunked;
+    if (sibling.origin || sibling.has_cuts() || sibling.stands_apart) {
+      WriteLevel2(sibling, flags, actors, &out);
+    } else {
+      out.Byte(flags);
+    }
     out.Varint(sibling.size());
     if (rope != nullptr && sibling.bytes.is_large()) {
       out.Flush();
@@ -103,7 +116,7 @@ void WriteReplaces(const std::vector<Replaced>& replaces, Writer* out) {
     }
     if (sibling.attempt != 0) out.Byte(sibling.attempt);
     if (!sibling.replaces.empty()) WriteReplaces(sibling.replaces, &out);
-    if (sibling.counter) WriteCounter(*sibling.counter, actors, &out);
+    if (counts != 0) WriteCounter(*sibling.counter, actors, &out);
   }
   if (!object.elements) return;
   out.Flush();
@@ -179,7 +192,42 @@ bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
 [[gnu::noinline]] bool ReadChunkedBytes(Reader* reader, uint8_t kind, Sibling* sibling) {
   const uint64_t length = reader->Varint();
   sibling->chunked_bytes = static_cast<uint32_t>(length);
-  return length > 0 && length <= UINT32_MAX && (kind & ~(kRetried | kReplaces)) == kChunked;
+  return length > 0 && length <= UINT32_MAX &&
+         (kind & ~(kSiblingRetried | kSiblingReplaces)) == kSiblingChunked;
+}
+
+[[gnu::noinline]] bool ReadLevel2(Reader* reader, Actors actors, uint8_t flags, Sibling* sibling) {
+  const bool has_cuts = (flags & kSiblingHasCuts) != 0;
+  sibling->stands_apart = (flags & kSiblingStandsApart) != 0;
+  if (has_cuts) {
+    Reader cuts(LeapOverCuts(reader, actors.size()));
+    if (!ReadCounter(&cuts, actors, true, &sibling->counter) || !cuts.done()) return false;
+  }
+  if ((flags & kSiblingHasOrigin) != 0) {
+    sibling->origin = Origin{sibling->base()};
+    if (!ReadOrigin(reader, actors, sibling->dot, sibling->time, has_cuts, &*sibling->origin))
+      return false;
+  }
+  // An orphan has a value only for its increments. No number is chunked.
+  const bool is_value = (flags & static_cast<uint8_t>(Kind::kTombstone)) == 0;
+  if (sibling->IsCounted() ? (flags & kSiblingChunked) != 0 : is_value && sibling->is_orphan())
+    return false;
+  return (flags & kSiblingCounts) == 0 || (flags & kOfLevel2) == kSiblingStandsApart;
+}
+
+// Skips what ReadLevel2 reads. Returns the other flags, or nothing for an orphan.
+std::optional<uint8_t> SkipLevel2(Reader* reader, size_t actors) {
+  const uint8_t flags = reader->Byte();
+  const bool has_cuts = (flags & kSiblingHasCuts) != 0;
+  if (has_cuts) LeapOverCuts(reader, actors);
+  if ((flags & kSiblingHasOrigin) != 0 && (LeapOverOrigin(reader, has_cuts) & kOriginIsOrphan) != 0)
+    return std::nullopt;
+  return flags & ~kOfLevel2;
+}
+
+bool IsInContext(const CausalContext& context, const Sibling& sibling) {
+  return context.Contains(sibling.dot) &&
+         (!sibling.origin || context.Contains(sibling.origin->dot));
 }
 
 // Without a source the sibling gets no bytes.
@@ -190,21 +238,24 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
   sibling->time = reader->Fixed64();
   sibling->operation = reader->Fixed64();
   sibling->expires_at_ms = static_cast<int64_t>(reader->Varint());
-  const uint8_t kind = reader->Byte();
-  const std::string_view bytes = (kind & kChunked) == 0 ? reader->Bytes() : std::string_view();
-  if ((kind & kChunked) != 0 && !ReadChunkedBytes(reader, kind, sibling)) return false;
-  const uint8_t kind_alone =
-      kind & static_cast<uint8_t>(~(kRetried | kReplaces | kCounts | kChunked));
+  const uint8_t flags = reader->Byte();
+  if ((flags & kOfLevel2) != 0 && !ReadLevel2(reader, actors, flags, sibling)) return false;
+  const uint8_t kind = flags & ~kOfLevel2;
+  const std::string_view bytes =
+      (kind & kSiblingChunked) == 0 ? reader->Bytes() : std::string_view();
+  if ((kind & kSiblingChunked) != 0 && !ReadChunkedBytes(reader, kind, sibling)) return false;
+  const uint8_t kind_alone = kind & static_cast<uint8_t>(~(kSiblingRetried | kSiblingReplaces |
+                                                           kSiblingCounts | kSiblingChunked));
   if (sibling->time > kLatestTime) return false;
   if (!reader->ok() || kind_alone > static_cast<uint8_t>(Kind::kTombstone)) return false;
   sibling->kind = static_cast<Kind>(kind_alone);
   if (source != nullptr) sibling->bytes = source->Keep(bytes);
-  if ((kind & kRetried) != 0) {
+  if ((kind & kSiblingRetried) != 0) {
     sibling->attempt = reader->Byte();
     if (sibling->attempt == 0) return false;
   }
-  if ((kind & kReplaces) != 0 && !ReadReplaces(reader, &sibling->replaces)) return false;
-  return (kind & kCounts) == 0 || ReadCounter(reader, actors, &sibling->counter);
+  if ((kind & kSiblingReplaces) != 0 && !ReadReplaces(reader, &sibling->replaces)) return false;
+  return (kind & kSiblingCounts) == 0 || ReadCounter(reader, actors, false, &sibling->counter);
 }
 
 // Whether the siblings are in order and inside the context, with no dot twice.
@@ -212,7 +263,7 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
   const auto& siblings = object.siblings;
   std::vector<Dot> dots;
   for (size_t i = 0; i < siblings.size(); ++i) {
-    if (!object.context.Contains(siblings[i].dot) || siblings[i].chunked_bytes != 0) return false;
+    if (!IsInContext(object.context, siblings[i]) || siblings[i].chunked_bytes != 0) return false;
     if (i > 0 && !siblings[i - 1].NewerThan(siblings[i])) return false;
     dots.push_back(siblings[i].dot);
   }
@@ -247,14 +298,21 @@ void EncodeObject(const Object& object, std::string* out) {
 
 void EncodeObject(const Object& object, Rope* out) { WriteObject(object, out->tail(), out); }
 
-void EncodeReplaces(const std::vector<Replaced>& replaces, std::string* out) {
+void EncodeReplaces(const std::vector<Replaced>& replaces, const Boxed<Counter>& seen,
+                    std::string* out) {
   Writer writer(out);
-  WriteReplaces(replaces, &writer);
+  if (seen) {
+    writer.Byte(0);
+    WriteCounter(*seen, {}, &writer);
+  }
+  if (!replaces.empty()) WriteReplaces(replaces, &writer);
 }
 
-bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces) {
-  Reader reader(bytes);
-  return ReadReplaces(&reader, replaces) && reader.done();
+bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces, Boxed<Counter>* seen) {
+  const bool has_seen = bytes.starts_with('\0');
+  Reader reader(bytes.substr(has_seen ? 1 : 0));
+  if (has_seen && !ReadCounter(&reader, {}, true, seen)) return false;
+  return reader.done() || (ReadReplaces(&reader, replaces) && reader.done());
 }
 
 namespace {
@@ -296,7 +354,7 @@ enum class Form : uint8_t { kUnchecked, kIntact, kHead };
   const bool has_elements = !reader.done() || (form != Form::kHead && IsChunked(*object));
   if (has_elements && !ReadElements(&reader, form, object)) return false;
   if (!reader.done()) return false;
-  return *count == 1 ? object->context.Contains(object->siblings[0].dot) : AreSiblings(*object);
+  return *count == 1 ? IsInContext(object->context, object->siblings[0]) : AreSiblings(*object);
 }
 
 }  // namespace
@@ -335,13 +393,13 @@ bool GlanceAt(std::string_view bytes, size_t most_context, Glance* glance) {
     glance->time = reader.Fixed64();
     reader.Fixed64();
     glance->expires_at_ms = static_cast<int64_t>(reader.Varint());
-    const uint8_t flags = reader.Byte();
+    const uint8_t flags = SkipLevel2(&reader, actors).value_or(UINT8_MAX);
     const uint64_t length = reader.Varint();
-    if (flags != kChunked) reader.Raw(length);
-    const uint8_t kind = flags != kChunked ? flags : 0;
-    if ((kind & ~kCounts) > static_cast<int>(Kind::kTombstone)) return false;
-    glance->kind = static_cast<Kind>(kind & ~kCounts);
-    if ((kind & kCounts) != 0) SkipCounter(&reader, actors);
+    if (flags != kSiblingChunked) reader.Raw(length);
+    const uint8_t kind = flags != kSiblingChunked ? flags : 0;
+    if ((kind & ~kSiblingCounts) > static_cast<int>(Kind::kTombstone)) return false;
+    glance->kind = static_cast<Kind>(kind & ~kSiblingCounts);
+    if ((kind & kSiblingCounts) != 0) SkipCounter(&reader, actors, false);
   }
   glance->elements = reader.rest();
   return reader.ok();
@@ -366,10 +424,10 @@ bool Supersedes(const Object& next, std::string_view bytes) {
   reader.Fixed64();
   reader.Fixed64();
   reader.Varint();
-  const uint8_t kind = reader.Byte();
+  const uint8_t kind = SkipLevel2(&reader, actors).value_or(UINT8_MAX);
   reader.Bytes();
-  if ((kind & (kRetried | kReplaces | kChunked)) != 0) return false;
-  if ((kind & kCounts) != 0) SkipCounter(&reader, actors);
+  if ((kind & (kSiblingRetried | kSiblingReplaces | kSiblingChunked)) != 0) return false;
+  if ((kind & kSiblingCounts) != 0) SkipCounter(&reader, actors, false);
   return reader.done();
 }
 

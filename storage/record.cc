@@ -33,7 +33,7 @@ size_t StringBytes(const Object& object) {
 std::string OutlineOf(const Object& object) {
   Object outline = WithoutBytes(object);
   for (size_t i = 0; i < object.siblings.size(); ++i) {
-    if (object.siblings[i].counter) outline.siblings[i] = object.siblings[i];
+    if (object.siblings[i].IsCounted()) outline.siblings[i] = object.siblings[i];
   }
   std::string bytes;
   EncodeObject(outline, &bytes);

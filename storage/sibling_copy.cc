@@ -17,11 +17,19 @@ tl::unexpected<Status> Malformed() {
 
 }  // namespace
 
+SiblingCopy CopyOf(const Sibling& version) {
+  SiblingCopy copy{version.expires_at_ms, version.bytes, CounterOf(version)};
+  copy.stands_apart = version.stands_apart;
+  copy.origin = version.OwnOrigin();
+  // The next merge would make an orphan of a copy with that dot.
+  if (std::exchange(copy.origin.is_orphan, false)) copy.origin.dot = {};
+  return copy;
+}
+
 std::vector<SiblingCopy> CopiesOf(const Object& object, const View& view) {
   std::vector<SiblingCopy> copies;
-  for (const Sibling& sibling : object.siblings) {
-    if (!IsShown(object, sibling, view)) continue;
-    copies.push_back({sibling.expires_at_ms, sibling.bytes, CounterOf(sibling)});
+  for (const Sibling* const sibling : InShownOrder(object)) {
+    if (IsShown(object, *sibling, view)) copies.push_back(CopyOf(*sibling));
   }
   return copies;
 }

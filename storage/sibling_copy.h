@@ -27,12 +27,24 @@ struct SiblingCopy {
   // added since. Encoded copies have neither, so a number begins anew at its destination.
   Boxed<Counter> counter = {};
   Amount added = 0;
+  bool counts = false;  // an INCR has run, even if all have added nothing
+  // These two also stay with the key. An origin without a dot is the new version itself.
+  bool stands_apart = false;
+  Origin origin = {};
 
+  // Whether it is a new value, and no more.
+  bool IsPlain() const { return !counts && !counter && origin.time == 0; }
+  // Whether it is an INCR of a copy with cuts, which changes nothing but its part.
+  bool GoesOnCounting() const {
+    return counts && counter && counter->has_cuts && origin.dot.counter != 0;
+  }
   bool LiveAt(int64_t wall_ms) const { return expires_at_ms == 0 || expires_at_ms > wall_ms; }
   bool operator==(const SiblingCopy&) const = default;
 };
 
-// The live versions of an object as clients see them, twins as one; newest first.
+// A live version, to be written again under its key. It gets no bytes of a chunked string.
+SiblingCopy CopyOf(const Sibling& version);
+// The live versions of a united object as clients see them, twins as one; newest first.
 std::vector<SiblingCopy> CopiesOf(const Object& object, const View& view);
 
 Rope EncodeCopies(std::span<const SiblingCopy> copies);

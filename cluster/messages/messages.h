@@ -122,7 +122,7 @@ struct MintRequest {
   Stamp stamp;
   std::string_view key;
   std::string_view context;   // encoded
-  std::string_view replaces;  // the retried siblings in the context, encoded; or empty
+  std::string_view replaces;  // the retried siblings and the increments in the context
   std::string_view bytes = {};
   uint16_t slot = 0;
 

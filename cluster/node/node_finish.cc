@@ -37,6 +37,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.options.programs.scripts->set_level(state.level);
   context.replica.set_standing_clocks(StandingClocks(state.imports));
   context.replica.AllowPages(state.Has(Feature::kPages));
+  context.replica.set_keeps_origins(state.Has(Feature::kOrigins));
   context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
   context.liveness.SetMembers(state.members, step.now.mono_us);
   strict.OnState(step);

@@ -12,13 +12,14 @@ namespace {
 
 bool AllDead(const Object& object, const View& view) { return object.Newest(view) == nullptr; }
 
-// Returns the context with only the siblings' actors.
+// Returns the context with only the actors of the siblings and their origins.
 CausalContext PrunedContext(const Object& object) {
   absl::InlinedVector<CausalContext::Entry, 1> entries;
   std::vector<DotRun> cloud;
   const auto is_of = [&](const Actor& actor) {
-    return std::any_of(object.siblings.begin(), object.siblings.end(),
-                       [&](const Sibling& sibling) { return sibling.dot.actor == actor; });
+    return std::any_of(object.siblings.begin(), object.siblings.end(), [&](const Sibling& sibling) {
+      return sibling.dot.actor == actor || sibling.OwnOrigin().dot.actor == actor;
+    });
   };
   for (const CausalContext::Entry& entry : object.context.vector()) {
     if (is_of(entry.actor)) entries.push_back(entry);
@@ -52,7 +53,9 @@ bool PruneContext(Object* object) {
   if (!CanBePruned(*object)) return false;
   object->context = PrunedContext(*object);
   if (object->siblings.size() == 1 && object->siblings[0].counter) {
-    object->siblings[0].counter->AddUp();
+    Sibling& only = object->siblings[0];
+    only.counter->AddUp();
+    if (only.has_cuts() && only.counter->parts.empty()) only.counter = {};
   }
   return true;
 }
@@ -89,7 +92,7 @@ bool Reaper::MayGo(const Now& now, uint32_t db, const Object& object) const {
   if (object.siblings.empty() || object.elements) return false;
   for (const Sibling& sibling : object.siblings) {
     if (HybridClock::ToWall(sibling.time) > before_ms) return false;
-    if (sibling.expires_at_ms > before_ms) return false;
+    if (sibling.EndMs() > before_ms) return false;
   }
   return AllDead(object, view) || CanBePruned(object);
 }

@@ -8,6 +8,8 @@
 #include "storage/collection/events.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/merge.h"
+#include "storage/shown.h"
+#include "storage/successor.h"
 
 namespace cartwheel {
 namespace {
@@ -64,14 +66,23 @@ Dot Replica::FirstDot(const Object& object, uint64_t mark, int64_t wall_ms) {
 
 // An object that was already past the bounds may be written as long as it does not grow.
 bool Replica::PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const {
-  if (next.siblings.size() > std::max<size_t>(limits_.siblings_max, siblings_before)) return true;
+  if (CountVersions(next) > std::max<size_t>(limits_.siblings_max, siblings_before)) return true;
   return ByteSize(next) > std::max<size_t>(limits_.object_max_bytes, bytes_before);
 }
 
 void Replica::NoteMany(const KeyRef& key, const Object& next) {
-  if (next.siblings.size() <= limits_.siblings_warn) return;
+  if (next.siblings.size() <= limits_.siblings_warn || CountVersions(next) <= limits_.siblings_warn)
+    return;
   ++counters_->siblings_past_warn;
-  many_siblings_ = {std::string(key.bytes), next.siblings.size()};
+  many_siblings_ = {std::string(key.bytes), CountVersions(next)};
+}
+
+bool Replica::KeepsOriginsOver(const Object& object) const {
+  return KeepsOrigins() || HasLevel2Form(object);
+}
+
+Boxed<Counter> Replica::CutsOver(const Object& object) const {
+  return KeepsOriginsOver(object) ? CutsOf(object, object.context) : Boxed<Counter>();
 }
 
 Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View& view) {
@@ -127,13 +138,18 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   sibling.attempt = version.attempt;
   sibling.replaces = std::move(version.replaces);
   sibling.bytes = std::move(version.bytes);
+  KeepCuts(version.cuts, &sibling);
+  if (KeepsOriginsOver(current.object)) {
+    KeepCuts(CutsOf(current.object, version.context), &sibling);
+    sibling.stands_apart = !version.plain;
+  }
 
   Minted minted;
   minted.fresh = !IsAlive(current.object, view);
   if (minted.fresh) minted.expired_at_ms = ExpiredAt(current.object, view);
   const size_t bytes_before = BytesOf(current);
   Object next = std::move(current.object);
-  const size_t siblings_before = next.siblings.size();
+  const size_t siblings_before = CountVersions(next);
   if (version.plain) {
     // A plain write covers all siblings here, so its delta is the whole new object.
     if (!TryPutInto(&next, version.context, std::move(sibling))) return LostPage();
@@ -163,6 +179,10 @@ Result<Minted> Replica::MintKept(const KeyRef& key, std::span<const NodeId> node
     StoredVersion kept;
     if (auto done = LoadKept(key, nodes, &kept); !done) return tl::unexpected(done.error());
     version.context.Join(kept.object.context);
+    if (Boxed<Counter> cuts = CutsOver(kept.object)) {
+      if (version.cuts) cuts->Join(version.cuts->parts);
+      version.cuts = std::move(cuts);
+    }
     for (const Replaced& replaced : ReplacedWith(kept.object)) {
       NoteReplaced(replaced, &version.replaces);
     }
@@ -199,6 +219,14 @@ VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
   const std::vector<Replaced> replaces = ReplacedWith(current.object);
   const bool deletes = by.versions.empty();
   if (deletes) by.versions.emplace_back();
+  const bool has_origins = KeepsOriginsOver(current.object);
+  const Boxed<Counter> cuts = CutsOver(current.object);
+  if (has_origins && by.versions.size() > 1) KeepOneNumber(by.versions);
+  // The cuts go with the number, or else with the first version.
+  const auto number = std::ranges::find_if(by.versions, [](const SiblingCopy& version) {
+    return version.counter && !version.counter->parts.empty();
+  });
+  const SiblingCopy* const keeper = number != by.versions.end() ? &*number : by.versions.data();
 
   Minted minted;
   minted.fresh = !IsAlive(current.object, view);
@@ -209,16 +237,20 @@ VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
   next.siblings.resize(by.versions.size());
   for (size_t i = by.versions.size(); i-- > 0; ++dot.counter) {
     next.context.Add(dot);
+    SiblingCopy& version = by.versions[i];
+    Complete({dot, by.time, by.operation + i, has_origins},
+             cuts && &version == keeper ? &*cuts : nullptr, &version);
     next.siblings[i] = {.dot = dot,
                         .time = by.time,
                         .operation = by.operation + i,
-                        .expires_at_ms = by.versions[i].expires_at_ms,
+                        .expires_at_ms = version.expires_at_ms,
                         .kind = deletes ? Kind::kTombstone : Kind::kValue,
                         .attempt = 0,
-                        .bytes = std::move(by.versions[i].bytes),
+                        .bytes = std::move(version.bytes),
                         .replaces = replaces,
-                        .counter = std::move(by.versions[i].counter)};
-    if (by.versions[i].added != 0) next.siblings[i].counter->Add(dot, by.versions[i].added);
+                        .counter = std::move(version.counter),
+                        .stands_apart = version.stands_apart};
+    if (version.origin.dot.counter != 0) next.siblings[i].origin = version.origin;
   }
   CoverReplaced(std::move(seen), by.time, &next);
   NoteMany(key, next);

@@ -202,6 +202,10 @@ class Replica {
   std::vector<Salvaged> TakeSalvaged() { return std::exchange(salvages_, {}); }
 
   // --- new versions (replica.cc, replica_merge.cc)
+  // Whether the ring's level allows origins and cuts (storage/successor.h).
+  void set_keeps_origins(bool keeps) { keeps_origins_ = keeps; }
+  // The increments that a write over all of the object replaces, if the ring keeps cuts.
+  Boxed<Counter> CutsOver(const Object& object) const;
   // Applies a write here under a new dot. If this node has minted the operation before, returns its
   // delta again. If the write has since been replaced, returns the replacing version and leaves
   // `version` unchanged. After kTooMany, kFull, kCollision or kCollection, nothing is written.
@@ -399,6 +403,9 @@ class Replica {
   static tl::unexpected<Status> LostPage() {
     return Error(ErrorCode::kIo, "a page of this node's copy of the key is damaged");
   }
+  // A cache merges no versions.
+  bool KeepsOrigins() const { return keeps_origins_ && !is_cache(); }
+  bool KeepsOriginsOver(const Object& object) const;
   Dot NextDot(const Object& current, const CausalContext& given, int64_t wall_ms, uint64_t* mark);
   // Returns the head of the record that `current` will replace.
   VersionHead Before(const KeyRef& key, StoredVersion* current);
@@ -425,6 +432,7 @@ class Replica {
   Eviction* eviction_;
   PageCache* page_cache_ = nullptr;  // while pages are allowed
   bool opens_hints_ = false;
+  bool keeps_origins_ = false;
   bool is_alone_ = false;
   std::vector<Salvaged> salvages_;
   HybridClock* clock_;

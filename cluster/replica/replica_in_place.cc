@@ -6,6 +6,7 @@
 #include "cluster/replica/snapshot.h"
 #include "storage/collection/edit.h"
 #include "storage/collection/liveness.h"
+#include "storage/successor.h"
 
 namespace cartwheel {
 
@@ -109,8 +110,14 @@ void Replica::BeginCell(const KeyRef& key, const Cell& cell, uint64_t hash, uint
   const Actor actor{self_, taken->mark};
   const Dot dot{actor, cell.HighestCounter(actor) + 1};
   SiblingCopy* const version = write.version;
-  Counter* const counter = version != nullptr && version->counter ? &*version->counter : nullptr;
-  if (counter != nullptr && version->added != 0) counter->Add(dot, version->added);
+  Boxed<Counter> of_tombstone;
+  if (version != nullptr && version->GoesOnCounting()) {
+    version->counter->Add(dot, version->added);
+  } else if (cell.has_counter() || (version != nullptr && !version->IsPlain())) {
+    of_tombstone = CompleteOver(cell, {dot, write.time, write.operation, KeepsOrigins()}, version);
+  }
+  const Boxed<Counter>& kept = version != nullptr ? version->counter : of_tombstone;
+  const Counter* const counter = kept ? &*kept : nullptr;
   cell.Replace(dot, write.time, write.operation, version);
   const uint64_t hash = cell.VersionHash(key.position);
   BeginCell(key, cell, hash, taken->mark);
@@ -141,7 +148,7 @@ std::optional<StoredBytes> Replica::MintCell(const KeyRef& key, uint64_t operati
   const auto record = Find(key, &taken_.head, kLargeObjectBytes, &open);
   if (!record || open != nullptr || taken_.head.record_bytes >= kLargeObjectBytes) return false;
   taken_.mark = *record ? (*record)->mark : 0;
-  if (*record) return taken_.cell.Read((*record)->object);
+  if (*record) return taken_.cell.Skim((*record)->object);
   taken_.cell.Clear();
   return true;
 }

@@ -56,6 +56,8 @@ struct NewVersion {
   Kind kind = Kind::kValue;
   int64_t expires_at_ms = 0;
   Bytes bytes;
+  // The increments in `context`, as cuts. This copy may lack them.
+  Boxed<Counter> cuts = {};
 
   // An asked node gave no answer, and may have minted the write.
   void NoteUnanswered() { attempt = std::max(attempt, static_cast<uint8_t>(attempt + 1)); }
@@ -68,6 +70,7 @@ struct NewVersion {
     kind = Kind::kValue;
     expires_at_ms = 0;
     bytes.clear();
+    cuts = {};
   }
 };
 

@@ -157,8 +157,9 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
   }
   if (late) ++context_->counters.mints_too_late;
   std::vector<Replaced> replaces;
-  const bool understood = given && request.operation != 0 &&
-                          (request.replaces.empty() || DecodeReplaces(request.replaces, &replaces));
+  Boxed<Counter> cuts;
+  const bool understood =
+      given && request.operation != 0 && DecodeReplaces(request.replaces, &replaces, &cuts);
   if (!understood) ++context_->counters.messages_bad;
   if (late || !understood) {
     step.Respond(from, response);
@@ -186,7 +187,8 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
                      .plain = request.plain,
                      .kind = request.kind,
                      .expires_at_ms = request.expires_at_ms,
-                     .bytes = step.source.Keep(request.bytes)};
+                     .bytes = step.source.Keep(request.bytes),
+                     .cuts = std::move(cuts)};
   auto minted = context_->local_writes.Mint(key, std::move(version), step.now);
   if (!minted) {
     response.status = MintStatusOf(minted.error());

@@ -174,7 +174,7 @@ std::optional<uint64_t> ReplicaService::Merge(const NodeStep& step, std::span<Wr
     }
     if (!merge_edits()) return std::nullopt;
     auto* const object = std::get_if<Boxed<Object>>(&write.decoded);
-    CHECK(object != nullptr || cell_.Read(write.encoded));
+    CHECK(object != nullptr || cell_.Skim(write.encoded));
     const Result<VersionHead> merged =
         object != nullptr ? local.Merge(write.key, std::move(**object), step.now, write.encoded)
                           : local.Merge(write.key, cell_, step.now);

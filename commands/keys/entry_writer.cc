@@ -13,7 +13,7 @@ constexpr size_t kEntryPieceBytes = 64 << 10;
 }  // namespace
 
 void EntryWriter::WriteKey(const KeyName& key, Object* object, const View& view, SpendWork spend) {
-  UniteCounters(object, view);
+  UniteSiblings(object, view);
   const KeyType type = TypeOf(*object, view);
   if (type == KeyType::kNone) return;
   if (db_ != key.db) {
@@ -53,8 +53,9 @@ void EntryWriter::WriteHead(uint8_t type, std::string_view key, int64_t expires_
 void EntryWriter::WriteString(std::string_view key, Object* object, const View& view,
                               SpendWork spend) {
   const Sibling& newest = *object->Newest(view);
-  for (size_t i = object->siblings.size(); i-- > 0;) {
-    const Sibling& sibling = object->siblings[i];
+  const auto order = InShownOrder(*object);
+  for (size_t i = order.size(); i-- > 0;) {
+    const Sibling& sibling = *order[i];
     if (&sibling == &newest || !IsShown(*object, sibling, view)) continue;
     out_.Type(kRdbAux);
     out_.String(kRdbSiblingAux);

@@ -50,11 +50,11 @@ class CountersTest(PartitionTest):
         # A copy is a number of its own.
         self.expect(b"6", "GET", "{c}from")
         self.expect(b"6", "GET", "{c}to")
-        self.expect(b"6", "GET", "{r}from")
+        self.expect(b"1", "GET", "{r}from")
         self.expect(b"5", "GET", "{r}to")
-        # A plain write is a version of its own.
-        self.expect_versions([b"100", b"6"], "set")
-        self.expect_versions([b"50", b"6"], "appended")
+        # A new number gets the increments that its writer has not seen.
+        self.expect_versions([b"101"], "set")
+        self.expect_versions([b"51"], "appended")
         # The DYN. commands show one version, too. Its context covers all stored writes.
         self.expect_versions([b"25"], "n")
         context = there.call("DYN.GET", "n")[0]

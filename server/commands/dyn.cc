@@ -16,6 +16,7 @@
 #include "server/execution/replies.h"
 #include "storage/collection/liveness.h"
 #include "storage/context_token.h"
+#include "storage/shown.h"
 
 namespace cartwheel {
 namespace {
@@ -65,8 +66,8 @@ void ReplySiblingValues(Call& call, Answer& answer) {
   reply.Array(2);
   reply.Bulk(TokenOf(call, PositionIn(call, call.scratch), read->object.context));
   reply.Array(static_cast<size_t>(std::count_if(siblings.begin(), siblings.end(), live)));
-  for (const Sibling& sibling : siblings) {
-    if (live(sibling)) reply.Bulk(sibling.bytes);
+  for (const Sibling* const sibling : InShownOrder(read->object)) {
+    if (live(*sibling)) reply.Bulk(sibling->bytes);
   }
 }
 
@@ -143,7 +144,7 @@ void ReplySiblings(Call& call, Answer& answer) {
   const View view = call.server().node->ViewOf(call.db(), call.now());
   ReplyWriter reply = call.Reply();
   reply.Array(read->object.siblings.size());
-  for (const Sibling& sibling : read->object.siblings) WriteSibling(&reply, sibling, view);
+  for (const Sibling* const one : InShownOrder(read->object)) WriteSibling(&reply, *one, view);
 }
 
 void WriteReplica(ReplyWriter* reply, const ReplicaAnswer& replica, const std::string& token) {

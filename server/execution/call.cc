@@ -102,7 +102,7 @@ void Call::KeepJoined(Answer&& answer) {
       Object heads = WithoutBytes(read->object);
       // LiveVersion tells the versions of a number apart by their values.
       for (size_t i = 0; i < heads.siblings.size(); ++i) {
-        if (heads.siblings[i].counter) heads.siblings[i].bytes = read->object.siblings[i].bytes;
+        if (heads.siblings[i].IsCounted()) heads.siblings[i].bytes = read->object.siblings[i].bytes;
       }
       if (HasCollection(read->object)) heads.elements = std::move(read->object.elements);
       read =

@@ -56,7 +56,7 @@ void GiveBack(Object taken, Object* merged) {
   const Sibling& own = taken.siblings.front();
   auto* const kept = std::ranges::find(merged->siblings, own.dot, &Sibling::dot);
   if (kept == merged->siblings.end() || kept->kind != Kind::kValue || kept->size() != 0) return;
-  if (merged->siblings.size() > 1 || merged->elements) {
+  if (merged->siblings.size() > 1 || merged->elements || kept->IsCounted()) {
     kept->bytes = AllBytesOf(taken);
     return;
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/feature.h"
 #include "storage/collection/deadlines.h"
 #include "storage/collection/element_number.h"
 #include "storage/collection/list_place.h"
@@ -28,6 +29,8 @@ class OwnName {
   static constexpr size_t kUsualBytes = 64;
   absl::FixedArray<char, kUsualBytes> bytes_;
 };
+
+bool HasCounter(const Entry& entry) { return bool(entry.counter); }
 
 }  // namespace
 
@@ -163,6 +166,22 @@ void Collection::Write(const Elements::Located& old, std::optional<Entry> entry)
   if (kind_ == ElementKind::kSortedSet && object_->elements) object_->elements->OrderEarly();
 }
 
+// `old` is the element as it shows. The entry has the counter that it continues, and the time of
+// that number's origin. `added` is for an increment.
+[[gnu::noinline]] void Collection::Succeed(const Element& old, std::optional<Amount> added,
+                                           Entry* entry) const {
+  const auto has_cuts = [](const Entry& one) { return one.counter && one.counter->has_cuts; };
+  if (cartwheel::Has(events_->level, Feature::kOrigins) ||
+      std::ranges::any_of(old.entries, has_cuts)) {
+    KeepCuts(old, events_->next, entry);
+  } else if (added) {
+    entry->written = 0;
+  }
+  if (!entry->counter) return;
+  if (added) entry->counter->Add(events_->next, *added);
+  if (entry->counter->has_cuts && entry->counter->parts.empty()) entry->counter = {};
+}
+
 // Within one round, one event for the same member, or field and value, is enough.
 bool Collection::WasJustPut(const Element& old, std::string_view value, int64_t deadline_ms) const {
   if ((kind_ != ElementKind::kSet && kind_ != ElementKind::kHash) || events_->empty()) return false;
@@ -181,6 +200,8 @@ bool Collection::WasJustPut(const Element& old, std::string_view value, int64_t 
   Entry entry;
   entry.deadline_ms = deadline_ms;
   entry.value = value;
+  if (std::ranges::any_of(old.element.entries, HasCounter))
+    Succeed(ShownOf(old.element), {}, &entry);
   Write(old, std::move(entry));
 }
 
@@ -197,14 +218,17 @@ void Collection::PutNumber(std::string_view name, std::string_view value, std::s
   entry.deadline_ms = DeadlineOf(old);
   if (amount && InRange(*amount) && ParseAmount(sum)) {
     if (!old.entries.empty()) {
-      entry.counter = CounterOf(NumberOf(kind_, old));
+      const Sibling number = NumberOf(kind_, old);
+      entry.counter = CounterOf(number);
+      if (entry.counter) entry.written = std::min(number.OwnOrigin().time, events_->time);
     } else {
       Counter counter = NewCounter(*object_, view_);
       counter.base = std::max(counter.base, static_cast<uint64_t>(ended_ms_));
       entry.counter = std::move(counter);
+      entry.written = Entry::kFromNothing;
     }
-    if (entry.counter) entry.counter->Add(events_->next, *amount);
   }
+  Succeed(old, entry.counter ? amount : std::nullopt, &entry);
   Write(located, std::move(entry));
 }
 
@@ -256,7 +280,8 @@ void Collection::SetDeadline(std::string_view name, int64_t deadline_ms) {
   entry.value = shown.bytes;
   entry.counter = CounterOf(shown);
   entry.deadline_ms = deadline_ms;
-  entry.written = std::min(newest.Written(), events_->time);
+  entry.written = std::min(shown.OwnOrigin().time, events_->time);
+  if (std::ranges::any_of(old.entries, HasCounter)) Succeed(old, {}, &entry);
   Work(entry.value.size());
   Write(located, std::move(entry));
 }

@@ -174,6 +174,7 @@ class Collection {
   bool IsBare(const Cursor& cursor) const;
   bool RanksAreThoseOf(const ElementTable& table) const;
   size_t RankOf(const Cursor& cursor);
+  void Succeed(const Element& old, std::optional<Amount> added, Entry* entry) const;
   bool WasJustPut(const Element& old, std::string_view value, int64_t deadline_ms) const;
   void Begin() {
     if (!begun_) BeginWriting();

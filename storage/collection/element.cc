@@ -21,7 +21,9 @@ constexpr uint8_t kHasCounter = 2;
 constexpr uint8_t kHasInsertion = 4;
 constexpr uint8_t kHasDeadline = 8;
 constexpr uint8_t kKeepsValue = 16;
-constexpr uint8_t kAllEntryFlags = 31;
+constexpr uint8_t kHasCuts = 32;
+constexpr uint8_t kBeganFromNothing = 64;
+constexpr uint8_t kAllEntryFlags = 127;
 constexpr size_t kActorBytes = 16;
 constexpr size_t kLeastEntryBytes = 12;
 constexpr size_t kLeastCoverRunBytes = 3;
@@ -45,6 +47,24 @@ void PutRun(const DotRun& run, ActorIndex* actors, std::string* out) {
   PutVarint(out, run.last - run.first);
 }
 
+[[gnu::noinline]] bool ReadNumber(Reader* reader, uint8_t flags, Entry* entry) {
+  const bool has_cuts = (flags & kHasCuts) != 0;
+  if ((flags & kBeganFromNothing) != 0) {
+    if (!has_cuts || (flags & kKeepsValue) != 0) return false;
+    entry->written = Entry::kFromNothing;
+  }
+  return (flags & kHasCounter) != 0 && ReadCounter(reader, {}, has_cuts, &entry->counter);
+}
+
+// The flags of an entry's counter and origin.
+uint8_t NumberFlagsOf(const Entry& entry) {
+  const uint8_t written = entry.written != 0 ? kKeepsValue : 0;
+  if (!entry.counter) return written;
+  if (!entry.counter->has_cuts) return kHasCounter | written;
+  return kHasCounter | kHasCuts |
+         (entry.written == Entry::kFromNothing ? kBeganFromNothing : written);
+}
+
 bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
   const uint8_t flags = reader->Byte();
   const uint64_t actor = reader->Varint();
@@ -59,7 +79,9 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
     entry->expires_at_ms = static_cast<int64_t>(reader->Varint());
     if (entry->expires_at_ms == 0) return false;
   }
-  if ((flags & kHasCounter) != 0 && !ReadCounter(reader, {}, &entry->counter)) return false;
+  if ((flags & (kHasCounter | kHasCuts | kBeganFromNothing)) != 0 &&
+      !ReadNumber(reader, flags, entry))
+    return false;
   if ((flags & kHasInsertion) != 0) {
     entry->inserted.time = entry->time - reader->Varint();
     entry->inserted.counter = reader->Varint();
@@ -73,6 +95,7 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
     const uint64_t age = reader->Varint();
     if (age >= entry->time) return false;
     entry->written = entry->time - age;
+    if (entry->written == Entry::kFromNothing && (flags & kHasCuts) != 0) return false;
   }
   entry->value = reader->Bytes();
   return reader->ok();
@@ -156,8 +179,10 @@ bool IsValueOf(ElementKind kind, std::string_view value) {
 }
 
 bool IsEntryOf(ElementKind kind, const Entry& entry) {
-  return IsValueOf(kind, entry.value) &&
-         (kind == ElementKind::kHash || (entry.deadline_ms == 0 && entry.written == 0));
+  if (!IsValueOf(kind, entry.value)) return false;
+  return kind == ElementKind::kHash ||
+         (entry.deadline_ms == 0 &&
+          (entry.written == 0 || (entry.counter && entry.counter->has_cuts)));
 }
 
 bool IsChunk(const ElementKey& key, const Element& element) {
@@ -239,10 +264,10 @@ uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& ele
   Writer writer(out);
   writer.Varint(element.entries.size() * 2 + (element.cover.empty() ? 0 : 1));
   for (const Entry& entry : element.entries) {
-    writer.Byte((entry.expires_at_ms != 0 ? kExpires : 0) | (entry.counter ? kHasCounter : 0) |
+    const uint8_t number = NumberFlagsOf(entry);
+    writer.Byte((entry.expires_at_ms != 0 ? kExpires : 0) | number |
                 (entry.inserted.counter != 0 ? kHasInsertion : 0) |
-                (entry.deadline_ms != 0 ? kHasDeadline : 0) |
-                (entry.written != 0 ? kKeepsValue : 0));
+                (entry.deadline_ms != 0 ? kHasDeadline : 0));
     writer.Varint(actors->Note(entry.dot.actor));
     writer.Varint(entry.dot.counter);
     writer.Fixed64(entry.time);
@@ -253,7 +278,7 @@ uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& ele
       writer.Varint(entry.inserted.counter);
     }
     if (entry.deadline_ms != 0) writer.Varint(static_cast<uint64_t>(entry.deadline_ms));
-    if (entry.written != 0) writer.Varint(entry.time - entry.written);
+    if ((number & kKeepsValue) != 0) writer.Varint(entry.time - entry.written);
     writer.Bytes(entry.value);
   }
   writer.Flush();

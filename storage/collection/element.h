@@ -43,6 +43,8 @@ struct Insertion {
 };
 
 struct Entry {
+  static constexpr uint64_t kFromNothing = 1;
+
   Dot dot;
   uint64_t time = 0;  // hybrid logical clock: later than all that the entry replaced
   // The key's expiry when the entry was written, 0: never. It applies if a concurrent DEL has
@@ -54,7 +56,8 @@ struct Entry {
   Insertion inserted = {};
   // When this version of a hash's field ends, 0: never (storage/collection/deadlines.h).
   int64_t deadline_ms = 0;
-  // Set if the entry has only changed a field's deadline: the hybrid time of its value.
+  // The hybrid time of its origin, if the entry has only changed a field's deadline. From level 2
+  // on, increments set it too. A number that has begun from nothing has kFromNothing.
   uint64_t written = 0;
 
   Insertion Inserted() const {
@@ -125,6 +128,7 @@ uint64_t ContextHash(const CausalContext& context, uint64_t seed);
 //            [expires_at_ms:varint when flags & 1] [counter when flags & 2]
 //            [age:varint counter:varint when flags & 4] [deadline_ms:varint when flags & 8]
 //            [age:varint when flags & 16] value
+//            From level 2 on: with flags & 32 the counter has cuts; flags & 64: it is from nothing
 //   runs := count:varint { actor:varint first:varint more:varint }
 // An entry's counter is that of storage/object.h, with all actors in full.
 // The flags from 4 on exist from level 1 on. An `age` counts back from `time`. The first gives

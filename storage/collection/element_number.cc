@@ -21,15 +21,32 @@ bool MayAddUp(const Element& element) {
   for (const Entry& entry : element.entries) {
     Sibling sibling;
     sibling.dot = entry.dot;
-    sibling.time = entry.time;
+    sibling.time = entry.Written();
     sibling.operation = entry.base();
     sibling.bytes =
         kind == ElementKind::kSortedSet ? TextOfScore(ScoreOf(entry.value)) : entry.value;
     sibling.counter = entry.counter;
+    if (sibling.has_cuts() && entry.written != 0) {
+      sibling.origin = sibling.OwnOrigin();
+      sibling.origin->from_nothing = entry.written == Entry::kFromNothing;
+    }
     versions.siblings.push_back(std::move(sibling));
   }
-  UniteCounters(&versions, {});
-  return std::move(versions.siblings.front());
+  UniteSiblings(&versions, {});
+  const auto shown = static_cast<size_t>(versions.Newest({}) - versions.siblings.data());
+  return std::move(versions.siblings[shown]);
+}
+
+[[gnu::noinline]] void KeepCuts(const Element& replaced, const Dot& dot, Entry* entry) {
+  entry->dot = dot;
+  Counter kept = entry->counter ? std::move(*entry->counter) : Counter{.base = entry->base()};
+  Counter all;
+  for (const Entry& old : replaced.entries) {
+    if (old.counter) all.Join(old.counter->parts);
+  }
+  kept.has_cuts = true;
+  kept.TakeAsCut(all.parts);
+  entry->counter = std::move(kept);
 }
 
 [[gnu::noinline]] double ShownScore(const Element& element) {

@@ -1,5 +1,5 @@
-// The number that an element shows. If several entries count from one base, it is their sum
-// (storage/shown.h). A score is such a number, stored as a double.
+// The number that an element shows. The increments of its entries add up as those of
+// siblings do (storage/shown.h). A score is such a number, stored as a double.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,10 @@ namespace cartwheel {
 bool MayAddUp(const Element& element);
 // The entries as clients see them. The element has at least one.
 Sibling NumberOf(ElementKind kind, const Element& element);
-// The same for a member of a sorted set.
+// For an entry that will get the dot, from level 2 on: gives it a counter with cuts. Those are the
+// replaced parts that it lacks (storage/successor.h). The counter may be without parts.
+void KeepCuts(const Element& replaced, const Dot& dot, Entry* entry);
+// NumberOf, for a member of a sorted set.
 double ShownScore(const Element& element);
 
 // The inverse of ScoreOf.

@@ -6,6 +6,7 @@
 #include "base/feature.h"
 #include "storage/collection/edit.h"
 #include "storage/collection/merge.h"
+#include "storage/successor.h"
 
 namespace cartwheel {
 namespace {
@@ -115,6 +116,8 @@ void CoverReplaced(CausalContext seen, uint64_t time, Object* next) {
   sibling.time = events->time;
   sibling.operation = events->operation++;
   sibling.replaces = ReplacedWith(*object);
+  if (Has(events->level, Feature::kOrigins) || HasLevel2Form(*object))
+    KeepCuts(CutsOf(*object, object->context), &sibling);
   Object next;
   // The new delta replaces the earlier events' delta: all their effects are dead now.
   CausalContext seen = SeenIn(*object);
@@ -162,7 +165,9 @@ void DeleteAll(int64_t ended_ms, Object* object, Events* events) {
 void EndValues(Object* object, Events* events) {
   CausalContext ended;
   for (const Sibling& sibling : object->siblings) {
-    if (sibling.kind == Kind::kValue) ended.Add(sibling.dot);
+    if (sibling.kind != Kind::kValue) continue;
+    ended.Add(sibling.dot);
+    if (sibling.origin) ended.Add(sibling.origin->dot);
   }
   if (ended.empty()) return;
   for (auto* siblings : {&object->siblings, &events->delta.siblings}) {

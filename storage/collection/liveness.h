@@ -42,7 +42,10 @@ std::optional<int64_t> OwnExpiryOf(const Elements& elements);
 // The same for a collection, or for a string's newest version.
 inline int64_t KeyExpiryOf(const Object& object) {
   if (HasCollection(object)) return KeyExpiryOf(*object.elements);
-  return object.siblings.empty() ? 0 : object.siblings.front().expires_at_ms;
+  for (const Sibling& sibling : object.siblings) {
+    if (!sibling.is_orphan() || sibling.kind == Kind::kValue) return sibling.expires_at_ms;
+  }
+  return 0;
 }
 
 // Whether DropEnded may find something.

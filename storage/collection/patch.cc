@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/feature.h"
+#include "storage/successor.h"
 
 namespace cartwheel {
 namespace {
@@ -53,6 +55,10 @@ void ChangeString(const StringChange& change, WorkMeter* meter, Object* object, 
   Sibling sibling;
   sibling.expires_at_ms = change.expires_at_ms;
   sibling.chunked_bytes = static_cast<uint32_t>(change.length);
+  if (change.is_copy && (Has(events->level, Feature::kOrigins) || HasLevel2Form(*object))) {
+    sibling.origin = object->siblings.front().OwnOrigin();
+    sibling.stands_apart = object->siblings.front().stands_apart;
+  }
   ReplaceAll(std::move(sibling), object, events);
   object->elements = std::move(chunks);
 }

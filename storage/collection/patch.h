@@ -33,6 +33,7 @@ struct StringChange {
   std::span<const StringEdit> edits;
   uint64_t length = 0;  // at least the old one. No edit ends behind it.
   int64_t expires_at_ms = 0;
+  bool is_copy = false;  // only the expiry of the object's one sibling changes
 };
 
 // An event that replaces all versions by a chunked string. The object holds no collection.

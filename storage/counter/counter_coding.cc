@@ -6,6 +6,10 @@ namespace cartwheel {
 namespace {
 
 constexpr size_t kLeastPartBytes = 5;
+// The byte of a cut.
+constexpr uint8_t kCutWhole = 1;
+constexpr uint8_t kCutEarlier = 2;
+constexpr uint8_t kIsTotal = 4;
 
 void PutSigned(Writer* out, int64_t value) {
   const auto bits = static_cast<uint64_t>(value);
@@ -36,24 +40,59 @@ bool ReadActor(Reader* reader, Actors actors, Actor* actor) {
   return index == actors.size() && FindActor(actors, *actor) == actors.size();
 }
 
-bool ReadPart(Reader* reader, Actors actors, CounterPart* part) {
+void PutAmount(Writer* out, Amount amount) {
+  const int64_t whole = WholeOf(amount);
+  PutSigned(out, whole);
+  PutSigned(out, static_cast<int64_t>(amount - AmountOf(whole)));
+}
+
+bool ReadAmount(Reader* reader, Amount* amount) {
+  const int64_t whole = ReadSigned(reader);
+  const int64_t fraction = ReadSigned(reader);
+  *amount = AmountOf(whole) + fraction;
+  return fraction == 0 || (fraction > -kAmountOfOne && fraction < kAmountOfOne &&
+                           (whole == 0 || (whole < 0) == (fraction < 0)) && InRange(*amount));
+}
+
+void PutCut(Writer* out, const CounterPart& part) {
+  const uint8_t form = part.cut_at == 0 ? 0 : part.IsCut() ? kCutWhole : kCutEarlier;
+  out->Byte(form | (part.is_total ? kIsTotal : 0));
+  if (form != kCutEarlier) return;
+  out->Varint(part.Rank() - part.cut_at);
+  PutAmount(out, part.cut);
+}
+
+// The rest of the part is known.
+[[gnu::noinline]] bool ReadCut(Reader* reader, uint8_t form, CounterPart* part) {
+  part->is_total = (form & kIsTotal) != 0;
+  if (part->is_total && part->latest == 0) return false;
+  switch (form & ~kIsTotal) {
+    case 0: return true;
+    case kCutWhole: part->CutWhole(); return true;
+    case kCutEarlier: break;
+    default: return false;
+  }
+  const uint64_t distance = reader->Varint();
+  part->cut_at = part->Rank() - distance;
+  return distance != 0 && distance < part->Rank() && ReadAmount(reader, &part->cut);
+}
+
+bool ReadPart(Reader* reader, Actors actors, bool has_cuts, CounterPart* part) {
   if (!ReadActor(reader, actors, &part->first.actor)) return false;
   const uint64_t first = reader->Varint();
   const uint64_t more = reader->Varint();
-  const int64_t whole = ReadSigned(reader);
-  const int64_t fraction = ReadSigned(reader);
   part->first.counter = first;
   part->latest = more == 0 ? 0 : first + more - 1;
-  part->sum = AmountOf(whole) + fraction;
-  return reader->ok() && first != 0 && first <= CausalContext::kMaxCounter &&
-         more <= CausalContext::kMaxCounter && fraction > -kAmountOfOne &&
-         fraction < kAmountOfOne &&
-         (whole == 0 || fraction == 0 || (whole < 0) == (fraction < 0)) && InRange(part->sum);
+  if (!ReadAmount(reader, &part->sum)) return false;
+  const uint8_t form = has_cuts ? reader->Byte() : 0;
+  return first != 0 && first <= CausalContext::kMaxCounter && more <= CausalContext::kMaxCounter &&
+         (form == 0 || ReadCut(reader, form, part)) && reader->ok();
 }
 
 }  // namespace
 
-[[gnu::noinline]] void WriteCounter(const Counter& counter, Actors actors, Writer* out) {
+[[gnu::flatten, gnu::noinline]] void WriteCounter(const Counter& counter, Actors actors,
+                                                  Writer* out) {
   out->Fixed64(counter.base);
   out->Varint(counter.parts.size());
   for (const CounterPart& part : counter.parts) {
@@ -65,29 +104,36 @@ bool ReadPart(Reader* reader, Actors actors, CounterPart* part) {
     }
     out->Varint(part.first.counter);
     out->Varint(part.latest == 0 ? 0 : part.latest - part.first.counter + 1);
-    const int64_t whole = WholeOf(part.sum);
-    PutSigned(out, whole);
-    PutSigned(out, static_cast<int64_t>(part.sum - AmountOf(whole)));
+    PutAmount(out, part.sum);
+    if (counter.has_cuts) PutCut(out, part);
   }
 }
 
-[[gnu::flatten]] bool ReadCounter(Reader* reader, Actors actors, Boxed<Counter>* counter) {
-  *counter = Counter{.base = reader->Fixed64()};
+[[gnu::flatten]] bool ReadCounter(Reader* reader, Actors actors, bool has_cuts, Counter* counter) {
+  counter->base = reader->Fixed64();
+  counter->has_cuts = has_cuts;
   const auto count = ReadCount(reader, kLeastPartBytes);
-  if (!count) return false;
-  CounterParts& parts = (*counter)->parts;
+  if (!count || (has_cuts && *count == 0)) return false;
+  CounterParts& parts = counter->parts;
   for (size_t i = 0; i < *count; ++i) {
-    if (!ReadPart(reader, actors, &parts.emplace_back())) return false;
+    if (!ReadPart(reader, actors, has_cuts, &parts.emplace_back())) return false;
     if (i > 0 && parts[i - 1].first >= parts[i].first) return false;
   }
   return true;
 }
 
-void SkipCounter(Reader* reader, size_t actors) {
+[[gnu::flatten]] void SkipCounter(Reader* reader, size_t actors, bool has_cuts) {
   reader->Fixed64();
   for (uint64_t parts = reader->Varint(); parts > 0 && reader->ok(); --parts) {
     if (reader->Varint() == actors) reader->Raw(sizeof(Actor));
-    for (int number = 0; number < 4; ++number) reader->Varint();
+    const uint64_t first = reader->Varint();
+    const uint64_t more = reader->Varint();
+    reader->Varint();
+    reader->Varint();
+    const uint8_t form = has_cuts ? reader->Byte() : 0;
+    if (form <= kCutWhole) continue;
+    CounterPart part{{}, more == 0 ? 0 : first + more - 1};
+    if (!ReadCut(reader, form, &part)) reader->Fail();
   }
 }
 

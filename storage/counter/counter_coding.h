@@ -35,9 +35,13 @@ inline uint64_t FindActor(Actors actors, const Actor& actor) {
 }
 
 void WriteCounter(const Counter& counter, Actors actors, Writer* out);
-// Returns false for bytes that WriteCounter would not have written.
-[[gnu::noinline]] bool ReadCounter(Reader* reader, Actors actors, Boxed<Counter>* counter);
-// Skips bytes that WriteCounter has written with this number of actors.
-void SkipCounter(Reader* reader, size_t actors);
+// Returns false for bytes that WriteCounter would not have written. `counter` is empty.
+[[gnu::noinline]] bool ReadCounter(Reader* reader, Actors actors, bool has_cuts, Counter* counter);
+inline bool ReadCounter(Reader* reader, Actors actors, bool has_cuts, Boxed<Counter>* counter) {
+  *counter = Counter();
+  return ReadCounter(reader, actors, has_cuts, &**counter);
+}
+// Skips bytes that WriteCounter has written with this number of actors. It checks only the cuts.
+void SkipCounter(Reader* reader, size_t actors, bool has_cuts);
 
 }  // namespace cartwheel

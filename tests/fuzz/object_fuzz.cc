@@ -33,7 +33,7 @@ void Merge(const Object& a, const Object& b) {
   MustDecode(merged);
   CHECK(VersionHash({}, merged) != 0);
   const size_t siblings = merged.siblings.size();
-  UniteCounters(&merged, {});
+  UniteSiblings(&merged, {});
   CHECK(merged.siblings.size() <= siblings && (siblings == 0 || !merged.siblings.empty()));
 }
 
@@ -70,9 +70,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (record) CHECK(record->key.size() + record->object.size() < size);
 
   std::vector<Replaced> replaces;
-  if (DecodeReplaces(input, &replaces)) {
+  Boxed<Counter> cuts;
+  if (DecodeReplaces(input, &replaces, &cuts)) {
     std::string bytes;
-    EncodeReplaces(replaces, &bytes);
+    EncodeReplaces(replaces, cuts, &bytes);
     CHECK(bytes == input);
   }
 

@@ -173,7 +173,7 @@ Ran Runner::RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot,
   if (!object.empty() && cell.Read(object)) {
     entry.cell = &cell;
   } else if (!object.empty()) {
-    has_run = DecodeIntactObject(object, &entry.object) && entry.object.siblings.size() < 2;
+    has_run = DecodeIntactObject(object, &entry.object) && IsUnited(entry.object);
   }
   workspace_.Seed(context_->random.Next());
   has_run = has_run && RunCall(call_, context_->options.programs.inline_work, now.wall_ms);
@@ -265,7 +265,7 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
       context_->expired_events.OnMet(*step_, {key.db, key.bytes}, at_ms, context_->self());
   }
   entry.use = replica.Use(key, peeks_);
-  if (entry.object.siblings.size() > 1) UniteCounters(&entry.object, entry.view);
+  if (!IsUnited(entry.object)) UniteSiblings(&entry.object, entry.view);
   return true;
 }
 

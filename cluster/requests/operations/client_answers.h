@@ -66,9 +66,9 @@ inline ReadAnswer& AddReadAnswer(const NodeStep& step, uint64_t client, uint64_t
 inline void PrepareForClient(NodeContext* context, const NodeStep& step, const KeyName& key,
                              Object* object) {
   if (context->expired_events.AreWanted()) context->expired_events.OnRead(step, key, *object);
-  if (object->siblings.size() > 1) {
+  if (!IsUnited(*object)) {
+    UniteSiblings(object, context->ViewOf(key.db, step.now));
     UniteTwins(object);
-    UniteCounters(object, context->ViewOf(key.db, step.now));
   }
   const size_t shown = object->siblings.size();
   if (shown > 0) ++context->counters.reads_by_siblings[std::min<size_t>(shown, 4) - 1];

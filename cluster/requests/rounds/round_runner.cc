@@ -126,9 +126,9 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
     entry.joined.clear();
     entry.use = context_->replica.Use(key, peeks);
     entry.view = context_->ViewOf(entry.key.db, step.now);  // FLUSHDB may have come since
-    UniteCounters(&entry.object, entry.view);
+    UniteSiblings(&entry.object, entry.view);
     for (Sibling& sibling : entry.object.siblings) {
-      if (outlines && !sibling.counter) sibling.bytes.clear();
+      if (outlines && !sibling.IsCounted()) sibling.bytes.clear();
     }
   }
   for (const Round::Entry& program : round.entries) {
@@ -174,7 +174,7 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
   if (context_->options.programs.in_memory && !round.AnyPeeks()) context_->replica.Touch(key);
   const View view = context_->ViewOf(name.db, step.now);
   NoteIfExpired(context_, step, round, key, version.object);
-  UniteCounters(&version.object, view);
+  UniteSiblings(&version.object, view);
   round.workspace.Add(name, view, std::exchange(version.object, {}));
   round.places.push_back(key.position);
   op->after = std::max(op->after, version.sequence);

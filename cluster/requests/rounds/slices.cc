@@ -56,7 +56,7 @@ void GuessLateKeys(NodeContext* context, const Operation& op, uint64_t time, con
         if (!context->replica.LoadSmall(key, &version) || time <= version.object.LatestTime())
           return false;
         const View view = context->ViewOf(name.db, now);
-        UniteCounters(&version.object, view);
+        UniteSiblings(&version.object, view);
         workspace->Add(name, view, std::move(version.object));
         inputs->push_back({version.hash, version.mark, view.flushed_before});
         return true;

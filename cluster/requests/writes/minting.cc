@@ -91,7 +91,7 @@ void Minting::RequestMint(const NodeStep& step, const Operation& op, int64_t pat
   std::string given;
   EncodeContext(op.version.context, &given);
   std::string replaces;
-  if (!op.version.replaces.empty()) EncodeReplaces(op.version.replaces, &replaces);
+  EncodeReplaces(op.version.replaces, op.version.cuts, &replaces);
   step.RequestWith(op.asked.back().node,
                    MintRequest{.request = op.id,
                                .epoch = context_->epoch(),

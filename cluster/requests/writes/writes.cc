@@ -74,6 +74,7 @@ void Writes::AfterRead(const NodeStep& step, Operation* op, ReadProgress progres
   op->version.plain = true;
   op->version.kind = Kind::kTombstone;
   op->version.replaces = ReplacedWith(op->read.merged());
+  op->version.cuts = context_->replica.CutsOver(op->read.merged());
   op->version.context = op->read.TakeMerged().context;
   minting_->Begin(step, op);
 }

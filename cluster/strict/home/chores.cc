@@ -31,7 +31,7 @@ void Chores::Unite(const KeyRef& key) {
   const View view = executor_->view();
   StoredVersion version;
   if (!executor_->Load(key, &version) || TypeOf(version.object, view) != KeyType::kString) return;
-  UniteCounters(&version.object, view);
+  UniteSiblings(&version.object, view);
   const Sibling* const shown = version.object.Newest(view);
   if (shown == nullptr || IsChunked(version.object)) return;
   Versions versions{{shown->expires_at_ms, shown->bytes}};

@@ -131,7 +131,7 @@ bool Executor::AddKey(const KeyName& name, bool may_slice, Workspace* workspace)
   const View view = context_->ViewOf(name.db, began_);
   if (const int64_t at_ms = ExpiredAt(version.object, view))
     expired_.push_back({name.Copy(), at_ms});
-  UniteCounters(&version.object, view);
+  UniteSiblings(&version.object, view);
   workspace->Add(name, view, std::exchange(version.object, {}));
   Workspace::Entry& entry = workspace->entries().back();
   entry.use = context_->replica.Use(key, peeks_);

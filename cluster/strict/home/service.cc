@@ -243,7 +243,7 @@ bool Service::RunOnKey(Inlet* inlet, const LaneCall& call) {
       copy_->records()->Locate(call.kind == CallKind::kRemove ? in.Bytes() : call.text);
   StoredVersion version;
   if (!executor_.Load(key, &version, call.kind == CallKind::kRead)) return RefuseDamaged(inlet);
-  UniteCounters(&version.object, executor_.view());
+  UniteSiblings(&version.object, executor_.view());
   if (call.kind == CallKind::kWatch)
     return ReplyNumber(inlet, WatchedVersion(version.object, executor_.view()));
   std::string object;

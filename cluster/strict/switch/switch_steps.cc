@@ -93,7 +93,7 @@ void SwitchSteps::CountSiblings(const NodeStep& step, Task* task) {
     const Object* const outline = met.HoldsValueOf(task->db) ? met.Outline() : nullptr;
     if (outline == nullptr || outline->siblings.size() < 2) return true;
     Object object = *outline;
-    UniteCounters(&object, view);
+    UniteSiblings(&object, view);
     const auto is_shown = [&](const Sibling& sibling) { return IsShown(object, sibling, view); };
     task->figure += std::ranges::count_if(object.siblings, is_shown) > 1 ? 1 : 0;
     return true;

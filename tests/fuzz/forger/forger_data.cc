@@ -27,7 +27,7 @@ void Forger::Fill(MintRequest* m) {
   m->key = Key();
   m->context = EncodedContext();
   std::string replaces;
-  if (Flag()) EncodeReplaces({{Number(), 1}}, &replaces);
+  if (Flag()) EncodeReplaces({{Number(), 1}}, {}, &replaces);
   m->replaces = Keep(std::move(replaces));
   m->bytes = Bytes();
 }

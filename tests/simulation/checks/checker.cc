@@ -366,7 +366,8 @@ void Checker::Lost(int64_t since_us, int64_t now_us) {
 
 bool Checker::MayBeGone(const KeyState& state, const Sibling& sibling) const {
   if (!MayBeDropped(sibling)) return false;
-  if (sibling.kind == Kind::kTombstone && sibling.expires_at_ms == 0) return true;
+  if (sibling.is_orphan() || (sibling.kind == Kind::kTombstone && sibling.expires_at_ms == 0))
+    return true;
   return !ripe_ms_ || sibling.expires_at_ms <= ripe_ms_(static_cast<size_t>(&state - &keys_[0]));
 }
 
@@ -379,7 +380,7 @@ bool Checker::HasCoveredTwin(const KeyState& state, const Sibling& sibling) {
 void Checker::Final(size_t key, const Object& object) {
   KeyState& state = keys_[key];
   Object shown = object;
-  UniteCounters(&shown, {});
+  UniteSiblings(&shown, {});
   CheckNumber(state, shown, static_cast<int64_t>(state.counted.size()));
   std::vector<bool> safe(state.versions.size(), false);
   absl::flat_hash_set<uint64_t> safe_operations;

@@ -205,6 +205,7 @@ class Checker {
   const Version* Find(const KeyState& state, const Dot& dot) const;
   void Meet(KeyState* state, uint64_t node, const Object& object, const Sibling& sibling,
             const CausalContext* given, int64_t now_us);
+  static bool WasOriginReplaced(const KeyState& state, const Sibling& copy);
   void MeetAgain(const KeyState& state, const Sibling& sibling, Version* known);
   bool KnownValue(const KeyState& state, std::string_view bytes) const;
   void CheckRead(const KeyState& state, const Object& object, const Operation& op);
@@ -239,7 +240,8 @@ class Checker {
 
   // Whether all replicas may drop the sibling together one day. Nothing then shows that it existed.
   bool MayBeDropped(const Sibling& sibling) const {
-    return tombstones_go_ && (sibling.kind == Kind::kTombstone || sibling.expires_at_ms != 0);
+    return tombstones_go_ &&
+           (sibling.kind == Kind::kTombstone || sibling.expires_at_ms != 0 || sibling.is_orphan());
   }
   // Like MayBeDropped, but an expiry must also have passed by the clocks that decide (`ripe_ms_`).
   bool MayBeGone(const KeyState& state, const Sibling& sibling) const;

@@ -12,9 +12,10 @@ namespace cartwheel::sim {
 namespace {
 
 // Whether the value had expired on the node that stored it. Its bytes are then gone, and it counts
-// as deleted. A number may expire by the time of another sibling.
+// as deleted. A number may expire by the time of another sibling. An orphan loses its bytes, too.
 bool IsDead(const Sibling& sibling) {
-  return sibling.kind == Kind::kTombstone && (sibling.expires_at_ms != 0 || sibling.counter);
+  return sibling.kind == Kind::kTombstone &&
+         (sibling.expires_at_ms != 0 || sibling.origin || (sibling.counter && !sibling.has_cuts()));
 }
 
 }  // namespace
@@ -101,7 +102,26 @@ void Checker::Meet(KeyState* state, uint64_t node, const Object& object, const S
   state->versions.push_back(std::move(version));
 }
 
+// Some write must have seen the origin, or a twin of it, and have made no copy of it.
+bool Checker::WasOriginReplaced(const KeyState& state, const Sibling& copy) {
+  const Dot& origin = copy.origin->dot;
+  return std::ranges::any_of(state.versions, [&](const Version& write) {
+    const auto keeps_origin = [&](const Version& other) {
+      return other.sibling.time == write.sibling.time &&
+             other.sibling.dot.actor == write.sibling.dot.actor &&
+             other.sibling.OwnOrigin().dot == origin;
+    };
+    return (write.cover.Contains(origin) || write.sibling.FindReplaced(copy.base()) != nullptr) &&
+           std::ranges::none_of(state.versions, keeps_origin);
+  });
+}
+
 void Checker::MeetAgain(const KeyState& state, const Sibling& sibling, Version* known) {
+  if (sibling.is_orphan() && !known->sibling.is_orphan()) {
+    if (!WasOriginReplaced(state, sibling))
+      Fail("an orphan whose origin nobody has replaced: " + Describe(state, *known));
+    known->sibling.origin = sibling.origin;
+  }
   bool same =
       known->sibling.time == sibling.time && known->sibling.operation == sibling.operation &&
       known->sibling.expires_at_ms == sibling.expires_at_ms &&

@@ -84,7 +84,7 @@ bool RunSender::MakeRead(const Turn& turn, const ReadOperation& read, Asked* ask
   }
   if (copy.siblings.size() > 1) {
     UniteTwins(&copy);
-    UniteCounters(&copy, view);
+    UniteSiblings(&copy, view);
   }
   asked->words = {copy.elements ? "exists" : "get", read.key.bytes};
   if (copy.elements) {

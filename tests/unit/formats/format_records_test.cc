@@ -150,6 +150,52 @@ TEST(FormatOfCollections, FieldsAndConsumersNoteMoreFromLevel1On) {
   CheckRecord(&samples, "stream_with_idle_consumer", stream.object);
 }
 
+TEST(FormatOfRecords, OriginsAndCutsExistFromLevel2On) {
+  Samples samples(2, "origin_records");
+  const Object set = StringOf("10");
+  const auto over_set = [&set](const Actor& actor, std::string_view bytes, bool is_copy) {
+    Sibling sibling = ValueAt({actor, 1}, bytes);
+    sibling.time = set.siblings[0].time + 70'000;
+    sibling.operation = actor.node;
+    if (is_copy) sibling.origin = set.siblings[0].OwnOrigin();
+    return DeltaOf(set.context, std::move(sibling));
+  };
+  Object extended = over_set(kActorB, "10", true);
+  extended.siblings[0].expires_at_ms = kFarMs;
+  CheckRecord(&samples, "copy", extended);
+
+  const CounterParts parts{{{kActorB, 1}, 1, AmountOf(3)},
+                           {{{kNodeGone, 1}, 2}, 9, AmountOf(7), -kAmountOfOne / 2, 9, true}};
+  Object counted = over_set(kActorB, "20.5", true);
+  counted.siblings[0].counter = Counter{set.siblings[0].operation, parts, true};
+  counted.siblings[0].origin->from_nothing = true;
+  CheckRecord(&samples, "counted_copy", counted);
+
+  Object put = over_set(kActorC, "text", false);
+  put.siblings[0].stands_apart = true;
+  put.siblings[0].counter = Counter{.base = kActorC.node, .has_cuts = true};
+  put.siblings[0].counter->TakeAsCut({parts[1]});
+  CheckRecord(&samples, "put_with_cuts", put);
+  CheckRecord(&samples, "orphan", Merged(put, extended));
+  CheckRecord(&samples, "orphan_with_increments", Merged(put, counted));
+
+  CheckRecord(&samples, "hash_with_cuts",
+              After({{"hincrby", "k", "reset", "5"},
+                     {"hset", "k", "reset", "1"},
+                     {"hincrby", "k", "reset", "2"},
+                     {"hincrby", "k", "new", "1"}},
+                    {.level = 2})
+                  .object);
+  std::string replaced;
+  EncodeReplaces({{7, 1}}, put.siblings[0].counter, &replaced);
+  samples.Check("replaced_with_cuts", replaced, [&put](const std::string& frozen) {
+    std::vector<Replaced> replaces;
+    Boxed<Counter> cuts;
+    return DecodeReplaces(frozen, &replaces, &cuts) && replaces.size() == 1 &&
+           cuts == put.siblings[0].counter;
+  });
+}
+
 // Every replica must merge the same objects into the same bytes.
 TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
   Samples samples(0, "merged_records");
@@ -189,6 +235,15 @@ TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
                             {"xreadgroup", "group", "group", "a", "streams", "k", ">"}},
                            stream);
   CheckRecord(&samples, "stream_of_two_sides", Merged(added.object, ahead.object));
+}
+
+TEST(FormatOfRecords, AForkedStreamStaysAsFrozen) {
+  Samples samples(2, "collection_records");
+  const Copy left = After({{"xadd", "k", "1-0", "side", "a"}}, {.level = 2});
+  const Copy right = After({{"xadd", "k", "2-0", "side", "b"}}, {.home = kActorB, .level = 2});
+  const Copy met = After({{"xadd", "k", "3-0", "side", "both"}},
+                         {.object = Merged(left.object, right.object), .level = 2});
+  CheckRecord(&samples, "forked_stream", met.object);
 }
 
 std::string BytesOfPosition(const Position& position) {

@@ -13,7 +13,7 @@ namespace cartwheel {
 
 inline const Sibling* ShownIn(const Object& object, const View& view, Object* room) {
   *room = object;
-  UniteCounters(room, view);
+  UniteSiblings(room, view);
   return room->Newest(view);
 }
 

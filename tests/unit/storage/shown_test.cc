@@ -45,13 +45,13 @@ TEST(Shown, OneNumberIsOneVersionBesideOthers) {
   Object all = Merged(Count(five, kLeft, "1"), Count(five, kRight, "1"));
   MergeInto(&all, Set({}, {3, 5}, "other"));
   Object shown = all;
-  UniteCounters(&shown, kNow);
+  UniteSiblings(&shown, kNow);
   ASSERT_EQ(shown.siblings.size(), 2u);
   EXPECT_EQ(shown.siblings[0].bytes, "7");
   EXPECT_EQ(shown.siblings[1].bytes, "other");
   EXPECT_EQ(shown.context, all.context);
   const Object once = shown;
-  UniteCounters(&shown, kNow);
+  UniteSiblings(&shown, kNow);
   EXPECT_EQ(shown, once);
 }
 
@@ -65,7 +65,7 @@ TEST(Shown, ARetriedSetIsOneBase) {
   EXPECT_EQ(Shown(Merged(here, Count(there, kRight, "1")), kNow), "6");
   Object shown = Merged(Count(here, kLeft, "1"), there);
   const std::vector<Replaced> replaced = ReplacedWith(shown);
-  UniteCounters(&shown, kNow);
+  UniteSiblings(&shown, kNow);
   ASSERT_EQ(shown.siblings.size(), 1u);
   EXPECT_EQ(ReplacedWith(shown), replaced) << "what replaces the number replaces the retried SET";
 }

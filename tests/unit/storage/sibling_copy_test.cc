@@ -24,7 +24,9 @@ TEST(SiblingCopyTest, CopiesAreTheLiveVersionsNewestFirst) {
   Sibling deleted = MakeSibling(4, 40, "");
   deleted.kind = Kind::kTombstone;
   PutInto(&object, {}, deleted);
-  const std::vector<SiblingCopy> wanted = {{0, "new"}, {kWall + 5, "old"}};
+  const std::vector<SiblingCopy> wanted = {
+      {.bytes = "new", .origin = object.Find(2)->OwnOrigin()},
+      {.expires_at_ms = kWall + 5, .bytes = "old", .origin = object.Find(1)->OwnOrigin()}};
   EXPECT_EQ(CopiesOf(object, kView), wanted);
   EXPECT_TRUE(CopiesOf(object, {kWall, 50}).empty());  // flushed since
   EXPECT_TRUE(CopiesOf({}, kView).empty());
@@ -36,7 +38,8 @@ TEST(SiblingCopyTest, TwinsAreCopiedAsOne) {
   Sibling twin = MakeSibling(2, 20, "second");
   twin.operation = 1;
   PutInto(&object, {}, twin);
-  EXPECT_EQ(CopiesOf(object, kView), (std::vector<SiblingCopy>{{0, "second"}}));
+  EXPECT_EQ(CopiesOf(object, kView),
+            (std::vector<SiblingCopy>{{.bytes = "second", .origin = twin.OwnOrigin()}}));
 }
 
 TEST(SiblingCopyTest, EncodedCopiesReadBack) {
