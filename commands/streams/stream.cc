@@ -7,6 +7,8 @@
 namespace cartwheel {
 namespace {
 
+constexpr char kForkedStreamMark = 1;
+
 void PutStreamId(std::string* out, StreamId id) {
   PutVarint(out, id.ms);
   PutVarint(out, id.sequence);
@@ -32,6 +34,10 @@ void JoinHead(std::string_view value, StreamHead* head) {
   head->last = std::max(head->last, StreamIdFrom(&in));
   head->max_deleted = std::max(head->max_deleted, StreamIdFrom(&in));
   while (in.ok() && !in.done()) {
+    if (in.rest().size() == 1) {
+      head->is_forked |= in.Byte() == kForkedStreamMark;
+      return;
+    }
     StreamHead::Adder adder;
     adder.actor.node = in.Fixed64();
     adder.actor.birth = in.Fixed64();
@@ -52,6 +58,13 @@ void WriteEntry(ReplyWriter reply, StreamId id, std::string_view value) {
   reply.Array(texts);
   Reader in(value);
   for (; texts > 0; --texts) reply.Bulk(in.Bytes());
+}
+
+// The context has no gap if only an actor's last events are missing. But covers name them.
+bool LacksCoveredEvents(const Object& object) {
+  return object.elements && !object.elements->CoversNothing() &&
+         !(object.context.Covers(object.elements->covers()) &&
+           object.context.Covers(object.elements->cover));
 }
 
 // One end of a range.
@@ -86,9 +99,16 @@ uint64_t StreamHead::Added() const {
   return sum;
 }
 
-void StreamHead::SetAdded(const Actor& actor, uint64_t count) {
-  if (Find(actor) == nullptr) adders.push_back({actor, last});
-  for (Adder& adder : adders) adder.count = adder.actor == actor ? count : 0;
+// A merge takes each adder's highest count, so a count that moved to another adder would count
+// twice. The surplus belongs to no node: two sides that set the same number then agree.
+void StreamHead::SetAdded(uint64_t count) {
+  for (Adder& adder : adders) {
+    adder.count = std::min(adder.count, count);
+    count -= adder.count;
+  }
+  if (count == 0) return;
+  const Adder* const nobody = Find(Actor());
+  JoinAdder({Actor(), last, count + (nobody != nullptr ? nobody->count : 0)}, this);
 }
 
 void StreamHead::Grow(const Actor& actor, StreamId id) {
@@ -99,9 +119,12 @@ void StreamHead::Grow(const Actor& actor, StreamId id) {
 
 StreamHead Stream::ReadHead() {
   StreamHead head;
+  size_t versions = 0;
   for (const Entry& version : elements_->VersionsOf(StreamHeadName())) {
     JoinHead(version.value, &head);
+    ++versions;
   }
+  if (forks_.are_recorded && ShowsFork(versions)) head.is_forked = true;
   head.last = std::max(head.last, LastId());
   return head;
 }
@@ -116,10 +139,28 @@ void Stream::PutHead(const StreamHead& head) {
     PutStreamId(&value, adder.since);
     PutVarint(&value, adder.count);
   }
+  if (head.is_forked) value.push_back(kForkedStreamMark);
   elements_->Put(StreamHeadName(), value);
 }
 
+// Each XADD and each move of a group writes the head. So two such writes that did not know of each
+// other leave two versions. A missing event is still on its way, or lost.
+bool Stream::ShowsFork(size_t head_versions) const {
+  return head_versions > 1 || forks_.lacks_events || !elements_->seen().cloud().empty();
+}
+
+bool Stream::IsForked() {
+  return ReadHead().is_forked || ShowsFork(elements_->VersionsOf(StreamHeadName()).size());
+}
+
 // --- entries
+
+uint64_t Stream::CountAfter(StreamId id) {
+  const auto next = IdAfter(id);
+  if (!next) return 0;
+  const uint64_t before = elements_->AtIdentifier(StreamEntryName({*next, 0})).rank();
+  return elements_->AtIdentifier(EndOf(kStreamEntries)).rank() - before;
+}
 
 StreamId Stream::FirstId() {
   auto at = At(kStreamEntries);
@@ -219,7 +260,11 @@ void Stream::RemoveAll(std::string_view prefix) {
 // --- words
 
 Stream OpenStream(Execution& x, const KeyName& key) {
-  return Stream(&x.Open(key, ElementKind::kStream));
+  Collection& elements = x.Open(key, ElementKind::kStream);
+  const Workspace::Entry* const entry = x.workspace()->FindAdded(key);
+  return {&elements,
+          {.are_recorded = x.settings().Has(Feature::kForkedStreams),
+           .lacks_events = entry != nullptr && LacksCoveredEvents(entry->object)}};
 }
 
 std::optional<StreamId> ReadStreamId(Execution& x, std::string_view word) {

@@ -2,7 +2,10 @@
 // commands/streams/stream_group.h, and the names of the elements in
 // commands/streams/stream_names.h.
 //
-// A stream that has lost all entries still exists: its head is an element, too.
+// A stream that has lost all entries still exists: its head is an element, too. Its value:
+//   head  := id:last id:max_deleted { adder } [ 1 ]      1: forked; from level 2 on
+//   adder := node:8 birth:8 id:since count:varint
+//   id    := ms:varint sequence:varint
 #pragma once
 
 #include <cstdint>
@@ -34,10 +37,12 @@ struct StreamHead {
     uint64_t count = 0;
   };
   std::vector<Adder> adders;
+  // A node has written the stream without knowing all other writes. This lasts as long as the key.
+  bool is_forked = false;
 
   const Adder* Find(const Actor& actor) const;
   uint64_t Added() const;
-  void SetAdded(const Actor& actor, uint64_t count);
+  void SetAdded(uint64_t count);
   // Gives an id to one more entry.
   void Grow(const Actor& actor, StreamId id);
 };
@@ -50,7 +55,13 @@ struct StreamRange {
 class Stream {
  public:
   using Cursor = Collection::Cursor;
+  // What the collection does not tell about forks.
+  struct Forks {
+    bool are_recorded = false;  // by the next write of the head
+    bool lacks_events = false;  // a writer of this copy knew events that have not come here
+  };
   explicit Stream(Collection* elements) : elements_(elements) {}
+  Stream(Collection* elements, Forks forks) : elements_(elements), forks_(forks) {}
 
   bool exists() const { return elements_->Count() > 0; }
   Collection& elements() { return *elements_; }
@@ -59,9 +70,13 @@ class Stream {
   // Both sides of a network partition may have written the head. Returns the merge of its versions.
   StreamHead ReadHead();
   void PutHead(const StreamHead& head);
+  // Whether the head says so, or the next write of the head would find a fork.
+  bool IsForked();
 
   // --- entries. A value holds the fields and their values, each with its length.
   uint64_t Length() { return CountOf(kStreamEntries); }
+  // How many entries have greater ids.
+  uint64_t CountAfter(StreamId id);
   // 0-0 if there are no entries.
   StreamId FirstId();
   StreamId LastId();
@@ -90,7 +105,10 @@ class Stream {
   void RemoveAll(std::string_view prefix);
 
  private:
+  bool ShowsFork(size_t head_versions) const;
+
   Collection* elements_;
+  Forks forks_;
 };
 
 // Calls visit(cursor) for the elements whose names begin with `prefix`, while it returns true.

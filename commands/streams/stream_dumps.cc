@@ -17,7 +17,7 @@ DumpedStream::Group DumpedGroup(const Stream& stream, std::string name, SpendWor
   DumpedStream::Group dumped;
   dumped.name = std::move(name);
   dumped.last = group.last();
-  dumped.entries_read = group.entries_read();
+  dumped.entries_read = group.EntriesReadForCopy();
   std::vector<std::string> consumers = group.Consumers();
   group.ForEachPending(std::nullopt, {}, [&](const StreamPlace& place, const PendingEntry& entry) {
     // Redis has one pending entry for an id.

@@ -104,6 +104,21 @@ bool StreamGroup::HasNew() {
   return stream_.LastId() > last() || LateCount() > 0 || !FindLate().empty();
 }
 
+uint64_t StreamGroup::CountNew() {
+  uint64_t count = stream_.CountAfter(last()) + LateCount();
+  for (const auto& [place, dot] : FindLate()) {
+    count += stream_.elements().Has(names_.Late(place)) ? 0 : 1;
+  }
+  return count;
+}
+
+// Late entries count as read, because their delivery does not raise the number.
+std::optional<uint64_t> StreamGroup::EntriesReadForCopy() {
+  if (!stream_.IsForked()) return entries_read();
+  const uint64_t added = stream_.ReadHead().Added();
+  return added - std::min(added, stream_.CountAfter(last()));
+}
+
 bool StreamGroup::HasDelivered(const StreamPlace& place) {
   return progress_.HasGot(place.id, stream_.DotOf(place)) &&
          !stream_.elements().Has(names_.Late(place));
@@ -157,7 +172,7 @@ std::vector<StreamPlace> StreamGroup::TakeLate(uint64_t most) {
 }
 
 void StreamGroup::CopyFrom(StreamGroup* source) {
-  progress_.Advance({source->last(), Actor(), {}}, source->entries_read());
+  progress_.Advance({source->last(), Actor(), {}}, source->EntriesReadForCopy());
   Save();
   for (const std::string& consumer : source->Consumers()) {
     PutConsumer(consumer, source->TimesOf(consumer));

@@ -46,10 +46,14 @@ class StreamGroup {
   StreamId last() const { return progress_.last(); }
   // How many of all entries ever added the group has delivered, if that is known.
   std::optional<uint64_t> entries_read() const { return progress_.entries_read(); }
+  // The same for a copy or a dump, which may not know that the stream was forked.
+  std::optional<uint64_t> EntriesReadForCopy();
   // Creates the group, or moves its position.
   void Set(StreamId last, std::optional<uint64_t> entries_read);
   // Whether there is an entry to deliver.
   bool HasNew();
+  // How many entries there are to deliver, late ones included. It walks only as far as CatchUp.
+  uint64_t CountNew();
   bool HasDelivered(const StreamPlace& place);
   // Finds entries that arrived late, with ids that the group has passed. Call it before Advance.
   void CatchUp();

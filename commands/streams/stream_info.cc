@@ -39,11 +39,6 @@ class Facts {
   Execution& x_;
 };
 
-std::optional<int64_t> EntriesReadOf(const StreamGroup& group) {
-  if (!group.entries_read()) return std::nullopt;
-  return static_cast<int64_t>(*group.entries_read());
-}
-
 // Opens the stream. If it does not exist, replies with an error and returns nothing.
 std::optional<Stream> ExistingStream(Execution& x) {
   const Stream stream = OpenStream(x, x.Key(2));
@@ -108,12 +103,10 @@ void ReplyFullConsumer(Execution& x, StreamGroup* group, std::string_view consum
 // A group's position, and how many entries it has still to get.
 void ReplyProgress(Execution& x, StreamGroup* group) {
   Facts facts(x);
-  auto lag = StreamLag(&group->stream()).Of(group->last(), group->entries_read());
-  const auto late = static_cast<int64_t>(group->LateCount());
-  if (lag && late > 0) lag = std::max(*lag, late);
+  const GroupStanding standing = StandingOf(group);
   facts.Add("last-delivered-id", group->last());
-  facts.AddMaybe("entries-read", EntriesReadOf(*group));
-  facts.AddMaybe("lag", lag);
+  facts.AddMaybe("entries-read", standing.entries_read);
+  facts.AddMaybe("lag", standing.lag);
 }
 
 void ReplyFullGroup(Execution& x, const Stream& stream, std::string_view name, uint64_t most) {

@@ -1,5 +1,7 @@
 #include "commands/streams/stream_lag.h"
 
+#include <algorithm>
+
 namespace cartwheel {
 
 StreamLag::StreamLag(Stream* stream) : length_(stream->Length()), first_(stream->FirstId()) {
@@ -32,6 +34,19 @@ std::optional<int64_t> StreamLag::Of(StreamId last, std::optional<uint64_t> entr
   const auto read = entries_read && !HasGapsFrom(last) ? entries_read : CountTo(last);
   if (!read) return std::nullopt;
   return static_cast<int64_t>(added_ - *read);
+}
+
+GroupStanding StandingOf(StreamGroup* group) {
+  const StreamLag estimate(&group->stream());
+  // A stream may have late entries and no note of its fork: in a copy, and below level 2.
+  if (group->stream().IsForked() || group->LateCount() > 0) {
+    const uint64_t lag = group->CountNew();
+    const uint64_t read = estimate.added() - std::min(estimate.added(), lag);
+    return {static_cast<int64_t>(read), static_cast<int64_t>(lag)};
+  }
+  const std::optional<uint64_t> read = group->entries_read();
+  return {read ? std::optional(static_cast<int64_t>(*read)) : std::nullopt,
+          estimate.Of(group->last(), read)};
 }
 
 }  // namespace cartwheel

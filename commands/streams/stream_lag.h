@@ -1,12 +1,15 @@
 // StreamLag: how far a group is behind its stream, as Redis 7.0 estimates it. Redis counts the
 // entries ever added, and those that a group has read. After an XDEL among the unread entries, the
 // lag is unknown.
+//
+// Those numbers need one order of all writes. For a forked stream, StandingOf counts the entries.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 
 #include "commands/streams/stream.h"
+#include "commands/streams/stream_group.h"
 
 namespace cartwheel {
 
@@ -32,5 +35,12 @@ class StreamLag {
   StreamId max_deleted_;
   uint64_t added_;
 };
+
+// What XINFO shows of a group. Nothing stands for unknown.
+struct GroupStanding {
+  std::optional<int64_t> entries_read;
+  std::optional<int64_t> lag;
+};
+GroupStanding StandingOf(StreamGroup* group);
 
 }  // namespace cartwheel

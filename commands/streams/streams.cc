@@ -219,7 +219,7 @@ void XSetId(Execution& x) {
   }
   StreamHead head = stream.ReadHead();
   head.last = *last;
-  if (options->added) head.SetAdded(stream.elements().minter(), *options->added);
+  if (options->added) head.SetAdded(*options->added);
   if (options->max_deleted != StreamId()) head.max_deleted = options->max_deleted;
   stream.PutHead(head);
   x.Note(kNotifyStream, "xsetid", x.Key(1));
