@@ -38,8 +38,12 @@ void Checker::OnPut(uint64_t node, const Position& position, std::string_view im
     return;
   }
   Unchunk(&*object);
-  for (const Sibling& sibling : object->siblings) {
-    Meet(&keys_[it->second], node, *object, sibling, given, now_us);
+  // The write that has made an orphan may be new, and have an earlier time.
+  for (const bool orphans : {false, true}) {
+    for (const Sibling& sibling : object->siblings) {
+      if (sibling.is_orphan() == orphans)
+        Meet(&keys_[it->second], node, *object, sibling, given, now_us);
+    }
   }
 }
 

@@ -101,6 +101,8 @@ void TransactionClients::AddWrite() {
 void TransactionClients::AddRead(bool as_program) {
   Steps steps{AnyLook()};
   while (random_.Chance(1, 3)) steps.push_back(AnyLook());
+  // Under Dynamo's rules a read may be sent again, so only its connection keeps it in order.
+  if (as_program) unordered_.insert(history_.size());
   Add(std::move(steps), !as_program);
 }
 
@@ -129,6 +131,7 @@ void TransactionClients::Add(Steps steps, bool may_be_plain) {
   history_.push_back({{}, std::move(steps)});
   requests_->Add(std::move(operation), [=, this](const Span& span, const std::vector<Reply>& all) {
     history_[index].span = span;
+    if (unordered_.contains(index)) history_[index].span.lane = 0;
     if (!span.is_done()) return;
     Steps& asked = history_[index].steps;
     const std::vector<Reply>& replies = is_script ? all[0].elements : all;

@@ -2,6 +2,7 @@
 // They also keep a counter. Each Add function adds operations to Requests.
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "base/random.h"
@@ -30,6 +31,7 @@ class TransactionClients {
   Requests* requests_;
   Random random_;
   std::vector<Transaction> history_;
+  std::set<size_t> unordered_;  // indices in the history
   std::vector<Tally> tallies_;
   std::map<size_t, Names> added_;  // by key
   size_t last_read_ = 0;
