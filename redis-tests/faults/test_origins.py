@@ -56,6 +56,11 @@ class OriginsTest(PartitionTest):
         self.assertEqual(sorted(here.call("KEYS", "*")),
                          [b"extended", b"large", b"persisted", b"set"])
 
+    def test_a_string_beside_an_older_collection_is_listed(self):
+        self.apart([("HSET", "k", "f", 1)], [("SET", "k", "v")])
+        self.assertEqual(self.everywhere("GET", "k"), [b"v"] * 3)
+        self.assertEqual(self.everywhere("KEYS", "*"), [[b"k"]] * 3)
+
     def test_each_increment_counts_once_beside_a_reset(self):
         here = self.connections[0]
         resets = [("GETDEL", "taken"), ("GETSET", "swapped", 0), ("DEL", "deleted"),

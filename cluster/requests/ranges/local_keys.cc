@@ -68,8 +68,9 @@ class PageFiller {
     if (object == nullptr) return;
     const KeyType type = TypeOf(*object, view_);
     if (type != KeyType::kNone) ++alive_;
-    Object head = HasCollection(*object) ? Object{.context = SeenIn(*object), .siblings = {}}
-                                         : WithoutBytes(*object);
+    const bool shows_string = !HasCollection(*object) || type == KeyType::kString;
+    Object head = shows_string ? WithoutBytes(*object) : Object();
+    if (HasCollection(*object)) head.context = SeenIn(*object);
     page_->entries.push_back({std::string(record->key), type, std::move(head)});
   }
 
