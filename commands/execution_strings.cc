@@ -1,5 +1,6 @@
 // Execution, at strings. A large one may be chunked (storage/collection/chunks.h).
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "commands/execution.h"
@@ -180,7 +181,9 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
   number.added += amount.value_or(0);
   number.counts = true;
   number.stands_apart = false;
-  if (!amount || !InRange(number.added) || !ParseAmount(sum)) number = {number.expires_at_ms, {}};
+  // A sum is a plain decimal, so a short one is in range.
+  const bool is_amount = sum.size() <= std::numeric_limits<int64_t>::digits10 || ParseAmount(sum);
+  if (!amount || !InRange(number.added) || !is_amount) number = {number.expires_at_ms, {}};
   number.bytes = std::move(sum);
   PutVersions(key, std::move(versions));
 }

@@ -84,12 +84,12 @@ bool Cell::ReadChecked(std::string_view encoded) {
 
 Boxed<Counter> Cell::DecodeCounter() const {
   Reader in(sibling_.counter);
-  Boxed<Counter> counter;
-  if (!ReadCounter(&in, actors(), has_cuts(), &counter)) counter = {};
+  Boxed<Counter> counter = Counter();
+  if (!ReadCounter(&in, actors(), has_cuts(), &*counter)) counter = {};
   return counter;
 }
 
-SiblingCopy Cell::Copy() const {
+[[gnu::flatten]] SiblingCopy Cell::Copy() const {
   SiblingCopy copy{expires_at_ms(), value()};
   if (has_counter()) copy.counter = DecodeCounter();
   copy.stands_apart = (sibling_.flags & kSiblingStandsApart) != 0;

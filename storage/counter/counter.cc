@@ -50,9 +50,9 @@ CounterPart* LatestOf(const Actor& actor, CounterParts* parts) {
 
 void Counter::Add(const Dot& dot, Amount amount) {
   CounterPart* own = LatestOf(dot.actor, &parts);
-  if (own != nullptr && InRange(UncutOf(*own) + amount)) {
+  if (own != nullptr && InRange((own->cut_at == 0 ? own->sum : UncutOf(*own)) + amount)) {
     own->latest = dot.counter;
-    own->sum = Wrapped(own->sum + amount);
+    own->sum = own->cut_at == 0 ? own->sum + amount : Wrapped(own->sum + amount);
   } else {
     parts.insert(PlaceOf(dot, &parts), {dot, dot.counter, amount});
   }
