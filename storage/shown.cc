@@ -101,8 +101,11 @@ void ShareParts(Object* object, const View& view) {
   Boxed<Counter> shared = SharedPartsOf(*object, view);
   Sibling* const taker = TakerOf(*shared, object, view);
   // A client that writes with a context merges the siblings itself, so it must see whole numbers.
-  const bool shows_orphans = std::ranges::any_of(siblings, &Sibling::stands_apart);
+  // That does not hold if a plain write may have replaced the origin.
   const auto is_own = [](const Sibling& version) { return !version.is_orphan(); };
+  const auto is_plain = [&](const Sibling& one) { return is_own(one) && !one.stands_apart; };
+  const bool shows_orphans = std::ranges::any_of(siblings, &Sibling::stands_apart) &&
+                             std::ranges::none_of(siblings, is_plain);
   Sibling* const first = std::ranges::find_if(siblings, is_own);
   Sibling* const keeper = taker != nullptr          ? taker
                           : first != siblings.end() ? first
@@ -118,7 +121,7 @@ void ShareParts(Object* object, const View& view) {
     if (&version == keeper) continue;
     if (version.has_cuts() && !version.stands_apart) SetParts({.has_cuts = true}, &version);
     if (!version.origin || !version.origin->from_nothing) continue;
-    if (!version.is_orphan() && (taker == nullptr || version.bytes != "0")) continue;
+    if (!version.is_orphan() && taker == nullptr) continue;
     NoteReplacing(version, &keeper->replaces);
     spent.push_back(version.dot);
   }

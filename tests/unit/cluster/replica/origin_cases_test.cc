@@ -222,6 +222,18 @@ TEST_F(TwoSides, APutWithTheEmptyContextTakesNoIncrements) {
   EXPECT_EQ(a_.Values(), (Listed{"7", "5"}));
 }
 
+TEST_F(TwoSides, APutWithTheEmptyContextBringsNoCollectedValueBack) {
+  Begin({{"set", "k", "100"}});
+  Apart({{"getdel", "k"}}, {{"incr", "k"}});
+  a_.Put("x", CausalContext());
+  EXPECT_EQ(a_.Values(), (Listed{"x", "1"}));
+}
+
+TEST_F(TwoSides, TheRoundingOfFloatsIsNoSibling) {
+  Apart({{"set", "k", "0"}}, Commands(7, {"incrbyfloat", "k", "1000.1"}));
+  EXPECT_EQ(a_.Values().size(), 1U);
+}
+
 TEST_F(TwoSides, APutReplacesTheCopiesOfWhatItHasRead) {
   for (const Side::Command& write : Commands{{"set", "k", "old"}, {"incr", "k"}}) {
     Begin({{"del", "k"}, write});
