@@ -362,9 +362,12 @@ Object WithoutBytes(const Object& object) {
 }
 
 [[gnu::flatten, gnu::noinline]] size_t ByteSize(const Object& object) {
-  size_t size = sizeof(Object) + object.context.size() * sizeof(Dot);
+  // Offers and bounds have this size, so it must not follow the structs.
+  constexpr size_t kObjectBytes = 192;
+  constexpr size_t kSiblingBytes = 120;
+  size_t size = kObjectBytes + object.context.size() * sizeof(Dot);
   for (const Sibling& sibling : object.siblings) {
-    size += sizeof(Sibling) + sibling.bytes.size();
+    size += kSiblingBytes + sibling.bytes.size();
     if (sibling.counter) size += sizeof(Counter) + PartsIn(sibling) * sizeof(CounterPart);
     if (sibling.origin) size += sizeof(Origin);
   }
