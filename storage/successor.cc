@@ -53,8 +53,9 @@ void Complete(const Succession& write, const Counter* replaced, SiblingCopy* ver
   if (origin.dot.counter == 0 && origin.time != 0) {
     origin.dot = write.dot;
   } else if (origin.dot.counter == 0 && version->counts) {
-    origin = {counter ? counter->base : write.operation, write.dot, write.time,
-              origin.from_nothing};
+    uint64_t base = write.operation;
+    if (counter) base = counter->base;
+    origin = {base, write.dot, write.time, origin.from_nothing};
   }
   origin.time = std::min(origin.time, write.time);
   if (!counter && !version->counts && replaced == nullptr) return;

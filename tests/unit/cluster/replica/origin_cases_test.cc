@@ -32,7 +32,7 @@ class TwoSides : public testing::Test {
   }
   void Pass(int64_t ms) { a_.wall_ms = b_.wall_ms += ms; }
   std::string Both(const Side::Command& read = {"get", "k"}) {
-    const std::string reply = a_(read);
+    std::string reply = a_(read);
     EXPECT_EQ(b_(read), reply);
     EXPECT_EQ(VersionHash({}, a_.Stored()), VersionHash({}, b_.Stored()));
     return reply;
