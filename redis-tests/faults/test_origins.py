@@ -21,6 +21,8 @@ class OriginsTest(PartitionTest):
         for command in second:
             there.call(*command)
         self.heal()
+        # A repair compares with live nodes only.
+        wait_until(lambda: [self.alive(number) for number in range(3)] == [3] * 3, "all nodes meet")
         for connection in self.connections:
             wait_until(lambda: isinstance(connection.call("DYN.REPAIR"), int), "a repair ends")
         return replies
