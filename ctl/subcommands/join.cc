@@ -53,7 +53,8 @@ struct Joining {
       return Error(ErrorCode::kInvalid, fresh_name() + " was removed before it had joined");
     }
     was_member = joined != nullptr;
-    return was_member && joined->status() == "normal";
+    // The ring may list it before the asked member has heard from it.
+    return was_member && joined->status() == "normal" && joined->is_alive();
   }
 };
 
