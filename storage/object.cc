@@ -362,7 +362,7 @@ Object WithoutBytes(const Object& object) {
 }
 
 [[gnu::flatten, gnu::noinline]] size_t ByteSize(const Object& object) {
-  // Offers and bounds have this size, so it must not follow the structs.
+  // Fixed, so that a plain value has the same size in the offers and bounds of each release.
   constexpr size_t kObjectBytes = 192;
   constexpr size_t kSiblingBytes = 120;
   size_t size = kObjectBytes + object.context.size() * sizeof(Dot);

@@ -1,6 +1,6 @@
 // Successor: what a new version keeps of those that it replaces. A copy keeps its origin. Any write
 // keeps the parts of their counters, and cuts those that its value does not contain. So if another
-// side has gone on counting, only its later increments count (docs/internals/versions.md).
+// side has gone on counting, only its later increments count (docs/internals/origins.md).
 //
 // Below level 2, a write keeps only the counter that it continues.
 #pragma once

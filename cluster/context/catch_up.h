@@ -64,9 +64,7 @@ class CatchUp {
         static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), [this](NodeId node) {
           return node != self_ && HasCompared(node);
         }));
-    // W may have risen, so earlier writes may have only a majority.
-    const size_t copies = std::min(w, replicas.size() / 2 + 1);
-    return compared >= std::min(replicas.size() - 1, replicas.size() - copies + 1);
+    return compared >= std::min(replicas.size() - 1, replicas.size() - w + 1);
   }
 
   NodeId self_;

@@ -165,9 +165,11 @@ struct NodeContext : KnownRing {
   }
 
  private:
-  // At least this many of a write's W copies are on nodes that are still members.
+  // At least this many of a write's W copies are on nodes that are still members. W may have risen
+  // since the write.
   size_t WWithoutRemoved(uint16_t slot) const {
-    return ring->w() - std::min<size_t>(ring->w(), ring->RemovedOf(slot));
+    const size_t w = std::min<size_t>(ring->w(), state->lowest_w);
+    return w - std::min<size_t>(w, ring->RemovedOf(slot));
   }
 };
 

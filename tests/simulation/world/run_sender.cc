@@ -82,9 +82,9 @@ bool RunSender::MakeRead(const Turn& turn, const ReadOperation& read, Asked* ask
     copy = DecodeObject(ParseRecord(image).value().object).value();
     Unchunk(&copy);
   }
-  if (copy.siblings.size() > 1) {
-    UniteTwins(&copy);
+  if (!IsUnited(copy)) {
     UniteSiblings(&copy, view);
+    UniteTwins(&copy);
   }
   asked->words = {copy.elements ? "exists" : "get", read.key.bytes};
   if (copy.elements) {

@@ -5,6 +5,8 @@
 #include <array>
 #include <vector>
 
+#include "tests/unit/cluster/node/ring_of_three.h"
+
 namespace cartwheel {
 namespace {
 
@@ -29,10 +31,22 @@ TEST(CatchUpTest, AnswersCountOnceEnoughReplicasWereComparedWith) {
   EXPECT_FALSE(catch_up.IsBehind(kReplicas, kW));
 }
 
-TEST(CatchUpTest, AWAboveAMajorityNeedsAsManyComparisons) {
+TEST(CatchUpTest, WithWOfNOneReplicaIsEnough) {
   CatchUp catch_up(1, true);
   catch_up.OnCompared(2);
-  EXPECT_TRUE(catch_up.IsBehind(kReplicas, 3)) << "W may have risen since a write";
+  EXPECT_FALSE(catch_up.IsBehind(kReplicas, 3));
+}
+
+class CatchUpInARing : public RingOfThree, public testing::Test {};
+
+TEST_F(CatchUpInARing, TheLowestWThatTheRingEverHadDecides) {
+  state_.settings.w = state_.lowest_w = 3;
+  context_.ring.emplace(state_);
+  context_.catch_up.Lose();
+  context_.catch_up.OnCompared(2);
+  EXPECT_FALSE(context_.IsBehind(0));
+  state_.lowest_w = 2;
+  EXPECT_TRUE(context_.IsBehind(0)) << "an older write may be at 1 and 3 alone";
 }
 
 TEST(CatchUpTest, ANewLossNeedsNewComparisons) {

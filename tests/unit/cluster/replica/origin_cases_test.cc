@@ -379,5 +379,14 @@ TEST(RecordSize, ASetAddsNothingAndACopyAtMost24Bytes) {
   }
 }
 
+TEST(RecordSize, ARestartAdds23BytesToACounter) {
+  Side side(1);
+  side({"incr", "k"});
+  const size_t before = side.RecordBytes();
+  side.Restart();
+  side({"incr", "k"});
+  EXPECT_EQ(side.RecordBytes() - before, 23U);
+}
+
 }  // namespace
 }  // namespace cartwheel
