@@ -2,7 +2,8 @@
 // Two rules depend on the list. In both, "enough" means N - W + 1 other replicas, or all others if
 // there are fewer. Every write quorum includes one of those.
 // - The node passes plain writes to the next replica until it has compared with all live replicas,
-//   or with enough. Its own writes would not replace the writes that it has missed.
+//   or with enough. Its own writes would not replace the writes that it has missed. If it has stood
+//   still or was cut off, it needs new comparisons.
 // - The node may have lost acknowledged writes, before its start or by a damaged record. It is then
 //   *behind* until it has compared with enough replicas: its answers do not count towards R.
 #pragma once
@@ -31,6 +32,12 @@ class CatchUp {
   bool HasCompared(NodeId peer) const {
     return std::find(compared_.begin(), compared_.end(), peer) != compared_.end();
   }
+  // The peer may have taken writes without this node. OnLevel: this node has those now.
+  void OnAhead(NodeId peer) {
+    if (!Contains(ahead_, peer)) ahead_.push_back(peer);
+  }
+  void OnLevel(NodeId peer) { std::erase(ahead_, peer); }
+  bool IsLevelWith(NodeId peer) const { return HasCompared(peer) && !Contains(ahead_, peer); }
   // Returns whether a peer was added since the last call.
   bool TakeNews() { return std::exchange(has_news_, false); }
 
@@ -48,23 +55,27 @@ class CatchUp {
   void set_refills(bool refills) { refills_ = refills; }
 
   bool IsBehind(std::span<const NodeId> replicas, size_t w) const {
-    return may_have_lost_ && !HasComparedEnough(replicas, w);
+    return may_have_lost_ &&
+           !AreEnough(replicas, w, [this](NodeId node) { return HasCompared(node); });
   }
   // Whether this node may mint the plain writes of a slot with these replicas.
   bool MintsPlain(std::span<const NodeId> replicas, size_t w, const Liveness& liveness) const {
+    const auto is_level = [this](NodeId node) { return IsLevelWith(node); };
     const auto missed = [&](NodeId node) {
-      return node != self_ && liveness.IsAlive(node) && !HasCompared(node);
+      return node != self_ && !is_level(node) && liveness.IsAlive(node);
     };
-    return std::none_of(replicas.begin(), replicas.end(), missed) || HasComparedEnough(replicas, w);
+    return std::none_of(replicas.begin(), replicas.end(), missed) ||
+           AreEnough(replicas, w, is_level);
   }
 
  private:
-  bool HasComparedEnough(std::span<const NodeId> replicas, size_t w) const {
-    const auto compared =
-        static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), [this](NodeId node) {
-          return node != self_ && HasCompared(node);
+  template <typename Counts>
+  bool AreEnough(std::span<const NodeId> replicas, size_t w, const Counts& counts) const {
+    const auto others =
+        static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), [&](NodeId node) {
+          return node != self_ && counts(node);
         }));
-    return compared >= std::min(replicas.size() - 1, replicas.size() - w + 1);
+    return others >= std::min(replicas.size() - 1, replicas.size() - w + 1);
   }
 
   NodeId self_;
@@ -72,6 +83,7 @@ class CatchUp {
   bool has_news_ = false;
   bool refills_ = false;
   std::vector<NodeId> compared_;
+  std::vector<NodeId> ahead_;
 };
 
 }  // namespace cartwheel

@@ -278,6 +278,7 @@ void Node::Parts::NoticePause(const NodeStep& step) {
   const int64_t paused_us = std::min(gap, late_us + kReadingUs);
   coordinator.Forgive(paused_us);
   ranges.Forgive(paused_us);
+  if (membership.ready() && gap > context.timeouts.ReplicaUs() / 2) anti_entropy.OnPause(step);
   if (gap <= context.options.node_timeout_ms * 1000 / 3) return;
   ++context.counters.pauses;
   backup_source.OnHomesInDoubt();

@@ -192,7 +192,7 @@ bool AntiEntropy::LetsIn(const NodeStep& step, NodeId peer, bool catching_up) {
   // it is seen alive, and their writes need not travel twice.
   if (!context_->liveness.IsAlive(peer)) return false;
   const auto soon = FindSoon(peer);
-  const bool catch_up_here = !context_->catch_up.HasCompared(peer);
+  const bool catch_up_here = !context_->catch_up.IsLevelWith(peer);
   if (!catching_up) {
     const bool goes_first = comparison_ && comparison_->at_work() &&
                             (comparison_->peer() != peer || context_->self() < peer);
@@ -225,6 +225,29 @@ std::vector<AntiEntropy::Soon>::iterator AntiEntropy::FindSoon(NodeId peer) {
 void AntiEntropy::OnAlive(const NodeStep& step, NodeId peer) {
   // After a network partition, each node sees the other return. The jitter lets one begin first.
   CompareSoon(peer, step.now.mono_us + static_cast<int64_t>(context_->random.Below(kJitterUs)));
+}
+
+// W nodes can take a write without this one.
+void AntiEntropy::OnDown(const NodeStep& step, NodeId peer) {
+  missed_.OnLost(step, peer);
+  std::vector<NodeId> down = context_->state->MemberIds();
+  std::erase_if(down, [this](NodeId node) { return context_->liveness.IsAlive(node); });
+  if (down.size() < context_->state->settings.w) return;
+  for (const NodeId node : down) NoteAhead(step, node);
+}
+
+void AntiEntropy::OnPause(const NodeStep& step) {
+  for (const Member& member : context_->state->members) {
+    if (member.id != context_->self()) NoteAhead(step, member.id);
+  }
+}
+
+// In a cache the later version wins whole, wherever it is minted.
+void AntiEntropy::NoteAhead(const NodeStep& step, NodeId peer) {
+  if (context_->replica.is_cache()) return;
+  context_->catch_up.OnAhead(peer);
+  ahead_us_ = step.now.mono_us;
+  if (context_->liveness.IsAlive(peer)) CompareSoon(peer, ahead_us_);
 }
 
 void AntiEntropy::OnPeerLost(const NodeStep& step, NodeId peer) {
@@ -340,6 +363,7 @@ void AntiEntropy::Conclude(const NodeStep& step) {
   if (state == ComparisonState::kDone && comparison_->complete()) {
     had_all_[peer] = {began_us_, comparison_->peer_may_have_lost()};
     NoteEqual(step, peer);
+    if (began_us_ >= ahead_us_) context_->catch_up.OnLevel(peer);
   }
   comparison_.reset();
   if (context_->replica.is_cache() && state == ComparisonState::kDone) {

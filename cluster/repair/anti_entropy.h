@@ -50,7 +50,9 @@ class AntiEntropy {
   bool OnMergeResponse(const NodeStep& step, const MergeResponse& response);
 
   void OnAlive(const NodeStep& step, NodeId peer);
-  void OnDown(const NodeStep& step, NodeId peer) { missed_.OnLost(step, peer); }
+  void OnDown(const NodeStep& step, NodeId peer);
+  // This node has stood still for so long that the others may have written without it.
+  void OnPause(const NodeStep& step);
   void OnPeerLost(const NodeStep& step, NodeId peer);
   void OnPlacementChanged(const NodeStep& step);
   // This node has lost data, so it compares with all live peers again.
@@ -123,6 +125,7 @@ class AntiEntropy {
   // Concludes the work that has ended, and begins the work that is due.
   void GoOn(const NodeStep& step);
   void EndFetches(const NodeStep& step);
+  void NoteAhead(const NodeStep& step, NodeId peer);
   void NoteEqual(const NodeStep& step, NodeId peer);
   void NoteSynced(const NodeStep& step);
   void ForgetUnsynced();
@@ -137,6 +140,7 @@ class AntiEntropy {
   MissedWrites missed_;
   std::optional<Comparison> comparison_;
   int64_t began_us_ = 0;                  // when the comparison began
+  int64_t ahead_us_ = 0;                  // of the last NoteAhead
   bool for_repair_ = false;               // the comparison is part of a DYN.REPAIR
   std::vector<uint64_t> repair_clients_;  // clients that wait for the next RepairRun
   std::optional<RepairRun> repair_;

@@ -94,7 +94,7 @@ void Comparison::Ask(const NodeStep& step, TreeLevel level, const std::deque<uin
                TreeRequest{.request = ++last_request_,
                            .epoch = context_->epoch(),
                            .level = level,
-                           .catching_up = is_urgent_ || !context_->catch_up.HasCompared(peer_),
+                           .catching_up = is_urgent_ || !context_->catch_up.IsLevelWith(peer_),
                            .placement = context_->placement(),
                            .brief = phase_ == ComparePhase::kMissed,
                            .from = from,
