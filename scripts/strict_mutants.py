@@ -186,4 +186,10 @@ STRICT_MUTANTS = [
     mutant("on: damage after the comparison leaves no hole", "cluster/replica/strict_records.cc",
            "if (position.slot == slot) findings_->damaged.emplace_back(position, 0);",
            "(void)position;", "OnKeepsAKeyWhoseDamageShowsAfterTheComparison"),
+    mutant("on: a late hint stays", "cluster/replica/strict_records.cc",
+           "if (!replica_->hints().AnyIn(slot_)) return;", "return;",
+           "OnDropsAHintThatCameAfterTheHandOver"),
+    mutant("a switch gives up on a member that still answers",
+           "cluster/strict/switch/switch_driver.cc", "answers || ", "",
+           "ItWaitsForAMemberThatSeemsDownAndStillAnswers"),
 ]

@@ -1,6 +1,8 @@
 // A database loses nothing when it stops being strict, or begins to.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/simulation/strict/rules/hand_ring.h"
 
 namespace cartwheel::sim {
@@ -65,6 +67,54 @@ TEST(StrictSwitch, OnKeepsAKeyWhoseDamageShowsAfterTheComparison) {
   ring.Deliver(comparison);
   ring.Await(on);
   EXPECT_EQ(ring.Ask(1, {"get", "k"}), "v");
+}
+
+TEST(StrictSwitch, OnDropsAHintThatCameAfterTheHandOver) {
+  HandRing ring(4);
+  ASSERT_TRUE(Switches(&ring, false));
+  ring.Only({0, 1, 3});
+  ring.Run(10 * HandRing::kTimeoutMs);
+  ring.Lose([](const HandFrame& frame) { return frame.to == 3 && frame.Is<MergeRequest>(); });
+  ring.Await(
+      ring.Submit(0, PutOperation{{HandRing::kDb, "k"}, {}, Kind::kValue, std::string("v")}));
+  const std::vector<HandFrame> hint = ring.lost();
+  ring.Only({0, 1, 2, 3});
+  ring.LoseNothing();
+  ring.Run(10 * HandRing::kTimeoutMs);
+
+  ring.Lose([](const HandFrame& frame) {
+    const std::optional<SwitchRequest> request = frame.As<SwitchRequest>();
+    return request && request->step == SwitchStep::kCompare && frame.to == 2;
+  });
+  const uint64_t on = ring.Submit(0, StrictOperation{HandRing::kDb, true});
+  ASSERT_TRUE(ring.RunUntil([&] { return !ring.lost().empty(); }));
+  const std::vector<HandFrame> comparison = ring.lost();
+  ring.Deliver(hint);
+  ASSERT_EQ(ring.node(3).counters().hints_pending, 1U);
+  ring.Deliver(comparison);
+  ring.Await(on);
+  ring.Run(10 * HandRing::kTimeoutMs);
+  EXPECT_EQ(ring.node(3).counters().hints_pending, 0U);
+  EXPECT_EQ(ring.Ask(3, {"get", "k"}), "v");
+}
+
+TEST(StrictSwitch, ItWaitsForAMemberThatSeemsDownAndStillAnswers) {
+  HandRing ring;
+  ASSERT_TRUE(Switches(&ring, false));
+  ring.Lose([](const HandFrame& frame) { return frame.from == 2 && frame.to == 0; });
+  ring.Submit(0, PutOperation{.key = {0, "times out"}, .context = {}, .bytes = {}, .w = 3});
+  const uint64_t on = ring.Submit(0, StrictOperation{HandRing::kDb, true});
+  const auto answer = std::ranges::find_if(ring.lost(), &HandFrame::Is<SwitchResponse>);
+  ASSERT_NE(answer, ring.lost().end());
+  SwitchResponse at_work = answer->As<SwitchResponse>().value_or(SwitchResponse());
+  at_work.is_done = false;
+  for (int i = 0; i < 4; ++i) {
+    ring.Tell(2, 0, at_work);
+    ring.Run(HandRing::kTimeoutMs * 4 / 5);
+  }
+  ring.LoseNothing();
+  ring.Await(on);
+  EXPECT_EQ(ring.node(0).state().StrictModeOf(HandRing::kDb), StrictMode::kOn);
 }
 
 TEST(StrictSwitch, ReplicasThatLosePowerBeforeTheFirstBatchNeedNoForce) {
