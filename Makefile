@@ -9,6 +9,9 @@ CONFIGURE = cmake -G Ninja $(CCACHE) -S .
 # The redis-mode of `make run`: standalone, cluster or both. `strict` is standalone and strict.
 MODE =
 MODE_FLAGS = --redis-mode $(patsubst strict,standalone --strict 0-15,$(MODE))
+# The number of sites of `make run`. A node keeps its site, so each number has its own directory.
+SITES =
+RUN_FLAGS = $(if $(filter-out 1,$(SITES)),--dir data/sites-$(SITES) --sites $(SITES),--dir data)
 # `make install` puts its files below DESTDIR/PREFIX.
 PREFIX ?= /usr/local
 FUZZ_SECONDS ?= 60
@@ -41,7 +44,7 @@ tuned:
 	@scripts/tune '$(BUILD)-tuned'
 
 run: all
-	@exec $(BUILD)/cartwheelctl demo --dir data $(if $(MODE),$(MODE_FLAGS))
+	@exec $(BUILD)/cartwheelctl demo $(RUN_FLAGS) $(if $(MODE),$(MODE_FLAGS))
 
 install: all
 	@scripts/install '$(BUILD)' '$(PREFIX)' '$(DESTDIR)'

@@ -32,6 +32,29 @@ void KillNamesakes(const Endpoint& member, const std::string& name) {
   }
 }
 
+// The rows of DYN.NODES for the node's own site. Only several sites need the right to DYN.HEALTH.
+Result<std::vector<Reply>> AskMembersOfSite(Connection* node) {
+  auto reply = node->Call({"DYN.NODES"});
+  if (!reply) return tl::unexpected(reply.error());
+  std::vector<Reply> members = std::move(reply->elements);
+  const auto site_of = [](const Reply& member) { return ValueOf(member, "site").text; };
+  const auto is_in_first = [&](const Reply& member) {
+    return site_of(member) == site_of(members.front());
+  };
+  if (std::ranges::all_of(members, is_in_first)) return members;
+  const auto health = node->Call({"DYN.HEALTH"});
+  if (!health) return tl::unexpected(health.error());
+  const auto own = std::ranges::find_if(members, [&health](const Reply& member) {
+    return ValueOf(member, "id").text == ValueOf(*health, "id").text;
+  });
+  if (own == members.end()) {
+    return Error(ErrorCode::kIo, node->endpoint().Name() + " has left its ring");
+  }
+  const std::string site = site_of(*own);
+  std::erase_if(members, [&](const Reply& member) { return site_of(member) != site; });
+  return members;
+}
+
 // The first command only names the connection, and may fail.
 Result<void> GreetNode(const std::vector<Command>& greeting, Connection* node) {
   const auto replies = Pipeline(greeting, node);
@@ -116,13 +139,12 @@ bool Ring::IsSpread(uint32_t db) const {
 }
 
 Result<void> Ring::ReadMembers() {
-  const auto members =
-      node_.In(0).and_then([](Connection* node) { return node->Call({"DYN.NODES"}); });
+  const auto members = node_.In(0).and_then(AskMembersOfSite);
   was_whole_ = members.has_value();
   if (!members) return tl::unexpected(members.error());
   live_members_.clear();
   bool knows_tls_ports = false;
-  for (const Reply& member : members->elements) {
+  for (const Reply& member : *members) {
     const Reply* const host = FieldOf(member, "host");
     const Reply* const port = FieldOf(member, "port");
     const Reply* const alive = FieldOf(member, "alive");

@@ -1,5 +1,6 @@
 // Ring: the connections of an import to the ring. If its node is away, it takes another member. If
-// the ring cannot serve, it tries again until its patience ends. The main thread.
+// the ring cannot serve, it tries again until its patience ends. It stays within one site, because
+// another may lack its last writes. The main thread.
 //
 // A write waits for its reply without a deadline. A node that stands still runs its clients'
 // commands when it wakes up, so giving up on it could let an old write overtake a new one.
@@ -52,7 +53,7 @@ class Ring {
   RunCommands RunnerIn(uint32_t db) { return std::bind_front(&Ring::Run, this, db); }
   // The same for one command. An error reply is an error.
   Result<Reply> Call(uint32_t db, const Command& command);
-  // Whether every member is up. Until the next call, was_whole() repeats the answer.
+  // Whether every member of the site is up. Until the next call, was_whole() repeats the answer.
   bool IsWhole();
   bool was_whole() const { return was_whole_; }
   // Deletes the keys with all versions that any replica has. Returns false if one was away.

@@ -36,7 +36,9 @@ LocalNode::~LocalNode() {
 }
 
 void LocalNode::AskToStop() const {
-  if (runs()) kill(pid_, SIGTERM);
+  if (!runs()) return;
+  kill(pid_, SIGTERM);
+  kill(pid_, SIGCONT);  // its user may have paused it, to play a cut link
 }
 
 Result<void> LocalNode::Start(std::vector<std::string> words) {

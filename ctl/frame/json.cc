@@ -1,6 +1,7 @@
 #include "ctl/frame/json.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cstdint>
 
@@ -41,6 +42,10 @@ JsonObject& JsonObject::AddList(std::string_view name, std::span<const std::stri
   std::string list;
   for (const std::string& text : texts) list += (list.empty() ? "" : ", ") + JsonString(text);
   return AddEncoded(name, "[" + list + "]");
+}
+
+JsonObject& JsonObject::AddList(std::string_view name, std::span<const int64_t> numbers) {
+  return AddEncoded(name, fmt::format("[{}]", fmt::join(numbers, ", ")));
 }
 
 JsonObject& JsonObject::AddList(std::string_view name, std::span<const JsonObject> objects) {

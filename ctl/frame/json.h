@@ -2,6 +2,7 @@
 #pragma once
 
 #include <concepts>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,6 +29,7 @@ class JsonObject {
     }
   }
   JsonObject& AddList(std::string_view name, std::span<const std::string> texts);
+  JsonObject& AddList(std::string_view name, std::span<const int64_t> numbers);
   JsonObject& AddList(std::string_view name, std::span<const JsonObject> objects);
 
   std::string ToString() const { return "{" + members_ + "}"; }

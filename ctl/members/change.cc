@@ -16,22 +16,30 @@ constexpr int64_t kObserverPatienceMs = 60'000;
 constexpr std::string_view kChangeGoesOn =
     "the ring goes on with the change: watch it with `cartwheelctl status`";
 
+std::string WaitingForDown(const MemberReport& member) {
+  return fmt::format("waiting for {}, which is down: start or remove it", member.Name());
+}
+
 std::string WhatChangeDoes(const RingReport& ring) {
   for (const std::string_view id : SplitAt(ValueOf(ring.status, "waiting-for").text, " ")) {
     const MemberReport* const member = ring.WithId(id);
-    if (member != nullptr && !member->is_alive()) {
-      return fmt::format("waiting for {}, which is down: start or remove it", member->Name());
+    if (member != nullptr && !member->is_alive()) return WaitingForDown(*member);
+  }
+  for (const Reply& site : ValueOf(ring.health, "sites").elements) {
+    if (ValueOf(site, "state").text != "leaving") continue;
+    for (const MemberReport& member : ring.MembersOf(ValueOf(site, "name").text)) {
+      if (!member.is_alive()) return WaitingForDown(member);
     }
   }
   const auto fetches = [](const MemberReport& member) { return member.Vital("to-fetch") > 0; };
-  return std::ranges::any_of(ring.members, fetches) ? "fetching partitions"
-                                                    : "comparing and settling";
+  return std::ranges::any_of(ring.MembersOf(ring.own_site()), fetches) ? "fetching partitions"
+                                                                       : "comparing and settling";
 }
 
 // One node cannot know the size of partitions that it lacks, so each member tells its part.
 Result<uint64_t> SumOfMovedBytes(const AskedNode& node, Words command) {
   uint64_t bytes = 0;
-  for (const MemberReport& member : node.ring.members) {
+  for (const MemberReport& member : node.ring.MembersOf(node.ring.own_site())) {
     if (!member.is_alive()) continue;
     const auto ask = [&](const auto& connection) { return connection->Call(command); };
     const auto plan = member.id == node.ring.own_id()
@@ -129,7 +137,9 @@ Result<void> AwaitChange(const Endpoint& observer,
       return {};
     }
     uint64_t left = 0;
-    for (const MemberReport& member : ring->members) left += member.Vital("to-fetch");
+    for (const MemberReport& member : ring->MembersOf(ring->own_site())) {
+      left += member.Vital("to-fetch");
+    }
     total = std::max(total, left);
     bar.Update(WhatChangeDoes(*ring), total - left, total);
   }

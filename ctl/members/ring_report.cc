@@ -59,7 +59,7 @@ Result<RingReport> RingReport::Ask(Connection* node) {
                               facts, ValueOf(vitals, id)});
   }
   std::ranges::sort(report.members, {}, [](const MemberReport& member) {
-    return std::tie(member.endpoint.host, member.endpoint.port);
+    return std::tuple(member.site(), std::string_view(member.endpoint.host), member.endpoint.port);
   });
   return report;
 }
@@ -74,6 +74,25 @@ Result<RingReport> RingReport::AskAgain(const Endpoint& endpoint,
   Result<RingReport> report = Ask(node->get());
   if (!report) node->reset();
   return report;
+}
+
+std::string_view RingReport::own_site() const {
+  if (const MemberReport* const own = WithId(own_id())) return own->site();
+  // A node that has left its ring is no member.
+  for (const Reply& site : ValueOf(health, "sites").elements) {
+    if (ValueOf(site, "own").integer != 0) return ValueOf(site, "name").text;
+  }
+  return members.empty() ? std::string_view() : members.front().site();
+}
+
+std::span<const MemberReport> RingReport::MembersOf(std::string_view site) const {
+  const auto is_in_site = [site](const MemberReport& member) { return member.site() == site; };
+  const auto first = std::ranges::find_if(members, is_in_site);
+  return {first, std::find_if_not(first, members.end(), is_in_site)};
+}
+
+bool RingReport::IsSilent(std::string_view site) const {
+  return site != own_site() && std::ranges::none_of(MembersOf(site), &MemberReport::is_alive);
 }
 
 const MemberReport* RingReport::WithId(std::string_view id) const {
@@ -133,6 +152,19 @@ Result<AskedNode> AskedNode::OpenMember(const Endpoint& endpoint) {
   if (!node || !node->ring.members.empty()) return node;
   return Error(ErrorCode::kInvalid, fmt::format("{}: {}", endpoint.Name(),
                                                 ValueOf(node->ring.health, "not-ready").text));
+}
+
+Result<AskedNode> AskedNode::OpenInSite(std::string_view site,
+                                        std::span<const std::string_view> leavers) const {
+  const auto members = ring.MembersOf(site);
+  const auto chosen = std::ranges::find_if(members, [leavers](const MemberReport& member) {
+    return member.is_alive() && std::ranges::count(leavers, member.id) == 0;
+  });
+  if (site == ring.own_site() || chosen == members.end()) return OpenMember(endpoint());
+  return Open(chosen->endpoint).map_error([site](Status error) {
+    error.message += fmt::format(" (name a node of site {} with -h and -p)", site);
+    return error;
+  });
 }
 
 }  // namespace cartwheel::ctl

@@ -1,5 +1,6 @@
 // RingReport: what one node says of its ring, by DYN.NODES, DYN.HEALTH and DYN.STATUS. It names
-// nodes by their addresses, as people know them. One thread.
+// nodes by their addresses, as people know them. It has the members of all sites, but its
+// partitions and its motion are those of the asked node's site. One thread.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +24,18 @@ struct MemberReport {
   std::string Name() const { return endpoint.Name(); }
   bool is_alive() const { return ValueOf(facts, "alive").integer != 0; }
   const std::string& status() const { return ValueOf(facts, "status").text; }
+  // A release without sites names none.
+  std::string_view site() const {
+    const Reply* const site = FieldOf(facts, "site");
+    return site != nullptr ? std::string_view(site->text) : "default";
+  }
   uint64_t Vital(std::string_view name) const {
     return static_cast<uint64_t>(ValueOf(vitals, name).integer);
   }
 };
 
 struct RingReport {
-  std::vector<MemberReport> members;  // by address; none if the node has no ring
+  std::vector<MemberReport> members;  // by site and address; none if the node has no ring
   Reply health;
   Reply status;
 
@@ -39,6 +45,14 @@ struct RingReport {
 
   const std::string& own_id() const { return ValueOf(health, "id").text; }
   bool is_in_motion() const { return ValueOf(status, "ring-phase").integer != 0; }
+  std::string_view own_site() const;
+  bool has_several_sites() const {
+    return !members.empty() && members.front().site() != members.back().site();
+  }
+  // None if no site has that name.
+  std::span<const MemberReport> MembersOf(std::string_view site) const;
+  // Whether it is another site, and the node hears none of its members.
+  bool IsSilent(std::string_view site) const;
   // nullptr if it is no member.
   const MemberReport* WithId(std::string_view id) const;
   // `name` is host:port, or the first digits of an id. The error lists the members.
@@ -60,6 +74,12 @@ struct AskedNode {
   static Result<AskedNode> Open(const Endpoint& endpoint);
   // The same, but it fails unless the node is in a ring.
   static Result<AskedNode> OpenMember(const Endpoint& endpoint);
+  // Only a site's own nodes know its plans and its motion. This opens a live one that is not among
+  // `leavers`. If that site is this node's, or has no such member, it opens this node again.
+  Result<AskedNode> OpenInSite(std::string_view site,
+                               std::span<const std::string_view> leavers = {}) const;
+
+  const Endpoint& endpoint() const { return connection->endpoint(); }
 };
 
 // Another node, with the same login. `address` is host:port.

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <fstream>
 #include <list>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -27,12 +28,18 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr uint32_t kMostDemoNodes = 99;
+constexpr uint32_t kMostDemoSites = 8;
+constexpr uint32_t kDemoReplicas = 3;
 constexpr uint32_t kBusOffset = 10000;
 constexpr int64_t kLookAtDemoMs = 50;
 constexpr int64_t kSlowDemoMs = 10'000;
 
+// In ring.conf, it precedes the flags that have made a ring of several sites.
+constexpr std::string_view kMadeWith = "# Made with ";
+
 constexpr Argument kDemoArguments[] = {
     {"--nodes", "N", "how many nodes (default 3); their ports begin at -p (default 7001)"},
+    {"--sites", "N", "how many sites, named a, b and so on (default 1); each has --nodes nodes"},
     {"--dir", "DIR", "where data and logs stay (default ./cartwheel-demo)"},
     {"--http-port", "PORT", "the first node's console, if free (default 8001); 0: none"},
     {"--redis-mode", "MODE", "standalone, cluster or both"},
@@ -41,24 +48,50 @@ constexpr Argument kDemoArguments[] = {
 };
 
 struct DemoPlan {
-  uint32_t nodes = 0;
+  uint32_t sites = 0;
+  uint32_t nodes = 0;  // of all sites
   uint32_t port = 0;
   uint32_t http_port = 0;
   fs::path dir;
+
+  char SiteAt(uint32_t node_port) const {
+    return static_cast<char>('a' + (node_port - port) / (nodes / sites));
+  }
+  // Empty for a ring of one site, which may start again with more nodes.
+  std::string SiteFlags() const {
+    return sites > 1 ? fmt::format("--sites {} --nodes {}", sites, nodes / sites) : "";
+  }
 };
+
+Result<void> CheckDemoSites(const DemoPlan& plan, const Invocation& invocation) {
+  if (plan.sites == 1) return {};
+  if (invocation.Text("--strict", "none") != "none") {
+    return Error(ErrorCode::kInvalid,
+                 "a ring of several sites has no strict databases: leave out --strict or "
+                 "MODE=strict. `cartwheelctl sites home DB SITE` makes locks exact for all sites");
+  }
+  if (plan.nodes >= plan.sites * kDemoReplicas && plan.nodes <= kMostDemoNodes) return {};
+  return Error(ErrorCode::kInvalid,
+               fmt::format("with --sites {}, --nodes must be from {} to {}", plan.sites,
+                           kDemoReplicas, kMostDemoNodes / plan.sites));
+}
 
 Result<DemoPlan> ReadDemoPlan(const Invocation& invocation) {
   const auto nodes = invocation.Number("--nodes", kMostDemoNodes);
+  const auto sites = invocation.Number("--sites", kMostDemoSites);
   const auto port = invocation.Number("-p", UINT16_MAX - kBusOffset - kMostDemoNodes);
   const auto http_port = invocation.Number("--http-port", UINT16_MAX - kMostDemoNodes);
-  for (const auto* const number : {&nodes, &port, &http_port}) {
+  for (const auto* const number : {&nodes, &sites, &port, &http_port}) {
     if (!*number) return tl::unexpected(number->error());
   }
-  const DemoPlan plan{nodes->value_or(3), port->value_or(7001), http_port->value_or(8001),
+  const DemoPlan plan{sites->value_or(1), sites->value_or(1) * nodes->value_or(kDemoReplicas),
+                      port->value_or(7001), http_port->value_or(8001),
                       invocation.Text("--dir", "cartwheel-demo")};
   if (plan.nodes == 0 || plan.port == 0 || plan.dir.empty()) {
-    return Error(ErrorCode::kInvalid, "--nodes and -p must be above 0, and --dir not empty");
+    return Error(ErrorCode::kInvalid,
+                 "--nodes, --sites and -p must be above 0, and --dir not empty");
   }
+  if (auto fits = CheckDemoSites(plan, invocation); !fits) return tl::unexpected(fits.error());
   for (uint32_t own = plan.port; own < plan.port + plan.nodes; ++own) {
     for (const uint32_t needed : {own, own + kBusOffset}) {
       if (IsPortFree(static_cast<uint16_t>(needed))) continue;
@@ -83,6 +116,7 @@ Result<void> WriteRingConfig(const DemoPlan& plan, const fs::path& path) {
   const mode_t mask = umask(077);
   std::ofstream file(draft);
   umask(mask);
+  if (plan.sites > 1) file << kMadeWith << plan.SiteFlags() << '\n';
   file << fmt::format(
       "seeds {}\n# Only nodes that know this may join the ring.\ncluster-secret {}\n", seeds,
       Hex(secret));
@@ -90,6 +124,19 @@ Result<void> WriteRingConfig(const DemoPlan& plan, const fs::path& path) {
   if (is_random && file && std::rename(draft.c_str(), path.c_str()) == 0) return {};
   return Error(ErrorCode::kIo,
                fmt::format("cannot write {}: {}", path.string(), std::strerror(errno)));
+}
+
+// A node keeps its site for life.
+Result<void> CheckSameSites(const DemoPlan& plan, const fs::path& shared) {
+  std::ifstream file(shared);
+  std::string flags;
+  for (std::string line; std::getline(file, line);) {
+    if (line.starts_with(kMadeWith)) flags = line.substr(kMadeWith.size());
+  }
+  if (flags == plan.SiteFlags()) return {};
+  return Error(ErrorCode::kInvalid,
+               fmt::format("{} holds a ring {}: choose another --dir", plan.dir.string(),
+                           flags.empty() ? "of one site" : "that needs " + flags));
 }
 
 Result<void> PrepareDemoDir(const DemoPlan& plan) {
@@ -111,10 +158,15 @@ Result<void> PrepareDemoDir(const DemoPlan& plan) {
                    plan.dir.string() + " holds a ring with other ports: choose another --dir");
     }
   }
+  if (auto same = CheckSameSites(plan, shared); !same) return same;
   for (uint32_t port = plan.port; port < plan.port + plan.nodes; ++port) {
-    fs::copy_file(shared, plan.dir / fmt::format("{}.conf", port),
-                  fs::copy_options::update_existing, error);
+    const fs::path own = plan.dir / fmt::format("{}.conf", port);
+    const bool is_new = fs::copy_file(shared, own, fs::copy_options::update_existing, error);
     if (error) return failure();
+    if (!is_new || plan.sites == 1) continue;
+    std::ofstream file(own, std::ios::app);
+    file << "\nsite " << plan.SiteAt(port) << '\n' << std::flush;
+    if (!file) return Error(ErrorCode::kIo, "cannot write " + own.string());
   }
   return {};
 }
@@ -184,6 +236,18 @@ Result<void> AwaitDemo(const Endpoint& login, std::list<LocalNode>* nodes, Conso
   return {};
 }
 
+// Only a running node knows all its options. It has turned the other sites away by now.
+Result<void> CheckDemoIsNoCache(const DemoPlan& plan, const Endpoint& endpoint) {
+  if (plan.sites == 1) return {};
+  const auto info = Connection::Open(endpoint).and_then([](const auto& node) {
+    return node->Call({"INFO", "memory"});
+  });
+  if (!info || InfoField(info->text, "maxmemory_policy") == "noeviction") return {};
+  return Error(ErrorCode::kInvalid,
+               "a ring of several sites cannot evict keys: take maxmemory-policy out of " +
+                   (plan.dir / "ring.conf").string());
+}
+
 // A directory keeps its ring, so its user might wrongly rely on --strict.
 void SayDemoStrict(const Invocation& invocation, uint16_t port, Console* console) {
   const auto node = AskedNode::Open(invocation.ring.At("127.0.0.1", port));
@@ -199,6 +263,19 @@ void SayDemoStrict(const Invocation& invocation, uint16_t port, Console* console
         fmt::format("no database is strict, because this ring is not new: remove its directory, or "
                     "run `cartwheelctl -p {} strict DB on`",
                     port));
+  }
+}
+
+// The ring knows best, because its user may have renamed or removed a site.
+void SayDemoSites(const Endpoint& endpoint, Console* console) {
+  const auto node = AskedNode::Open(endpoint);
+  if (!node || !node->ring.has_several_sites()) return;
+  std::map<std::string_view, std::vector<uint16_t>> sites;
+  for (const MemberReport& member : node->ring.members) {
+    sites[member.site()].push_back(member.endpoint.port);
+  }
+  for (const auto& [name, ports] : sites) {
+    console->Say(fmt::format("site {}: {}", name, fmt::join(ports, ", ")));
   }
 }
 
@@ -226,7 +303,10 @@ Result<void> RunDemo(const Invocation& invocation, Console* console) {
                    .and_then([&] { return AwaitDemo(invocation.ring, &nodes, console); });
   if (!ready) return ready;
   if (!StopRequested()) {
+    const Endpoint first = invocation.ring.At("127.0.0.1", nodes.front().port());
+    if (auto fits = CheckDemoIsNoCache(*plan, first); !fits) return fits;
     SayDemoStrict(invocation, nodes.front().port(), console);
+    SayDemoSites(first, console);
     SayDemoIsReady(nodes, plan->dir, console);
   }
   for (; !StopRequested(); SleepMs(kLookAtDemoMs)) {

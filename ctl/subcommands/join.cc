@@ -33,6 +33,14 @@ struct Joining {
   bool was_member = false;
 
   std::string fresh_name() const { return fresh.connection->endpoint().Name(); }
+  std::string FreshOption(std::string_view name, std::string_view otherwise) const {
+    const Reply options = fresh.connection->Call({"CONFIG", "GET", name}).value_or(Reply());
+    const Reply* const value = FieldOf(options, name);
+    return value != nullptr ? value->text : std::string(otherwise);
+  }
+  std::string FreshSite() const {
+    return FreshOption("site", fresh.ring.members.empty() ? "default" : fresh.ring.own_site());
+  }
   // Sends the command to the new node, with the member's bus address behind it.
   Result<Reply> Ask(std::vector<std::string_view> command) const {
     const Reply& facts = member.ring.WithId(member.ring.own_id())->facts;
@@ -131,28 +139,50 @@ Result<Joining> OpenBoth(const Invocation& invocation) {
                            invocation.ring.Name(), endpoint->Name()));
 }
 
+// `near` is of the new node's site, if that has a live member.
+Result<void> ShowJoin(const Joining& both, const AskedNode& near, Console* console) {
+  const std::string site = both.FreshSite();
+  if (near.ring.own_site() == site) {
+    return ShowPlan(
+        near,
+        {"DYN.PLAN", "JOIN", both.FreshOption("weight", "1"), both.FreshOption("zone", "default")},
+        console, both.fresh_name());
+  }
+  if (!near.ring.MembersOf(site).empty()) {
+    console->Warn(fmt::format("site {} is silent: the join ends only when it answers", site));
+    return {};
+  }
+  console->Warn(fmt::format(
+      "{} begins the new site {}, which serves once it has N nodes and all data. If you meant site "
+      "{}, start the node with that `site` and an empty directory",
+      both.fresh_name(), site, near.ring.own_site()));
+  return {};
+}
+
+Result<void> CheckSameSite(const MemberReport& lost, std::string_view site, std::string_view name) {
+  if (lost.site() == site) return {};
+  return Error(ErrorCode::kInvalid,
+               fmt::format("{0} is of site {1}, and {2} of site {3}: start an empty node with "
+                           "`site {1}`",
+                           lost.Name(), lost.site(), name, site));
+}
+
 Result<void> JoinRing(const Invocation& invocation, Console* console) {
   auto both = OpenBoth(invocation);
   if (!both) return tl::unexpected(both.error());
-  const auto option = [&both](std::string_view name) {
-    return both->fresh.connection->Call({"CONFIG", "GET", name}).map([name](const Reply& options) {
-      return ValueOf(options, name).text;
-    });
-  };
+  const auto near = both->member.OpenInSite(both->FreshSite());
+  if (!near) return tl::unexpected(near.error());
   const std::string name = both->fresh_name();
   const Endpoint& ring = both->member.connection->endpoint();
-  return ShowPlan(both->member,
-                  {"DYN.PLAN", "JOIN", option("weight").value_or("1"),
-                   option("zone").value_or("default")},
-                  console, name)
+  return ShowJoin(*both, *near, console)
       .and_then([&] {
         return console->Confirm(fmt::format("Join {} to the ring of {}?", name, ring.Name()));
       })
       .and_then([&] { return both->Ask({"DYN.JOIN"}); })
       .and_then([&](const Reply&) {
         return AwaitChange(
-            ring, [&](const RingReport& now) { return both->HasJoined(now); }, name + " has joined",
-            invocation, console);
+            near->endpoint(), [&](const RingReport& now) { return both->HasJoined(now); },
+            name + " has joined", invocation, console);
       });
 }
 
@@ -168,6 +198,11 @@ Result<void> RemoveReplaced(const Invocation& invocation, const Status& refusal,
   if (!old) return tl::unexpected(old.error());
   const MemberReport& lost = **old;
   if (lost.is_alive()) return tl::unexpected(refusal);
+  const auto near =
+      CheckSameSite(lost, fresh->ring.own_site(), fresh->endpoint().Name()).and_then([&] {
+        return node->OpenInSite(lost.site());
+      });
+  if (!near) return tl::unexpected(near.error());
   const auto is_done = [&](const RingReport& now) { return now.WithId(lost.id) == nullptr; };
   return console
       ->Confirm(fmt::format("{} has joined already. Remove {} ({}) for good?",
@@ -177,7 +212,8 @@ Result<void> RemoveReplaced(const Invocation& invocation, const Status& refusal,
         return node->ring.Call(node->connection.get(), {"DYN.REMOVE", lost.id});
       })
       .and_then([&](const Reply&) {
-        return AwaitChange(invocation.ring, is_done, "Removed " + lost.Name(), invocation, console);
+        return AwaitChange(near->endpoint(), is_done, "Removed " + lost.Name(), invocation,
+                           console);
       })
       .map([console] { console->Say(kRepairNext); });
 }
@@ -197,6 +233,10 @@ Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
                              "leave {0}`",
                              lost.Name(), both->fresh_name()));
   }
+  const auto near = CheckSameSite(lost, both->FreshSite(), both->fresh_name()).and_then([&] {
+    return both->member.OpenInSite(lost.site());
+  });
+  if (!near) return tl::unexpected(near.error());
   const auto is_done = [&](const RingReport& now) {
     return both->HasJoined(now).map(
         [&](bool has) { return has && now.WithId(lost.id) == nullptr; });
@@ -208,7 +248,7 @@ Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
         return both->Ask({"DYN.REPLACE", lost.id});
       })
       .and_then([&](const Reply&) {
-        return AwaitChange(both->member.connection->endpoint(), is_done,
+        return AwaitChange(near->endpoint(), is_done,
                            fmt::format("{} has replaced {}", both->fresh_name(), lost.Name()),
                            invocation, console);
       })

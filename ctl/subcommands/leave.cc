@@ -26,6 +26,21 @@ constexpr Argument kRemoveArguments[] = {
     kNoWaitFlag,
 };
 
+// Another live member of the leaver's site.
+Result<const MemberReport*> TakerOf(const RingReport& ring, const MemberReport& leaver) {
+  for (const MemberReport& member : ring.MembersOf(leaver.site())) {
+    if (member.id != leaver.id && member.is_alive()) return &member;
+  }
+  if (!ring.has_several_sites()) {
+    return Error(ErrorCode::kInvalid,
+                 "no other node runs that could take the data: add or start one");
+  }
+  return Error(ErrorCode::kInvalid,
+               fmt::format("no other node of site {0} runs that could take the data: add or start "
+                           "one, or run `cartwheelctl sites remove {0}`",
+                           leaver.site()));
+}
+
 Result<void> LeaveRing(const Invocation& invocation, Console* console) {
   const auto node = AskedNode::OpenMember(invocation.ring);
   if (!node) return tl::unexpected(node.error());
@@ -38,13 +53,11 @@ Result<void> LeaveRing(const Invocation& invocation, Console* console) {
         ErrorCode::kInvalid,
         fmt::format("{0} is down: start it, or run `cartwheelctl remove {0}`", leaver.Name()));
   }
-  const auto other = std::ranges::find_if(ring.members, [&leaver](const MemberReport& member) {
-    return member.id != leaver.id && member.is_alive();
-  });
-  if (other == ring.members.end()) {
-    return Error(ErrorCode::kInvalid,
-                 "no other node runs that could take the data: add or start one");
-  }
+  const auto taker = TakerOf(ring, leaver);
+  if (!taker) return tl::unexpected(taker.error());
+  const std::string_view leavers[] = {leaver.id};
+  const auto near = node->OpenInSite(leaver.site(), leavers);
+  if (!near) return tl::unexpected(near.error());
   const bool is_asked = leaver.id == ring.own_id();
   const Endpoint& endpoint = is_asked ? invocation.ring : leaver.endpoint;
   // The node hands its last copies over after the ring has settled, and only then exits.
@@ -53,7 +66,7 @@ Result<void> LeaveRing(const Invocation& invocation, Console* console) {
     const auto still = AskedNode::Open(endpoint);
     return !still || still->ring.own_id() != leaver.id;
   };
-  return ShowPlan(*node, {"DYN.PLAN", "LEAVE", leaver.id}, console)
+  return ShowPlan(*near, {"DYN.PLAN", "LEAVE", leaver.id}, console)
       .and_then([&] {
         return console->Confirm(fmt::format("Let {} hand over its data, and exit?", leaver.Name()));
       })
@@ -66,7 +79,7 @@ Result<void> LeaveRing(const Invocation& invocation, Console* console) {
                                  endpoint.Name()));
       })
       .and_then([&](const Reply&) {
-        return AwaitChange(is_asked ? other->endpoint : invocation.ring, is_done,
+        return AwaitChange(is_asked ? (*taker)->endpoint : near->endpoint(), is_done,
                            leaver.Name() + " has left", invocation, console);
       });
 }
@@ -78,6 +91,7 @@ Result<void> RemoveMembers(const Invocation& invocation, Console* console) {
   const std::string given = invocation.Text("NODE");
   std::vector<std::string_view> ids;
   std::vector<std::string> names;
+  std::string_view site;  // the one to watch; this node's, if it loses a member
   for (const std::string_view name : SplitAt(given, " ")) {
     const auto member = node->ring.Find(name);
     if (!member) return tl::unexpected(member.error());
@@ -85,12 +99,15 @@ Result<void> RemoveMembers(const Invocation& invocation, Console* console) {
       return Error(ErrorCode::kInvalid,
                    fmt::format("{0} still runs: use `cartwheelctl leave {0}`", (*member)->Name()));
     }
+    if (site != node->ring.own_site()) site = (*member)->site();
     ids.push_back((*member)->id);
     names.push_back((*member)->Name());
   }
   if (ids.empty()) return Error(ErrorCode::kInvalid, "name the members to remove");
-  if (ids.size() == 1 && !forces) {
-    if (auto shown = ShowPlan(*node, {"DYN.PLAN", "REMOVE", ids[0]}, console); !shown) return shown;
+  const auto near = node->OpenInSite(site, ids);
+  if (!near) return tl::unexpected(near.error());
+  if (ids.size() == 1 && !forces && near->ring.own_site() == site) {
+    if (auto shown = ShowPlan(*near, {"DYN.PLAN", "REMOVE", ids[0]}, console); !shown) return shown;
   }
   std::vector<std::string_view> command = {"DYN.REMOVE"};
   command.insert(command.end(), ids.begin(), ids.end());
@@ -105,7 +122,7 @@ Result<void> RemoveMembers(const Invocation& invocation, Console* console) {
                             forces ? ", with the writes that no other node has" : ""))
       .and_then([&] { return node->ring.Call(node->connection.get(), command); })
       .and_then([&](const Reply&) {
-        return AwaitChange(invocation.ring, is_done, "Removed " + listed, invocation, console);
+        return AwaitChange(near->endpoint(), is_done, "Removed " + listed, invocation, console);
       });
 }
 

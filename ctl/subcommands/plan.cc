@@ -1,4 +1,6 @@
 // cartwheelctl plan: shows what a change of the members would move (DYN.PLAN).
+#include <fmt/format.h>
+
 #include <string>
 
 #include "base/text.h"
@@ -34,8 +36,16 @@ Result<void> PlanChange(const Invocation& invocation, Console* console) {
                      invocation.Text("--zone", "default")},
                     console);
   }
-  return node->ring.Find(invocation.Text("NODE")).and_then([&](const MemberReport* member) {
-    return ShowPlan(*node, {"DYN.PLAN", change, member->id}, console);
+  const auto found = node->ring.Find(invocation.Text("NODE"));
+  if (!found) return tl::unexpected(found.error());
+  const MemberReport& member = **found;
+  if (node->ring.IsSilent(member.site())) {
+    return Error(
+        ErrorCode::kInvalid,
+        fmt::format("site {} is silent, and only its nodes know its plans", member.site()));
+  }
+  return node->OpenInSite(member.site()).and_then([&](const AskedNode& near) {
+    return ShowPlan(near, {"DYN.PLAN", change, member.id}, console);
   });
 }
 

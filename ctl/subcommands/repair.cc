@@ -27,6 +27,14 @@ Result<uint64_t> RepairAt(const Endpoint& endpoint, const std::function<void()>&
   });
 }
 
+void WarnOfSilentSites(const RingReport& ring, Console* console) {
+  for (const Reply& site : ValueOf(ring.health, "sites").elements) {
+    const std::string& name = ValueOf(site, "name").text;
+    if (!ring.IsSilent(name)) continue;
+    console->Warn(fmt::format("site {} is silent: it compares by itself when it returns", name));
+  }
+}
+
 Result<void> RepairRing(const Invocation& invocation, Console* console) {
   const auto node = AskedNode::OpenMember(invocation.ring);
   if (!node) return tl::unexpected(node.error());
@@ -37,9 +45,12 @@ Result<void> RepairRing(const Invocation& invocation, Console* console) {
   std::vector<const MemberReport*> chosen;
   std::vector<std::string> down;
   for (const MemberReport& member : ring.members) {
-    if (!member.is_alive()) down.push_back(member.Name());
+    const bool matters =
+        *only == nullptr ? !ring.IsSilent(member.site()) : (*only)->site() == member.site();
+    if (!member.is_alive() && matters) down.push_back(member.Name());
     if (member.is_alive() && (*only == nullptr || *only == &member)) chosen.push_back(&member);
   }
+  WarnOfSilentSites(ring, console);
   StepBar bar(console);
   uint64_t keys = 0;
   for (size_t done = 0; done < chosen.size(); ++done) {

@@ -11,6 +11,7 @@
 #include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 #include "ctl/members/ring_report.h"
+#include "ctl/members/site_report.h"
 #include "ctl/members/strict_report.h"
 #include "ctl/subcommands/table.h"
 
@@ -35,7 +36,7 @@ bool TellsVitals(const MemberReport& member) {
 // Partitions are a poor measure: a database that stays together lies in one of them.
 std::string ShareOfKeys(const RingReport& ring, const MemberReport& member) {
   uint64_t copies = 0;
-  for (const MemberReport& each : ring.members)
+  for (const MemberReport& each : ring.MembersOf(member.site()))
     copies += TellsVitals(each) ? each.Vital("keys") : 0;
   if (copies == 0 || !TellsVitals(member)) return "-";
   return fmt::format("{} %", (100 * member.Vital("keys") + copies / 2) / copies);
@@ -64,6 +65,20 @@ std::vector<std::string> RowOf(const RingReport& ring, const MemberReport& membe
           ValueOf(member.facts, "zone").text};
 }
 
+TextTable NodeTableOf(const RingReport& ring) {
+  const auto with_site = [&ring](std::vector<std::string> cells, std::string_view site) {
+    if (ring.has_several_sites()) cells.emplace(cells.begin() + 2, site);
+    return cells;
+  };
+  TextTable table(with_site({"NODE", "STATE", "ID", "DISK", "FREE", "HINTS", "CLOCK", "VERSION",
+                             "KEYS", "REQ/S", "MEMORY", "HOLDS", "ZONE"},
+                            "SITE"));
+  for (const MemberReport& member : ring.members) {
+    table.Add(with_site(RowOf(ring, member), member.site()));
+  }
+  return table;
+}
+
 JsonObject JsonOf(const MemberReport& member) {
   JsonObject object;
   object.Add("address", member.Name()).Add("id", member.id).Add("state", StateOf(member));
@@ -71,6 +86,7 @@ JsonObject JsonOf(const MemberReport& member) {
   for (const char* const name : {"status", "zone", "version"}) {
     object.Add(name, ValueOf(member.facts, name).text);
   }
+  object.Add("site", member.site());
   const std::vector<Reply>& vitals = member.vitals.elements;
   for (size_t index = 0; index + 1 < vitals.size(); index += 2) {
     std::string name = vitals[index].text;
@@ -80,25 +96,28 @@ JsonObject JsonOf(const MemberReport& member) {
   return object;
 }
 
-// Whether the member takes a node for down that the asked one reaches.
+// Whether the member takes a node of its site for down that the asked one reaches.
 bool HasCutLink(const RingReport& ring, const MemberReport& member) {
-  const auto down =
-      std::ssize(ring.members) - std::ranges::count_if(ring.members, &MemberReport::is_alive);
+  const auto site = ring.MembersOf(member.site());
+  const auto down = std::ssize(site) - std::ranges::count_if(site, &MemberReport::is_alive);
   return member.is_alive() && std::cmp_greater(member.Vital("misses"), down);
 }
 
 // A member's report may be from before another's return, so a cut link must outlast a few pings.
-Result<RingReport> LookTwiceIfCut(const AskedNode& node) {
+Result<AskedNode> LookTwiceIfCut(AskedNode node) {
   constexpr int64_t kFewPingsMs = 2000;
   const auto is_cut = [&node](const MemberReport& member) { return HasCutLink(node.ring, member); };
-  if (std::ranges::none_of(node.ring.members, is_cut)) return node.ring;
+  if (std::ranges::none_of(node.ring.members, is_cut)) return node;
   SleepMs(kFewPingsMs);
-  return RingReport::Ask(node.connection.get());
+  return RingReport::Ask(node.connection.get()).map([&node](RingReport ring) {
+    return AskedNode{std::move(node.connection), std::move(ring)};
+  });
 }
 
 std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& asked) {
   std::vector<std::string> problems;
   for (const MemberReport& member : ring.members) {
+    if (ring.IsSilent(member.site())) continue;  // one problem covers the whole site
     if (!member.is_alive()) {
       problems.push_back(fmt::format(
           "{0} is down: start it. If its disk is lost, start an empty node, and run `cartwheelctl "
@@ -151,7 +170,9 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
 
 void SayMotion(const RingReport& ring, Console* console) {
   uint64_t transfers = 0;
-  for (const MemberReport& member : ring.members) transfers += member.Vital("to-fetch");
+  for (const MemberReport& member : ring.MembersOf(ring.own_site())) {
+    transfers += member.Vital("to-fetch");
+  }
   const std::string awaited = ring.WithAddresses(ValueOf(ring.status, "waiting-for").text);
   console->result().Add("in_motion", ring.is_in_motion()).Add("to_fetch", transfers);
   if (!ring.is_in_motion()) return;
@@ -161,24 +182,28 @@ void SayMotion(const RingReport& ring, Console* console) {
 }
 
 Result<void> ShowStatus(const Invocation& invocation, Console* console) {
-  const auto report =
+  const auto node =
       AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections).and_then(LookTwiceIfCut);
-  if (!report) return tl::unexpected(report.error());
-  const RingReport& ring = *report;
-  TextTable table({"NODE", "STATE", "ID", "DISK", "FREE", "HINTS", "CLOCK", "VERSION", "KEYS",
-                   "REQ/S", "MEMORY", "HOLDS", "ZONE"});
+  if (!node) return tl::unexpected(node.error());
+  const RingReport& ring = node->ring;
+  const int64_t nodes_per_site = AskNodesPerSite(*node);
   std::vector<JsonObject> members;
-  for (const MemberReport& member : ring.members) {
-    table.Add(RowOf(ring, member));
-    members.push_back(JsonOf(member));
-  }
-  console->Say(table);
+  std::ranges::transform(ring.members, std::back_inserter(members), JsonOf);
+  const std::vector<JsonObject> sites = SiteJsonOf(ring);
+  console->Say(NodeTableOf(ring));
   console->Say("");
+  if (ring.has_several_sites()) {
+    console->Say(SiteTableOf(ring));
+    console->Say("");
+  }
+  for (const std::string& line : SiteChangesOf(ring, nodes_per_site)) console->Say(line);
   SayMotion(ring, console);
   for (const std::string& line : StrictHomesOf(ring)) console->Say(line);
-  const std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
+  std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
+  std::ranges::move(SiteProblemsOf(ring, nodes_per_site), std::back_inserter(problems));
   console->result()
       .AddList("nodes", members)
+      .AddList("sites", sites)
       .AddList("strict", StrictJsonOf(ring))
       .Add("level", ValueOf(ring.status, "level").integer)
       .Add("partitions_short", ValueOf(ring.health, "partitions-short").integer)
@@ -188,7 +213,9 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   if (!problems.empty()) {
     return Error(ErrorCode::kInvalid, "the ring has " + Counted(problems.size(), "problem"));
   }
-  console->Say(fmt::format("All is well: {}, at feature level {}.", Counted(members.size(), "node"),
+  console->Say(fmt::format("All is well: {}{}, at feature level {}.",
+                           Counted(members.size(), "node"),
+                           sites.size() > 1 ? " in " + Counted(sites.size(), "site") : "",
                            ValueOf(ring.status, "level").integer));
   return {};
 }

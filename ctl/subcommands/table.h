@@ -17,14 +17,15 @@ extern const Subcommand kRemove;
 extern const Subcommand kRepair;
 extern const Subcommand kReplace;
 extern const Subcommand kRestore;
+extern const Subcommand kSites;
 extern const Subcommand kStatus;
 extern const Subcommand kStrict;
 extern const Subcommand kWait;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
-    &kDemo,   &kStatus,  &kWait,   &kExplain, &kPlan,   &kJoin,   &kLeave,
-    &kRemove, &kReplace, &kRepair, &kStrict,  &kImport, &kBackup, &kRestore,
+    &kDemo,    &kStatus, &kWait,   &kExplain, &kPlan,   &kJoin,   &kLeave,   &kRemove,
+    &kReplace, &kRepair, &kStrict, &kSites,   &kImport, &kBackup, &kRestore,
 };
 
 }  // namespace cartwheel::ctl

@@ -11,6 +11,7 @@ _cartwheel() {
     done
     [[ -z $command && $3 != @(--cacert|--cert|--key) ]] || words=''
     [[ $3 != plan ]] || words='join leave remove'
+    [[ $3 != sites ]] || words='rename home away remove'
   fi
   if [[ $current == -* ]]; then
     words=$(_cartwheel_options "$program"; [[ -z $command ]] || _cartwheel_options "$program" "$command")

@@ -1,0 +1,142 @@
+#include "ctl/members/site_report.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "ctl/frame/console.h"
+#include "ctl/frame/progress.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+// The console and the alert CartwheelSiteLags have the same limit.
+constexpr int64_t kLargeLagMs = 60'000;
+
+struct SiteRow {
+  std::string name;
+  std::string state;
+  bool is_own = false;
+  bool is_silent = false;  // in any state
+  int64_t nodes = 0;
+  int64_t round_trip_ms = 0;
+  uint64_t waiting_bytes = 0;
+  int64_t lag_ms = 0;
+  std::vector<int64_t> databases;
+};
+
+std::vector<SiteRow> SiteRowsOf(const RingReport& ring) {
+  std::vector<SiteRow> rows;
+  for (const Reply& map : ValueOf(ring.health, "sites").elements) {
+    SiteRow& row = rows.emplace_back();
+    row.name = ValueOf(map, "name").text;
+    row.state = ValueOf(map, "state").text;
+    row.is_own = ValueOf(map, "own").integer != 0;
+    row.is_silent = ring.IsSilent(row.name);
+    row.nodes = ValueOf(map, "nodes").integer;
+    row.round_trip_ms = ValueOf(map, "round-trip-ms").integer;
+    row.waiting_bytes = static_cast<uint64_t>(ValueOf(map, "waiting-bytes").integer);
+    row.lag_ms = ValueOf(map, "lag-ms").integer;
+    for (const Reply& db : ValueOf(map, "home-of").elements) row.databases.push_back(db.integer);
+  }
+  std::ranges::sort(rows, {}, &SiteRow::name);
+  return rows;
+}
+
+std::string FormatLag(int64_t lag_ms) {
+  return lag_ms < 1000 ? fmt::format("{} ms", lag_ms) : FormatDuration(lag_ms);
+}
+
+std::string AdviceForSilent(const SiteRow& row) {
+  std::string advice = fmt::format(
+      "Site {} is silent: start its nodes, or mend the link. It gets its writes when it returns.",
+      row.name);
+  if (row.state == "silent" || row.state == "leaving") {
+    advice += fmt::format(
+        " To change the ring without it, run `cartwheelctl sites away {} --force`.", row.name);
+  }
+  if (!row.databases.empty()) {
+    advice += fmt::format(
+        " Meanwhile the other sites refuse database{} {}. Once it is away, `cartwheelctl sites "
+        "home DB SITE --force` moves a database.",
+        row.databases.size() > 1 ? "s" : "", fmt::join(row.databases, ", "));
+  }
+  return advice +
+         fmt::format(" If it is gone for good, run `cartwheelctl sites remove {} --force`.",
+                     row.name);
+}
+
+// Empty if the site has none.
+std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
+  if (row.is_silent) return AdviceForSilent(row);
+  if (row.state == "joining" && row.nodes < nodes_per_site) {
+    return fmt::format(
+        "Site {0} is new, and has {1} of the {2} nodes that it needs: start more. If its name is "
+        "misspelt, run `cartwheelctl sites remove {0}`, and start its nodes with the right `site` "
+        "and empty directories.",
+        row.name, row.nodes, nodes_per_site);
+  }
+  if (row.state != "normal" || row.lag_ms <= kLargeLagMs) return {};
+  return fmt::format(
+      "Site {} lags by {}: check its nodes, and whether the link carries all writes. After an "
+      "absence, wait until it has caught up.",
+      row.name, FormatLag(row.lag_ms));
+}
+
+}  // namespace
+
+TextTable SiteTableOf(const RingReport& ring) {
+  TextTable table({"SITE", "STATE", "NODES", "LAG", "ROUND TRIP", "WAITING", "HOME OF"});
+  for (const SiteRow& row : SiteRowsOf(ring)) {
+    table.Add({row.is_own ? row.name + " (here)" : row.name, row.state, std::to_string(row.nodes),
+               row.is_own ? "-" : FormatLag(row.lag_ms),
+               row.is_own || row.is_silent ? "-" : FormatLag(row.round_trip_ms),
+               row.is_own ? "-" : FormatBytes(row.waiting_bytes),
+               row.databases.empty() ? "-" : fmt::format("{}", fmt::join(row.databases, ", "))});
+  }
+  return table;
+}
+
+std::vector<JsonObject> SiteJsonOf(const RingReport& ring) {
+  std::vector<JsonObject> objects;
+  for (const SiteRow& row : SiteRowsOf(ring)) {
+    JsonObject& object = objects.emplace_back();
+    object.Add("name", row.name).Add("state", row.state).Add("own", row.is_own);
+    object.Add("nodes", row.nodes).Add("round_trip_ms", row.round_trip_ms);
+    object.Add("waiting_bytes", row.waiting_bytes).Add("lag_ms", row.lag_ms);
+    object.AddList("home_of", row.databases);
+  }
+  return objects;
+}
+
+int64_t AskNodesPerSite(const AskedNode& node) {
+  if (std::ranges::count(SiteRowsOf(node.ring), "joining", &SiteRow::state) == 0) return 0;
+  const Reply settings = node.connection->Call({"DYN.SETTINGS"}).value_or(Reply());
+  return ValueOf(settings, "n").integer;
+}
+
+std::vector<std::string> SiteChangesOf(const RingReport& ring, int64_t nodes_per_site) {
+  std::vector<std::string> changes;
+  for (const SiteRow& row : SiteRowsOf(ring)) {
+    if (row.state == "normal" || !ProblemOfSite(row, nodes_per_site).empty()) continue;
+    const char* const doing = row.state == "joining"   ? "serves once it has the ring's data"
+                              : row.state == "leaving" ? "hands its data over, and then exits"
+                              : row.state == "away"    ? "votes again once it has caught up"
+                                                       : "answers again";
+    changes.push_back(fmt::format("Site {} {}.", row.name, doing));
+  }
+  return changes;
+}
+
+std::vector<std::string> SiteProblemsOf(const RingReport& ring, int64_t nodes_per_site) {
+  std::vector<std::string> problems;
+  for (const SiteRow& row : SiteRowsOf(ring)) {
+    std::string problem = ProblemOfSite(row, nodes_per_site);
+    if (!problem.empty()) problems.push_back(std::move(problem));
+  }
+  return problems;
+}
+
+}  // namespace cartwheel::ctl
