@@ -1,7 +1,8 @@
 // The page of the ring, and the verdict in the header.
 import { updateCharts } from "./charts.js";
 import { call, LoginError, plain, ReplyError } from "./client.js";
-import { setMembers, withNames } from "./members.js";
+import { inSite, setMembers, withNames } from "./members.js";
+import { showSites, sitesOf, sitesVerdict } from "./sites.js";
 import { showStrict, strictVerdict } from "./strict.js";
 import { amount, byId, counted, duration, html, moment, size, tableRow } from "./text.js";
 import { drawWheel } from "./wheel.js";
@@ -21,6 +22,8 @@ const COLUMNS = [
 
 const told = (member, field) => (member.alive ? member.vitals[field] : undefined);
 const sum = (members, field) => members.reduce((total, member) => total + (told(member, field) ?? 0), 0);
+// The partitions, their motion and the charts are those of this node's site.
+const ownSite = (health) => health.sites.find((site) => site.own)?.name;
 
 function showVerdict(text, tone) {
   const verdict = byId("verdict");
@@ -30,17 +33,23 @@ function showVerdict(text, tone) {
 }
 
 function verdictOf(members, health, status) {
-  const bad = members.filter((member) => member.tone === "bad");
+  const sites = sitesOf(health, members);
+  const isInSilentSite = (member) => sites.some((site) => site.isSilent && site.name === member.site);
+  const bad = members.filter((member) => member.tone === "bad" && !isInSilentSite(member));
   const late = members.find((member) => member.alive && Math.abs(member["clock-skew"]) > WRONG_CLOCK_MS);
   if (health["not-ready"]) return [`Not ready: ${health["not-ready"]}`, "bad"];
   if (bad.length > 0) return [bad.map((member) => `${member.name}: ${member.state}`).join(", "), "bad"];
+  const site = sitesVerdict(sites);
+  if (site?.[1] === "bad") return site;
   const strict = strictVerdict(health.strict ?? []);
   if (strict?.[1] === "bad") return strict;
   if (late) return [`The clock of ${late.name} is wrong`, "bad"];
   const [silent] = health["silent-imports"];
   if (silent) return [`The import from ${silent} is silent: its keys do not expire`, "bad"];
   if (status["foreign-rings"]) return ["Another ring has this name: see the log", "bad"];
-  if (status["ring-phase"]) return [`Moving data: ${counted(sum(members, "to-fetch"), "partition")} to fetch`, "busy"];
+  const toFetch = sum(inSite(members, ownSite(health)), "to-fetch");
+  if (status["ring-phase"]) return [`Moving data: ${counted(toFetch, "partition")} to fetch`, "busy"];
+  if (site) return site;
   const busy = members.find((member) => member.tone === "busy");
   return busy ? [`${busy.name}: ${busy.state}`, "busy"] : (strict ?? ["All is well", "good"]);
 }
@@ -60,11 +69,11 @@ function showTotals(members, health) {
 
 // Partitions are a poor measure: a database that stays together lies in one of them.
 function shareOfKeys(member, members) {
-  const share = told(member, "keys") / sum(members, "keys");
+  const share = told(member, "keys") / sum(inSite(members, member.site), "keys");
   return Number.isNaN(share) ? "–" : `${Math.round(100 * share)} %`;
 }
 
-function rowOf(member, members) {
+function rowOf(member, members, namesSite) {
   const dot = html("span", { class: "dot" });
   dot.style.background = member.colour;
   const title = `id ${member.id}, zone ${member.zone}, version ${member.version}, clock ${member["clock-skew"]} ms`;
@@ -72,22 +81,28 @@ function rowOf(member, members) {
   return tableRow([
     html("span", { title }, dot, member.name),
     html("span", { class: member.tone }, member.state + fetches),
+    ...(namesSite ? [member.site] : []),
     shareOfKeys(member, members),
     ...COLUMNS.map(([, field, format]) => (told(member, field) === undefined ? "–" : format(member.vitals[field]))),
   ]);
 }
 
 function showRing(members, health, runs, history) {
+  const sites = sitesOf(health, members);
+  const hasSites = sites.length > 0;
   showTotals(members, health);
+  showSites(sites);
   showStrict(health.strict ?? []);
+  const titles = ["Node", "State", ...(hasSites ? ["Site"] : []), "Holds", ...COLUMNS.map(([title]) => title)];
   byId("nodes").replaceChildren(
-    tableRow(["Node", "State", "Holds", ...COLUMNS.map(([title]) => title)], "th", { scope: "col" }),
-    ...members.map((member) => rowOf(member, members)),
+    tableRow(titles, "th", { scope: "col" }),
+    ...members.map((member) => rowOf(member, members, hasSites)),
   );
-  drawWheel(byId("wheel"), members, runs);
+  drawWheel(byId("wheel"), inSite(members, ownSite(health)), runs);
   const below = health["partitions-below-quorum"];
   byId("wheel-caption").textContent =
-    `${counted(health.partitions, "partition")}. The outer band shows each one's first replica, the inner bands its others.` +
+    `${counted(health.partitions, "partition")}${hasSites ? ` in site ${ownSite(health)}` : ""}. ` +
+    "The outer band shows each one's first replica, the inner bands its others." +
     (below ? ` ${below} lack a quorum of replicas.` : "");
   byId("changes").replaceChildren(
     ...history.slice(0, 4).map(([, time, , what]) => html("li", {}, html("time", {}, moment(time)), withNames(what))),
@@ -105,7 +120,7 @@ export async function refreshRing() {
     if (runs) {
       showRing(members, health, runs, history);
       page.classList.add("has-ring");
-      await updateCharts(members);
+      await updateCharts(inSite(members, ownSite(health)));
     }
     byId("ring-error").textContent = "";
   } catch (problem) {

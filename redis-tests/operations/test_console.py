@@ -116,6 +116,23 @@ class Console(unittest.TestCase):
         self.await_text("#strict", "no-majority")
         self.await_text("#strict-advice", "Start the nodes")
 
+    def test_sites_show_their_state_and_the_wheel_has_the_own_one(self):
+        self.start(count=2, site=["a", "b"], n=1, r=1, w=1, node_timeout=1500)
+        self.client.call("SET", "key", "value")
+        self.await_text("#verdict", "All is well")
+        self.await_text("#sites", "a (here) normal")
+        self.await_text("#sites", "b normal")
+        self.await_text("#wheel-caption", "in site a")
+        wait_until(lambda: self.text("#nodes").count("100 %") == 2, lambda: self.text("#nodes"))
+        self.assertEqual(len(self.all("#wheel .hub")), 1)
+        self.ring.nodes[1].kill()
+        self.await_text("#verdict", "Site b: silent")
+        self.await_text("#site-advice", "mend the link")
+        self.picture("sites")
+        self.client.call("DYN.SITES", "REMOVE", "b", "FORCE")
+        self.await_text("#verdict", "All is well")
+        self.assertNotIn("site", self.text("#page-ring th, #wheel-caption").lower())
+
     def test_a_node_dies_and_another_joins(self):
         self.start(node_timeout=1500)
         self.client.pipeline([["SET", number, "x" * 4000] for number in range(500)])
