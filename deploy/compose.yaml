@@ -33,6 +33,8 @@ configs:
       redis-mode standalone
       # For job queues and locks, before the first start (docs/strict.md):
       # strict 0-15
+      # For a ring in several data centres, before the first start (docs/sites.md):
+      # site default
       bind 0.0.0.0
       http-port 8001
       dir /var/lib/cartwheel

@@ -72,6 +72,31 @@ groups:
           action: >-
             Stop no other node. Start the nodes that are down, and check that one's disk and links.
 
+      - alert: CartwheelSiteSilent
+        expr: >-
+          count without (instance, state, own) (cartwheel_site_info{state="silent"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $value }} nodes hear no node of site {{ $labels.site }}.
+          action: >-
+            Start its nodes, or mend the link. It gets its writes when it returns. `cartwheelctl status` says how to go
+            on without it.
+
+      - alert: CartwheelSiteLags
+        expr: >-
+          max without (instance) (cartwheel_site_lag_seconds > 60 and ignoring (state, own)
+          cartwheel_site_info{state="normal"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Site {{ $labels.site }} answers, but may lack the writes of the last {{ $value }} s.
+          action: >-
+            Check its nodes, and whether the link carries all writes. If cartwheel_site_bytes_dropped_total grows only
+            in bursts, raise site-buffer.
+
       - alert: CartwheelOverloaded
         expr: >-
           rate(cartwheel_busy_refusals_total[1m]) > 0

@@ -28,7 +28,7 @@ MONITORING = pathlib.Path(ROOT, "deploy", "monitoring")
 WRONG_CLOCK = os.path.join(os.environ.get("CARTWHEEL_BUILD", os.path.join(ROOT, "build")),
                            "redis-tests", "libwrong_clock.so")
 # A slow machine raises these by itself for a moment.
-BY_SPEED = {"SlowCommands"}
+BY_SPEED = {"SlowCommands", "SiteLags"}
 # So does one whose disk is nearly full.
 BY_MACHINE = {"DiskFilling"}
 
@@ -97,6 +97,24 @@ class TwoDownAfterACrash(Well):
         os.remove(os.path.join(self.node.directory, "store", "run"))
         self.node.start()
         super().make()
+
+
+class SilentSite(Fault):
+    nodes = 2
+    options = {"site": ["a", "b"], "n": 1, "r": 1, "w": 1}
+    raises = {"NodeDown", "SiteSilent"}
+
+    def make(self):
+        self.ring.nodes[1].kill()
+
+
+class LaggingSite(SilentSite):
+    options = {**SilentSite.options, "node_timeout": 600_000}
+    raises = {"NodeDown", "SiteLags"}
+
+    def make(self):
+        self.ring.nodes[1].process.send_signal(signal.SIGSTOP)
+        self.keep(lambda: self.call("INCR", "n"))
 
 
 class JoinerDies(Fault):
@@ -249,7 +267,7 @@ class OldCertificate(Fault):
 
 FAULTS = [Well, OneDown, TwoDownAfterACrash, JoinerDies, Overload, Slow, FullDisk, FullMemory,
           Damage, SecondRing, WrongClock, FailedBackup, OldBackup, LostFollower, Guessing,
-          OldCertificate]
+          OldCertificate, SilentSite, LaggingSite]
 
 
 class Prometheus:
@@ -258,6 +276,7 @@ class Prometheus:
         rules = (MONITORING / "alerts.yml").read_text()
         rules = re.sub(r"\[\d+[mh]\]", "[8s]", re.sub(r"for: \w+", "for: 2s", rules))
         rules = rules.replace("> 2 * 86400", "> 3").replace("_seconds) > 30", "_seconds) > 3")
+        rules = rules.replace("_lag_seconds > 60", "_lag_seconds > 3")
         (scratch / "rules.yml").write_text(rules.replace("(job)", "(job, ring)"))
         targets = [{"labels": {"ring": name},
                     "targets": [f"127.0.0.1:{http_port(node)}" for node in fault.ring.nodes]}
