@@ -162,7 +162,7 @@ class Dyn(OneNode):
         node = pairs(self.c.call("DYN.NODES")[0])
         self.assertEqual(set(node), {"id", "host", "port", "bus-port", "zone", "weight", "tokens",
                                      "status", "alive", "clock-skew", "owns", "version",
-                                     "highest-level", "tls-port"})
+                                     "highest-level", "tls-port", "site"})
         self.assertEqual((node["port"], node["bus-port"], node["alive"], node["status"]),
                          (self.node.port, self.node.bus_port, 1, b"normal"))
         self.assertEqual(node["owns"], b"1")

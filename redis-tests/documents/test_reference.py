@@ -69,6 +69,7 @@ class Reference(unittest.TestCase):
             "DYN.QUORUM": pairs(call("DYN.QUORUM")),
             "DYN.SETTINGS": pairs(call("DYN.SETTINGS")),
             "DYN.SIBLINGS": pairs(call("DYN.SIBLINGS", "text")[0]),
+            "DYN.SITES": pairs(call("DYN.SITES")[0]),
             "DYN.STRICT": pairs(call("DYN.STRICT")[0]),
         }
         for command, fields in replies.items():
