@@ -286,6 +286,8 @@ Result<void> Replica::LoadKept(const KeyRef& key, std::span<const NodeId> nodes,
     return !done && done.error().code == ErrorCode::kDamaged ? Result<void>() : done;
   };
   if (auto done = load({key.position, key.db, key.bytes}, version); !done) return done;
+  // The left-over would not learn of dots that a hint mints under its mark, and outlives the hint.
+  version->mark = 0;
   if (hints_.records() == 0) return {};
   for (const NodeId node : nodes) {
     StoredVersion kept;

@@ -33,6 +33,24 @@ TEST_F(ReplicaTest, MintingOnOwnRecordGoesOnCounting) {
   EXPECT_EQ(Get("k").object.siblings.size(), 2U);
 }
 
+TEST_F(ReplicaTest, AFallbackMintsNoDotTwiceBesideItsLeftOver) {
+  constexpr NodeId kOwners[] = {0xb};
+  Put("k", Value("left over"));
+  KeyRef hint = Ref("k");
+  hint.hint_for = kOwners[0];
+  const auto mint_and_hand_over = [&] {
+    StoredVersion kept;
+    EXPECT_TRUE(replica_->LoadKept(hint, kOwners, &kept).has_value());
+    const uint64_t time = replica_->TimeAbove(kept.object.LatestTime(), kWall);
+    const Minted minted =
+        replica_->Overwrite(hint, std::move(kept), {++operation_, time, {}}, view_);
+    EXPECT_TRUE(replica_->Drop(hint, replica_->Head(hint)->hash));
+    return OnlyDot(minted.delta);
+  };
+  const Dot first = mint_and_hand_over();
+  EXPECT_NE(mint_and_hand_over(), first);
+}
+
 TEST_F(ReplicaTest, PlainWriteReplacesAllThatIsHeld) {
   Put("k", Value("1"));
   Put("k", Value("2"));
