@@ -74,6 +74,10 @@ class Homes {
     std::erase(off_duty_, node);
     if (off_duty) off_duty_.push_back(node);
   }
+  // This node has come on duty while a peer still had rounds in its place.
+  void SetOverlapUntil(int64_t mono_us) { overlap_until_us_ = mono_us; }
+  bool MayOverlap(int64_t mono_us) const { return mono_us < overlap_until_us_; }
+
   // The node knows that reads switch, and has finished its earlier rounds.
   void NoteSwitched(NodeId node) { switched_.push_back(node); }
   void ForgetSwitched() { switched_.clear(); }
@@ -84,6 +88,7 @@ class Homes {
   std::vector<NodeId> off_duty_;
   std::vector<NodeId> switched_;
   std::map<NodeId, NodeId> hearers_;
+  int64_t overlap_until_us_ = 0;
 };
 
 }  // namespace cartwheel
