@@ -274,11 +274,12 @@ TEST_F(TwoSides, PruningKeepsTheOrigin) {
 
 TEST_F(TwoSides, AResetCountsOnceIfOneSideHasMissedThePruning) {
   for (Side* const resets : {&a_, &b_}) {
-    Begin({{"incrby", "k", "1000"}, {"set", "k", "0"}});
+    // The total takes the name of a part that has a cut.
+    Begin({{"incrby", "k", "1000"}, {"set", "k", "0"}, {"incr", "k"}});
     GrowContext();
     Meet(&a_, &b_);
     ASSERT_TRUE(a_.Prune());
-    EXPECT_EQ((*resets)({"getdel", "k"}), std::to_string(kLongContext + 1));
+    EXPECT_EQ((*resets)({"getdel", "k"}), std::to_string(kLongContext + 2));
     (resets == &a_ ? b_ : a_)({"incrby", "k", "2"});
     Meet(&a_, &b_);
     EXPECT_EQ(Both(), "2");
