@@ -74,7 +74,7 @@ bool Cell::TakeOrigin() {
          hybrid_time() <= kLatestTime && value().size() <= (has_value() ? kMostValueBytes : 0);
 }
 
-bool Cell::ReadChecked(std::string_view encoded) {
+[[gnu::flatten]] bool Cell::ReadChecked(std::string_view encoded) {
   if (!Skim(encoded) || (has_origin() && !TakeOrigin())) return false;
   if (!has_counter() && !has_cuts()) return true;
   Reader in(sibling_.counter);
