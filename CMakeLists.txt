@@ -115,6 +115,7 @@ find_library(LUA_BITOP lua5.1-bitop REQUIRED)
 find_library(HTTP_PARSER http_parser REQUIRED)
 find_library(LMDB liblmdb.a REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 
 # The unity build precompiles the libraries' headers once for all targets. Other builds do not, so
 # that each file must include the headers that it needs.
@@ -160,7 +161,7 @@ function(cartwheel_library folder)
   endif()
 endfunction()
 
-cartwheel_library(base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
+cartwheel_library(base PkgConfig::XXHASH PkgConfig::ZSTD OpenSSL::Crypto fmt::fmt)
 # In a large unit g++ stops inlining XXH3's loads, and a hash takes four times as long.
 set_source_files_properties(base/hash.cc base/hash_avx2.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)

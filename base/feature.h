@@ -39,6 +39,7 @@ enum class Feature : uint32_t {
   kBatches = 2,             // commands travel in batches, and collections' writes as edits
   kStrict = 2,              // a database may be strict
   kOrigins = 2,             // copies of a value name their origin, and resets cut increments
+  kSites = 2,               // a ring may have several sites
   kForkedStreams = 2,       // a stream's head notes that two sides have written it
 };
 

@@ -73,9 +73,10 @@ struct ProgramSettings {
   // slices.
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;
-  uint32_t level = kHighestLevel;   // the ring's feature level
-  ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
-  PageCache* pages = nullptr;       // of the node, if it has any
+  uint32_t level = kHighestLevel;    // the ring's feature level
+  std::optional<uint8_t> site = {};  // the number of the node's site, if the ring has several
+  ScriptEngine* scripts = nullptr;   // of the node; without one there are no scripts
+  PageCache* pages = nullptr;        // of the node, if it has any
 
   bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
 };

@@ -3,6 +3,7 @@
 import pathlib
 
 from origin_mutants import ORIGIN_MUTANTS
+from site_mutants import SITE_MUTANTS
 from strict_mutants import STRICT_MUTANTS
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -226,7 +227,7 @@ MUTANTS = [
     ("a removed node may come back", "cluster/ring/state_changes.cc",
      "  if (state.WasRemoved(joiner.id)) {", "  if (false) {", CLUSTER),
     ("a leaver departs while the ring moves", "cluster/ring/state_changes.cc",
-     "member->status != MemberStatus::kLeaving || state.in_motion()) {",
+     "member->status != MemberStatus::kLeaving || moves) {",
      "member->status != MemberStatus::kLeaving) {", CLUSTER),
     ("the lowest W is forgotten", "cluster/ring/state_changes.cc",
      "next.lowest_w = std::min(next.lowest_w, settings.w);", "next.lowest_w = settings.w;", CLUSTER),
@@ -372,9 +373,9 @@ MUTANTS = [
      "handoff_->HasLeftOvers() ||\n      context_->replica.hints().AnyIn(slot))", "false)",
      SIMULATION),
     ("dead versions go while a member is away", "cluster/repair/reaper.cc",
-     "  const bool may_poll = MayPoll();\n  std::erase_if(batch.entries,",
+     "  const bool may_poll = MayPoll();\n  const OtherSites",
      "  if (!MayPoll()) return Commit(step, batch);\n"
-     "  const bool may_poll = true;\n  std::erase_if(batch.entries,", CLUSTER),
+     "  const bool may_poll = true;\n  const OtherSites", CLUSTER),
     ("dead versions go on an unsynced word", "cluster/repair/reaper.cc",
      "step.RespondSynced(question->from, response, context_->replica.disk().sequences().applied);",
      "step.Respond(question->from, response);", CLUSTER),
@@ -495,9 +496,5 @@ MUTANTS = [
      " && batch.write.Enough(batch.replicas))", ")", SIMULATION),
     *STRICT_MUTANTS,
     *ORIGIN_MUTANTS,
+    *SITE_MUTANTS,
 ]
-
-
-# The simulator injects these itself, between the core and its disks: cartwheel-sim --mutant.
-WORLD_MUTANTS = ("ack-before-stored", "newest-sibling-wins", "sibling-lost", "control-forgotten",
-                 "nothing-repaired", "times-apart", "half-a-batch", "not-confirmed")

@@ -60,7 +60,7 @@ STRICT_MUTANTS = [
 
     # Placements
     mutant("joint: the serving placement alone chooses a batch", "cluster/strict/shared/group.h",
-           " && (!Switches() || HasMost(target(), is))", "",
+           "!SwitchesIn(ring) || HasMost(ring.TargetSeats(slot_), is)", "true",
            "DuringTheSwitchABatchNeedsBothMajorities"),
     mutant("settle: the switch ends without a batch that the target holds", DATABASES,
            "one.second.election().IsChosenInPlacement()", "true",

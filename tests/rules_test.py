@@ -58,11 +58,13 @@ BELOW = {
     "requests": ("api", "ring", "messages", "replica", "context", "cache"),
     "repair": ("api", "ring", "messages", "replica", "context"),
     "strict": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair"),
+    "sites": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
+              "strict"),
     "backup": ("api", "ring", "messages", "replica", "context", "repair", "strict"),
     "rebalance": ("api", "ring", "messages", "replica", "context", "membership", "requests",
                   "repair", "strict"),
     "node": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
-             "rebalance", "cache", "backup", "strict"),
+             "rebalance", "cache", "backup", "strict", "sites"),
 }
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():
@@ -87,7 +89,7 @@ FOREIGN = [
     (r"spdlog/.*", {"io"}),
     (r"http_parser\.h", {"server"}),
     (r"lua.*|lauxlib\.h", {"commands"}),
-    (r"xxhash\.h", {"base"}),
+    (r"xxhash\.h|zstd\.h", {"base"}),
     (r"openssl/.*", {"base", "io", "server"}),
     (r"hiredis/.*|gtest/.*|gmock/.*|benchmark/.*", set()),
     (r"chrono|ctime|time\.h|sys/time\.h|sys/times\.h|absl/time/.*", WITH_IO | {"ctl"}),

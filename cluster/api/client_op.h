@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/sites.h"
 #include "cluster/api/strict.h"
 #include "cluster/api/tool_note.h"
 #include "cluster/api/types.h"
@@ -178,8 +179,10 @@ struct ClientOp {
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
                ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
-               UsersOperation, SyncOperation, BackupOperation, ToolNote, StrictOperation>
+               UsersOperation, SyncOperation, BackupOperation, ToolNote, StrictOperation,
+               SitesOperation>
       operation;
+  uint8_t sites = 0;  // a write is answered when so many sites have it; 0 and 1: its own
 };
 
 struct ReplicaAnswer {
@@ -215,6 +218,7 @@ struct DeleteAnswer {
 };
 struct ProgramAnswer {
   ProgramOutcome outcome;
+  NodeId home = 0;  // in a ring of several sites: the node that has run it, if that is known
 };
 // The program names keys of several slots. Nothing was done.
 struct Scattered {};

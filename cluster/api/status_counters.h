@@ -82,6 +82,11 @@ struct StatusCounters {
   uint64_t transfer_keys = 0;  // fetched
   uint64_t transfer_bytes_received = 0;
   uint64_t transfer_bytes_sent = 0;
+  // Sites.
+  uint64_t site_bytes_sent = 0;     // writes and questions, as compressed
+  uint64_t site_bytes_dropped = 0;  // by the queues
+  uint64_t site_keys_repaired = 0;  // sent by comparisons
+  uint64_t site_calls = 0;          // sent to a home site
   // Gauges.
   uint64_t transfers = 0;      // partitions that this node has still to fetch
   uint64_t to_fetch = 0;       // those that no source has given yet: nearly all of the work

@@ -91,7 +91,7 @@ void Audience::Spread(const NodeStep& step, bool sharded, std::string_view chann
     publish.large = context_->clock.Tick(step.now.wall_ms);
     for (auto& [id, peer] : peers_) peer.large_sent = publish.large;
   }
-  for (const Member& member : context_->state->members) {
+  for (const Member& member : context_->whole().members) {
     if (member.id == context_->self() || !context_->liveness.IsAlive(member.id)) continue;
     step.Request(member.id, publish);
   }

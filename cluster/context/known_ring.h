@@ -5,6 +5,7 @@
 #include <absl/container/inlined_vector.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -22,6 +23,20 @@ struct KnownRing {
   // Both are set while a ring is known.
   const ClusterState* state = nullptr;
   std::optional<Ring> ring;
+  // With named sites, `state` is the view of this node's site (cluster/ring/sites.h).
+  const ClusterState* with_sites = nullptr;
+  uint8_t site = 0;
+  std::array<std::optional<Ring>, kMostSites> far_rings;  // of the other sites, by their numbers
+
+  // The members of all sites.
+  const ClusterState& whole() const { return with_sites != nullptr ? *with_sites : *state; }
+  const Ring& RingOf(uint8_t number) const { return number == site ? *ring : *far_rings[number]; }
+  // Whether only another site may write the database.
+  bool IsHomedElsewhere(uint32_t db) const {
+    if (state->home_sites.empty()) return false;
+    const auto home = state->home_sites.find(db);
+    return home != state->home_sites.end() && home->second.site != site && !home->second.is_closed;
+  }
 
   uint64_t epoch() const { return state->epoch; }
   uint64_t placement() const { return ring->placement_version(); }
@@ -34,7 +49,7 @@ struct KnownRing {
   }
   // Whether a round of that slot may use the key.
   bool IsInRoundsOf(uint16_t slot, const KeyName& key) const {
-    return SlotOf(key) == slot && !state->IsStrict(key.db);
+    return SlotOf(key) == slot && !state->IsStrict(key.db) && !IsHomedElsewhere(key.db);
   }
   View ViewOf(uint32_t db, const Now& now) const { return state->ViewOf(db, now.wall_ms); }
 
@@ -50,10 +65,19 @@ struct KnownRing {
   // Whether the node is a replica of the slot in either placement.
   bool Holds(uint16_t slot, NodeId node) const { return ring->Holds(slot, node); }
   // The replicas, and in motion those of the other placement.
-  NodeList HoldersOf(uint16_t slot) const {
-    const auto replicas = ring->Replicas(slot);
+  NodeList HoldersOf(uint16_t slot) const { return HoldersIn(*ring, slot); }
+  NodeList HoldersInAllSites(uint16_t slot) const {
+    if (with_sites == nullptr) return HoldersOf(slot);
+    NodeList all;
+    for (const Site& one : with_sites->sites) {
+      for (const NodeId node : HoldersIn(RingOf(one.number), slot)) all.push_back(node);
+    }
+    return all;
+  }
+  static NodeList HoldersIn(const Ring& of, uint16_t slot) {
+    const auto replicas = of.Replicas(slot);
     NodeList holders(replicas.begin(), replicas.end());
-    for (const NodeId node : ring->OtherReplicas(slot)) {
+    for (const NodeId node : of.OtherReplicas(slot)) {
       if (!Contains(replicas, node)) holders.push_back(node);
     }
     return holders;

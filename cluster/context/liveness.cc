@@ -5,15 +5,17 @@
 
 namespace cartwheel {
 
-void Liveness::SetMembers(const std::vector<Member>& members, int64_t mono_us) {
+void Liveness::SetMembers(const std::vector<Member>& members, int64_t mono_us, uint8_t site) {
   std::vector<Peer> peers;
   for (const Member& member : members) {
     if (member.id == self_) continue;
     const Peer* known = Find(member.id);
     peers.push_back(
         known != nullptr ? *known : Peer{.id = member.id, .heard_us = mono_us, .link_us = mono_us});
+    peers.back().is_far = member.site != site;
   }
   peers_ = std::move(peers);
+  has_near_peers_ = !std::ranges::all_of(peers_, &Peer::is_far);
   changed_ = true;
 }
 
@@ -93,6 +95,11 @@ int64_t Liveness::PatienceUs(NodeId peer) const {
   const Peer* known = Find(peer);
   if (known == nullptr || known->usual_us == 0) return kFirstPatienceUs;
   return std::max(kLeastPatienceUs, 4 * known->usual_us);
+}
+
+int64_t Liveness::UsualUs(NodeId peer) const {
+  const Peer* known = Find(peer);
+  return known == nullptr ? 0 : known->usual_us;
 }
 
 bool Liveness::IsPrompt(NodeId peer) const {

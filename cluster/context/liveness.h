@@ -22,8 +22,8 @@ class Liveness {
  public:
   Liveness(NodeId self, int64_t node_timeout_us) : self_(self), node_timeout_us_(node_timeout_us) {}
 
-  // New members are taken for alive until node-timeout has passed.
-  void SetMembers(const std::vector<Member>& members, int64_t mono_us);
+  // New members are taken for alive until node-timeout has passed. `site` is this node's.
+  void SetMembers(const std::vector<Member>& members, int64_t mono_us, uint8_t site = 0);
 
   void Heard(NodeId peer, int64_t mono_us);     // any message
   void Answered(NodeId peer, int64_t mono_us);  // an answer to our own request or probe
@@ -37,12 +37,16 @@ class Liveness {
   void Measure(NodeId peer, int64_t took_us, int64_t mono_us);
   // Much longer than the peer usually takes to answer.
   int64_t PatienceUs(NodeId peer) const;
+  // The usual round trip of a ping; 0: unknown.
+  int64_t UsualUs(NodeId peer) const;
 
   bool IsAlive(NodeId peer) const;
-  // Whether the node has peers, and all of them are down.
+  // Whether the node has peers in its site, and all of them are down.
   bool IsAlone() const {
-    const auto is_down = [](const Peer& peer) { return peer.suspect || peer.silent; };
-    return !peers_.empty() && std::ranges::all_of(peers_, is_down);
+    const auto is_gone = [](const Peer& peer) {
+      return peer.suspect || peer.silent || peer.is_far;
+    };
+    return has_near_peers_ && std::ranges::all_of(peers_, is_gone);
   }
   // When the peer's last message arrived.
   int64_t HeardUs(NodeId peer) const;
@@ -93,6 +97,7 @@ class Liveness {
     bool silent = false;
     bool stalls = false;
     bool reported_alive = true;
+    bool is_far = false;  // it is of another site
   };
 
   Peer* Find(NodeId id);
@@ -101,6 +106,7 @@ class Liveness {
   NodeId self_;
   int64_t node_timeout_us_;
   std::vector<Peer> peers_;  // by id
+  bool has_near_peers_ = false;
   bool changed_ = false;
 };
 

@@ -25,6 +25,7 @@
 #include "cluster/context/local_writes.h"
 #include "cluster/context/node_step.h"
 #include "cluster/context/offers.h"
+#include "cluster/context/other_sites.h"
 #include "cluster/context/pulls.h"
 #include "cluster/context/ring_clock.h"
 #include "cluster/context/ring_users.h"
@@ -82,6 +83,7 @@ struct NodeContext : KnownRing {
   ToolWatch tools{this};
   Audience audience{this};
   ExpiredEvents expired_events{this, &audience};
+  OtherSites* other_sites = nullptr;
 
   NodeId self() const { return options.id; }
   Slicing slicing() const { return {options.programs.slice_work, options.programs.pages}; }

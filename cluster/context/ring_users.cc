@@ -145,7 +145,7 @@ void RingUsers::OnPause(const NodeStep& step, int64_t paused_us) {
   const int64_t unnoticed_us =
       std::min(context_->timeouts.ReplicaUs(), context_->options.node_timeout_ms * 1000 / 3);
   if (paused_us < unnoticed_us || table_.empty() || is_new_) return;
-  if (state_ == State::kNoRing || context_->state->members.size() == 1) return;
+  if (state_ == State::kNoRing || context_->whole().members.size() == 1) return;
   ++pauses_;
   needs_answer_ = true;
   BeginComparing(step);
@@ -164,7 +164,7 @@ void RingUsers::OnState(const NodeStep& step, bool has_joined, uint32_t level) {
     table_.clear();
     NoteChange();
   }
-  if (!Has(level, Feature::kUsers) || context_->state->members.size() == 1) {
+  if (!Has(level, Feature::kUsers) || context_->whole().members.size() == 1) {
     is_new_ = false;
     SetState(State::kKnown);
   }
@@ -252,7 +252,7 @@ bool RingUsers::PushTo(const NodeStep& step, NodeId to, Peer* peer) {
 // If all members are new, none can tell the others. Release 0.2.0 leaves a ring so after FORCE, and
 // the survivors still have its users. So other members wait for them.
 bool RingUsers::MustBeginUsers() const {
-  const ClusterState& state = *context_->state;
+  const ClusterState& state = context_->whole();
   const bool is_survivor = OutlivedForce(state, context_->self());
   return std::ranges::all_of(state.members, [&](const Member& member) {
     if (member.id == context_->self()) return true;
@@ -265,7 +265,7 @@ bool RingUsers::MustBeginUsers() const {
 std::string RingUsers::WhyLacking() const {
   std::vector<std::string> silent;
   std::vector<std::string> others;
-  for (const Member& member : context_->state->members) {
+  for (const Member& member : context_->whole().members) {
     if (member.id == context_->self()) continue;
     const auto peer = peers_.find(member.id);
     const bool has_said = peer != peers_.end() && peer->second.is_new;
@@ -289,7 +289,7 @@ void RingUsers::GoOn(const NodeStep& step) {
     NoteChange();
     for (auto& [id, peer] : peers_) peer.again_us = 0;
   }
-  const ClusterState& state = *context_->state;
+  const ClusterState& state = context_->whole();
   std::erase_if(peers_, [&state](const auto& peer) { return state.Find(peer.first) == nullptr; });
   next_us_ = INT64_MAX;
   bool have_answered = true;

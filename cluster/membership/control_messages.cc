@@ -18,6 +18,13 @@ auto& BallotPart(auto& frame, Is<Ballot> auto& ballot) {
   return frame.Number(ballot.counter).Fixed(ballot.node);
 }
 
+// Only a site with a name of its own is part of the frame. Earlier releases pass over it.
+bool EndWithSite(auto& frame, auto& site, auto&&... fields) {
+  bool is_named = site != kDefaultSite;
+  if (frame.GoesOn(is_named)) frame.Flags(is_named);
+  return is_named ? frame.End(fields..., site) && IsSiteName(site) : frame.End(fields...);
+}
+
 // Every message of the register begins like this.
 auto& BallotHead(auto& frame, auto& m) {
   return BallotPart(frame.Fixed(m.name).Number(m.epoch), m.ballot);
@@ -75,16 +82,9 @@ bool Layout(auto& frame, Is<Accepted> auto& m) {
 }
 
 bool Layout(auto& frame, Is<SeedProbe> auto& m) {
-  return frame.Fixed(m.node)
-             .Number(m.bus_port)
-             .Fixed(m.ring)
-             .Number(m.members)
-             .Flags(m.has_data)
-             .Flags(m.joining)
-             .Fixed(m.replaces)
-             .Runs(m.release)
-             .End(m.asked, m.host) &&
-         IsLine(m.asked) && IsLine(m.host);
+  frame.Fixed(m.node).Number(m.bus_port).Fixed(m.ring).Number(m.members);
+  frame.Flags(m.has_data).Flags(m.joining).Fixed(m.replaces).Runs(m.release);
+  return EndWithSite(frame, m.site, m.asked, m.host) && IsLine(m.asked) && IsLine(m.host);
 }
 
 bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
@@ -94,18 +94,17 @@ bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
   frame.Number(settings.n).Number(settings.r).Number(settings.w).Number(settings.partitions);
   frame.Number(settings.placement, UINT8_MAX).Number(settings.keys.partitioner, UINT8_MAX);
   frame.Number(settings.tokens).Flags(m.refused_for_good);
-  if (frame.GoesOn(m.occupant != 0 || m.has_strict)) frame.Fixed(m.occupant);
-  if (frame.GoesOn(m.has_strict)) frame.Flags(m.has_strict);
+  const bool has_flags = m.has_strict || m.has_sites || m.knows_site;
+  if (frame.GoesOn(m.occupant != 0 || has_flags)) frame.Fixed(m.occupant);
+  if (frame.GoesOn(has_flags)) frame.Flags(m.has_strict, m.has_sites, m.knows_site);
   return frame.End(m.asked, m.refusal,
                    Packed(settings.keys.together, PackTogether, UnpackTogether)) &&
          IsLine(m.asked) && IsLine(m.refusal);
 }
 
 bool Layout(auto& frame, Is<JoinRequest> auto& m) {
-  return frame.Fixed(m.ring)
-      .Fixed(m.replaces)
-      .Runs(m.release)
-      .End(Packed(m.member, PackMember, UnpackMember));
+  frame.Fixed(m.ring).Fixed(m.replaces).Runs(m.release);
+  return EndWithSite(frame, m.site, Packed(m.member, PackMember, UnpackMember));
 }
 
 bool Layout(auto& frame, Is<JoinAnswer> auto& m) {

@@ -91,6 +91,7 @@ struct SeedProbe {
   bool joining = false;  // the asker is giving up its ring, so no node should join that ring
   NodeId replaces = 0;   // the member whose place it wants
   Release release = {};
+  std::string_view site = kDefaultSite;
 };
 struct SeedAnswer {
   static constexpr uint8_t kType = 38;
@@ -106,6 +107,8 @@ struct SeedAnswer {
   bool refused_for_good = false;  // the ring will never take the asker
   NodeId occupant = 0;      // another member with the asker's address; a node of level 0 names none
   bool has_strict = false;  // the ring has a strict database
+  bool has_sites = false;   // with the asker, the ring would have several sites
+  bool knows_site = false;  // the asker has named a site, and the ring's level has sites
 };
 
 struct JoinRequest {
@@ -114,6 +117,7 @@ struct JoinRequest {
   Member member;
   NodeId replaces = 0;  // in the place of that member
   Release release = {};
+  std::string_view site = kDefaultSite;
 };
 enum class JoinStatus : uint8_t { kJoined = 0, kRefused = 1, kOtherRing = 2 };
 struct JoinAnswer {

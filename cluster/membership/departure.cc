@@ -7,12 +7,10 @@ namespace cartwheel {
 // The remaining members need a live majority without this node. Otherwise the dead ones must be
 // removed first, which may need this node's vote.
 std::vector<NodeId> Departure::Missed() const {
-  const std::vector<Member>& members = ring_.state().members;
-  std::vector<NodeId> missed;
-  for (const Member& member : members) {
-    if (member.id != ring_.self() && ring_.IsDown(member.id)) missed.push_back(member.id);
-  }
-  const size_t rest = members.size() - 1;
+  std::vector<NodeId> missed = VotersOf(ring_.state());
+  std::erase(missed, ring_.self());
+  const size_t rest = missed.size();
+  std::erase_if(missed, [this](NodeId member) { return !ring_.IsDown(member); });
   if (rest - missed.size() > rest / 2) missed.clear();
   return missed;
 }
@@ -28,7 +26,7 @@ bool Departure::MayBegin(ControlStep step) {
 }
 
 void Departure::Begin(ControlStep step) {
-  unaware_ = ring_.state().MemberIds();
+  unaware_ = VotersOf(ring_.state());
   next_us_ = step.now.mono_us;
   Tick(step);
 }
@@ -60,8 +58,8 @@ void Departure::Count(ControlStep step, NodeId from, const Digest& digest) {
   if (digest.epoch < state.epoch) return;
   std::erase(unaware_, from);
   if (went_on) unaware_.clear();
-  const size_t aware = state.members.size() - unaware_.size();
-  if (!unaware_.empty() && aware <= state.members.size() / 2) return;
+  const size_t voters = VotersOf(state).size();
+  if (!unaware_.empty() && voters - unaware_.size() <= voters / 2) return;
   unaware_.clear();
   dirty_ = true;
   step.effects->departed = true;

@@ -11,6 +11,7 @@
 #include "cluster/membership/gossip.h"
 #include "cluster/membership/own_ring.h"
 #include "cluster/ring/node_options.h"
+#include "cluster/ring/sites.h"
 
 namespace cartwheel {
 
@@ -35,7 +36,7 @@ class Departure {
 
   // This is durable: a node that restarts goes on telling the members.
   bool under_way() const { return !unaware_.empty(); }
-  void Restore() { unaware_ = ring_.state().MemberIds(); }
+  void Restore() { unaware_ = VotersOf(ring_.state()); }
   // The departure ended since the last call.
   bool TakeDirty() { return std::exchange(dirty_, false); }
 

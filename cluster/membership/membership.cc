@@ -49,6 +49,13 @@ Result<void> Membership::Restore(std::string_view durable, uint32_t level) {
                     "give it an empty directory",
                     FormatNodeId(ring_.self()), decoded->epoch));
   }
+  if (const Member* const self = decoded->Find(ring_.self());
+      self != nullptr && SiteNameOf(*decoded, *self) != options_.site) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("this node belongs to site {0}, and its option `site` says {1}: start "
+                             "it with `site {0}`. DYN.SITES RENAME gives a whole site another name",
+                             SiteNameOf(*decoded, *self), options_.site));
+  }
   ring_.Restore(*std::move(decoded));
   pledge_.Restore(level);
   if (removed()) departure_.Restore();
@@ -242,6 +249,20 @@ void Membership::Depart(Now now, Effects* effects) {
   const ControlStep step{now, effects};
   if (!departure_.MayBegin(step) || decider_.Wishes(Wish::Kind::kDepart)) return;
   decider_.Submit(step, {.kind = Wish::Kind::kDepart});
+}
+
+void Membership::ChangeSites(Now now, uint64_t client_op_id, SitesOperation operation,
+                             Effects* effects) {
+  Wish wish = WishOfClient(now, Wish::Kind::kSites, client_op_id);
+  wish.sites = std::move(operation);
+  removals_.ChangeSites({now, effects}, std::move(wish));
+}
+
+void Membership::TakeSiteStep(Now now, SiteStep site_step, Effects* effects) {
+  if (decider_.Wishes(Wish::Kind::kSiteStep)) return;
+  decider_.Submit(
+      {now, effects},
+      {.kind = Wish::Kind::kSiteStep, .state_hash = ring_.hash(), .site_step = site_step});
 }
 
 void Membership::SetStrictMode(Now now, uint32_t db, StrictMode mode, Effects* effects) {

@@ -85,6 +85,10 @@ class Membership {
   void EndPhase(Now now, uint64_t placement_version, Effects* effects);
   // Proposes that as the very next change. Any other change ends the proposal.
   void SetStrictMode(Now now, uint32_t db, StrictMode mode, Effects* effects);
+  // DYN.SITES. It answers as Remove does.
+  void ChangeSites(Now now, uint64_t client_op_id, SitesOperation operation, Effects* effects);
+  // Proposes that as the very next change.
+  void TakeSiteStep(Now now, SiteStep site_step, Effects* effects);
   // This node is leaving, and holds nothing any more.
   void Depart(Now now, Effects* effects);
   // The members that are down and so block the departure. Empty if this node may depart.
@@ -112,6 +116,7 @@ class Membership {
 
   // Whether this node holds records. Only an empty ring of one may join another ring.
   void SetHasData(bool has_data) { ring_.SetHasData(has_data); }
+  void SetEvicts(bool evicts) { ring_.SetEvicts(evicts); }
   void SetLoads(bool loads) { ring_.SetLoads(loads); }
   // Members count as alive until this call says otherwise.
   void SetAlive(NodeId member, bool alive) { ring_.SetAlive(member, alive); }

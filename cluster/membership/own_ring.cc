@@ -1,6 +1,7 @@
 #include "cluster/membership/own_ring.h"
 
 #include "base/hash.h"
+#include "cluster/ring/sites.h"
 
 namespace cartwheel {
 namespace {
@@ -50,6 +51,12 @@ std::vector<NodeId> OwnRing::LivePeers() const {
   std::vector<NodeId> peers = state_.MemberIds();
   std::erase_if(peers, [this](NodeId node) { return node == self_ || IsDown(node); });
   return peers;
+}
+
+bool OwnRing::HasMajority() const {
+  const std::vector<NodeId> voters = VotersOf(state_);
+  const auto down = std::ranges::count_if(voters, [this](NodeId node) { return IsDown(node); });
+  return 2 * down < std::ssize(voters);
 }
 
 bool OwnRing::IsForcedFromOurs(uint64_t parent, uint64_t epoch) const {

@@ -47,9 +47,14 @@ class OwnRing {
   // The members that are not down, without this node.
   std::vector<NodeId> LivePeers() const;
 
+  // Whether most of the members with a vote are not down.
+  bool HasMajority() const;
+
   // --- data ---
   void SetHasData(bool has_data) { has_data_ = has_data; }
   void SetLoads(bool loads) { loads_ = loads; }
+  void SetEvicts(bool evicts) { evicts_ = evicts; }
+  bool evicts() const { return evicts_; }
   // The node fills its new ring from a file. Until that ends, the ring admits no member.
   bool loads() const { return loads_ && ready() && IsAlone(); }
   bool has_data() const { return has_data_ || loads(); }
@@ -74,6 +79,7 @@ class OwnRing {
   bool removed_ = false;
   bool has_data_ = false;
   bool loads_ = false;
+  bool evicts_ = false;
   std::vector<NodeId> down_;
   std::map<NodeId, int64_t> gone_until_us_;  // former members, still heard until then
 };

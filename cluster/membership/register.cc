@@ -57,8 +57,10 @@ bool DecodeAcceptor(Reader* in, AcceptorState* acceptor) {
   return in->ok();
 }
 
-void Register::Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members) {
+void Register::Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members,
+                    std::vector<NodeId> guests) {
   members_ = std::move(members);
+  guests_ = std::move(guests);
   phase_ = BallotPhase::kIdle;
   attempts_ = 0;
   finish_at_us_ = INT64_MAX;
@@ -70,6 +72,7 @@ void Register::Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members) 
 
 void Register::Close() {
   members_.clear();
+  guests_.clear();
   phase_ = BallotPhase::kIdle;
   finish_at_us_ = INT64_MAX;
   acceptor_ = {};
@@ -79,7 +82,7 @@ void Register::Close() {
 bool Register::Concerns(NodeId from, uint64_t name, uint64_t epoch, const Ballot& ballot) const {
   const uint64_t known = std::max(highest_counter_, acceptor_.promised.counter);
   return name == acceptor_.name && epoch == acceptor_.epoch &&
-         std::find(members_.begin(), members_.end(), from) != members_.end() &&
+         (Contains(members_, from) || Contains(guests_, from)) &&
          ballot.counter <= known + kMostBallotsMissed;
 }
 
@@ -119,7 +122,7 @@ void Register::BeginBallot(At at, Output* out) {
 }
 
 void Register::CountPromise(At at, NodeId from, const Promise& promise, Output* out) {
-  if (!AddOnce(from, &granted_)) return;
+  if (Contains(guests_, from) || !AddOnce(from, &granted_)) return;
   highest_clock_ = std::max(highest_clock_, promise.clock);
   if (promise.accepted > best_accepted_) {
     best_accepted_ = promise.accepted;
@@ -151,14 +154,15 @@ void Register::BeginAccepting(At at, Output* out) {
 }
 
 void Register::CountAccepted(NodeId from, Output* out) {
-  if (!AddOnce(from, &granted_) || granted_.size() != majority()) return;
+  if (Contains(guests_, from) || !AddOnce(from, &granted_)) return;
+  if (granted_.size() != majority()) return;
   phase_ = BallotPhase::kIdle;
   out->decision = Decision{value_, own_};
 }
 
 void Register::CountRefusal(At at, NodeId from, Ballot promised) {
   highest_counter_ = std::max(highest_counter_, promised.counter);
-  AddOnce(from, &refused_);
+  if (!Contains(guests_, from)) AddOnce(from, &refused_);
   if (members_.size() - refused_.size() < majority()) BackOff(at);
 }
 

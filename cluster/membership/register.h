@@ -79,7 +79,9 @@ class Register {
 
   // Lets `members` decide `epoch`. The previous value must be known and durable. Drops any current
   // proposal. Keeps the acceptor's state if it belongs to this epoch.
-  void Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members);
+  // The `guests` may propose, and have no vote. This node may be one.
+  void Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members,
+            std::vector<NodeId> guests = {});
   // Takes part in nothing until the next Open.
   void Close();
 
@@ -125,6 +127,7 @@ class Register {
   int64_t finish_at_us_ = INT64_MAX;
 
   std::vector<NodeId> members_;  // of the open epoch; none: closed
+  std::vector<NodeId> guests_;
   BallotPhase phase_ = BallotPhase::kIdle;
   Change change_;
   Ballot ballot_;

@@ -73,12 +73,29 @@ bool StateJudge::IsLater(ClusterState state) const {
   return Hash64(encoded) > ring_.hash();
 }
 
+// A ring that AWAY has forced knows nothing of the changes that this side has made since.
+bool StateJudge::StaysApartFrom(ControlStep step, const ClusterState& state) {
+  const ClusterState& ours = ring_.state();
+  if (state.away_epoch == 0 || !ring_.ready()) return false;
+  const bool is_child = state.parent_ring_id == ours.ring_id;
+  if (!is_child && state.parent_ring_id != ours.parent_ring_id) return false;
+  if (is_child ? ours.epoch < state.away_epoch : ours.epoch == ours.away_epoch) return false;
+  other_rings_->Log(
+      step, fmt::format("another site has made ring {:016x} by AWAY with FORCE, and this site has "
+                        "changed ring {:016x} meanwhile, so they stay two rings. Writes still pass "
+                        "between them. At the site that you keep, remove the other with DYN.SITES "
+                        "REMOVE and FORCE, and let it join anew",
+                        state.ring_id, ours.ring_id));
+  return true;
+}
+
 // Whether the state is later than ours, or comes from another ring that this node may follow.
 bool StateJudge::IsForUs(ControlStep step, const ClusterState& state) {
   if (ring_.IsOurs(state.ring_id)) return IsLater(state);
   const ClusterState& ours = ring_.state();
   const bool is_member = state.Find(ring_.self()) != nullptr;
   if (!is_member && !state.WasRemoved(ring_.self())) return false;
+  if (is_member && StaysApartFrom(step, state)) return false;
   if (is_member && ring_.IsNewerSibling(state.ring_id, state.parent_ring_id, state.epoch)) {
     return true;
   }

@@ -35,6 +35,7 @@ class StateJudge {
 
   Result<ClusterState> Read(std::string_view encoded) const;
   bool IsLater(ClusterState state) const;
+  bool StaysApartFrom(ControlStep step, const ClusterState& state);
   bool IsForUs(ControlStep step, const ClusterState& state);
   int64_t LatestFlushMs(ControlStep step) const;
   Result<void> MayFollow(ControlStep step, const Result<ClusterState>& state) const;

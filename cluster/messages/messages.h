@@ -26,6 +26,7 @@
 #include "cluster/messages/part_messages.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
+#include "cluster/messages/site_messages.h"
 #include "cluster/messages/strict_messages.h"
 #include "cluster/messages/sync_messages.h"
 #include "cluster/messages/transit.h"
@@ -284,6 +285,10 @@ struct ReapRequest {
   uint64_t request = 0;
   uint64_t epoch = 0;
   std::string_view entries;
+  // These exist in a ring of several sites (cluster/sites/fences.h).
+  uint64_t ring = 0;
+  uint8_t absent = 0;            // a bit for each site that is not asked
+  std::string_view actors = {};  // if there is one: the encoded context of each entry, as bytes
 };
 // Only a member in the same epoch answers.
 struct ReapResponse {
@@ -407,7 +412,9 @@ using DataMessage = std::variant<
     ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse,
     BackupRequest, BackupResponse, BatchRequest, BatchResponse, MintsRequest, MintsResponse,
     SerialRequest, SerialResponse, FeedRequest, FeedResponse, CallsRequest, CallsResponse,
-    PieceRequest, PieceResponse, SwitchRequest, SwitchResponse>;
+    PieceRequest, PieceResponse, SwitchRequest, SwitchResponse, SiteWrites, SiteStored,
+    SiteQuestion, SiteAnswer, SiteMarks, SitesRequest, SitesResponse, BirthRequest, BirthResponse,
+    HomeCall, HomeAnswer, HomeRenewal, DrainReport>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

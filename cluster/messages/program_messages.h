@@ -61,7 +61,7 @@ struct ProgramResponse {
   uint64_t bytes = 0;      // with kUnderWay: the size of the large value
   ProgramOutcome outcome;  // with kFailed and kTooMany, `reply` says why
   // With kWaits. `reply` is then the call to run next time, or empty if its words stay the same.
-  NodeId home = 0;          // the node that keeps the ticket
+  NodeId home = 0;          // the node that keeps the ticket; also ProgramAnswer::home
   uint64_t since = 0;       // a hybrid time
   uint64_t timeout_ms = 0;  // Waiting::timeout_ms
   uint16_t slot = 0;

@@ -23,7 +23,8 @@ bool Layout(auto& frame, Is<LeavesResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ReapRequest> auto& m) {
-  return frame.Number(m.request).Number(m.epoch).End(m.entries);
+  if (!frame.Number(m.request).Number(m.epoch).GoesOn(m.ring != 0)) return frame.End(m.entries);
+  return frame.Fixed(m.ring).Number(m.absent).End(m.entries, m.actors);
 }
 
 bool Layout(auto& frame, Is<ReapResponse> auto& m) { return frame.Number(m.request).End(m.votes); }

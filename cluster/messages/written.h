@@ -28,6 +28,13 @@ inline void AppendWritten(const KeyName& key, std::string_view encoded, std::str
   out.Raw(encoded);
 }
 
+inline void AppendWritten(const KeyName& key, const Rope& encoded, Rope* writes) {
+  PutVarint(writes->tail(), key.db);
+  PutBytes(writes->tail(), key.bytes);
+  PutFixed32(writes->tail(), static_cast<uint32_t>(encoded.size()));
+  writes->Append(encoded);
+}
+
 // If `encoded` is not empty, it takes the place of the delta.
 inline void AppendWritten(const KeyName& key, const Object& delta, std::string_view encoded,
                           Rope* writes) {
@@ -38,10 +45,27 @@ inline void AppendWritten(const KeyName& key, const Object& delta, std::string_v
   }
   Rope large;
   EncodeObject(delta, &large);
-  PutVarint(writes->tail(), key.db);
-  PutBytes(writes->tail(), key.bytes);
-  PutFixed32(writes->tail(), static_cast<uint32_t>(large.size()));
-  writes->Append(large);
+  AppendWritten(key, large, writes);
+}
+
+// One of the writes, where it lies.
+struct Written {
+  KeyName key;
+  std::string_view encoded;
+  std::string_view whole;  // with its key
+};
+
+// Calls visit(Written) for each write. The bytes must be sound.
+template <typename Visit>
+void ForEachWritten(std::string_view writes, const Visit& visit) {
+  const char* begin = writes.data();
+  for (Reader in(writes); in.ok() && !in.done();) {
+    const auto db = static_cast<uint32_t>(in.Varint());
+    const std::string_view key = in.Bytes();
+    const std::string_view encoded = in.Raw(in.Fixed32());
+    const char* const end = encoded.data() + encoded.size();
+    if (in.ok()) visit(Written{{db, key}, encoded, {std::exchange(begin, end), end}});
+  }
 }
 
 }  // namespace cartwheel

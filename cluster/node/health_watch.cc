@@ -61,8 +61,8 @@ ptrdiff_t HealthWatch::CountAlive() const {
 }
 
 void HealthWatch::OnPong(NodeId from, const Vitals& vitals) {
-  if (said_.size() >= context_.state->members.size()) {
-    std::erase_if(said_, [this](const auto& entry) { return !context_.state->Find(entry.first); });
+  if (said_.size() >= context_.whole().members.size()) {
+    std::erase_if(said_, [this](const auto& entry) { return !context_.whole().Find(entry.first); });
   }
   Said& said = said_[from];
   said = {vitals, true, said.pongs + 1};

@@ -81,8 +81,10 @@ Node::~Node() = default;
 void Node::Reconfigure(const Now& now, const LiveOptions& options) {
   LiveOptions& own = parts_->context.options;
   const uint32_t level = own.programs.level;
+  const std::optional<uint8_t> site = own.programs.site;
   own = options;
   own.programs.level = level;
+  own.programs.site = site;
   own.programs.scripts = scripts_.get();
   own.programs.pages = pages();
   parts_->ApplyOptions(now, false);
@@ -93,6 +95,7 @@ void Node::Parts::ApplyOptions(const Now& now, bool returns) {
   const LiveOptions& options = context.options;
   context.audience.set_event_flags(options.notifications);
   cache.SetEvicts(options.evicts, now, returns);
+  membership.SetEvicts(context.replica.is_cache());
   replica_log.set_names_keys(!options.hides_keys_in_log);
   transfer.SetRate(options.transfer_rate_bytes);
   refill.SetRate(options.transfer_rate_bytes);
@@ -123,6 +126,7 @@ void Node::Step(const Now& now, ClientOp&& op, Effects* effects) {
 }
 RunPlace Node::PlaceOfRuns(uint32_t db) const {
   if (!ready()) return RunPlace::kNowhere;
+  if (parts_->sites.is_in_use() && !parts_->sites.AllowsRuns(db)) return RunPlace::kNowhere;
   const StrictMode mode = state().StrictModeOf(db);
   if (mode == StrictMode::kOff) return parts_->coordinator.runs().Place();
   return mode == StrictMode::kOn ? RunPlace::kAtReplicas : RunPlace::kNowhere;
@@ -195,7 +199,8 @@ void Node::NoteIfCold(const KeyName& key, Reach reach, std::vector<Stretch>* col
 
 bool Node::ReadsBetterAtHome(const KeyName& key, KeyNeed wanted) const {
   NodeContext& context = parts_->context;
-  if (serves() && state().strict.contains(key.db)) return true;
+  if (serves() && (state().strict.contains(key.db) || context.IsHomedElsewhere(key.db)))
+    return true;
   return ready() &&
          cartwheel::ReadsBetterAtHome(&context, context.Locate(key.db, key.bytes), wanted);
 }
@@ -218,6 +223,7 @@ void Node::EndTurn(const Now& now, Effects* effects) {
   parts_->coordinator.reads().batches().SendAll(step);
   parts_->reporter.Flush(step);
   parts_->coordinator.keeper().EndTurn(step);
+  if (parts_->sites.is_in_use()) parts_->sites.Collect(step);
 }
 
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
@@ -251,7 +257,8 @@ int64_t Node::NextDeadline() const {
       std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
                 audience()->NextDeadline(), users()->NextDeadline(), parts_->backups.NextDeadline(),
                 parts_->backup_source.NextDeadline(), parts_->context.offers.NextDeadline(),
-                parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline()});
+                parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline(),
+                parts_->sites.is_in_use() ? parts_->sites.NextDeadline() : INT64_MAX});
   if (!ready()) return serving;
   return std::min(
       {serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
@@ -270,7 +277,14 @@ bool Node::HasSlices() const {
 bool Node::ready() const { return parts_->membership.ready(); }
 bool Node::serves() const { return parts_->Serves(); }
 NodeId Node::id() const { return parts_->context.self(); }
-const ClusterState& Node::state() const { return parts_->membership.state(); }
+const ClusterState& Node::state() const {
+  return parts_->context.with_sites != nullptr && serves() ? parts_->view : whole_state();
+}
+const ClusterState& Node::whole_state() const { return parts_->membership.state(); }
+std::vector<SiteReport> Node::SiteReports(const Now& now) const {
+  return ready() ? parts_->sites.Reports(now) : std::vector<SiteReport>();
+}
+bool Node::HasData() const { return serves() && parts_->sites.Serves(); }
 const Ring& Node::ring() const { return *parts_->context.ring; }
 bool Node::IsAlive(NodeId id) const { return parts_->context.liveness.IsAlive(id); }
 Now Node::Corrected(const Now& own) const { return parts_->context.ring_clock.Correct(own); }
@@ -303,8 +317,15 @@ bool Node::IsFirstLiveReplica(const KeyName& key) const {
 Slicer* Node::slicer() const { return &parts_->context.slicer; }
 const StatusCounters& Node::counters() const { return parts_->context.counters; }
 Health Node::JudgeHealth() const {
-  if (ready()) return parts_->health.Judge(StrictDatabases());
   Health health;
+  if (ready()) {
+    health = parts_->health.Judge(StrictDatabases());
+    if (std::string why = parts_->sites.WhyNotReady(); !why.empty()) {
+      if (!HasData()) health.why_not_serving = why;
+      health.why_not_ready = std::move(why);
+    }
+    return health;
+  }
   health.why_not_serving = health.why_not_ready =
       serves()
           ? "this node has left its ring"
@@ -317,7 +338,7 @@ const Notices& Node::notices() const { return parts_->health.notices(); }
 void Node::SetNotices(const Notices& notices) { parts_->health.SetNotices(notices); }
 NodeId Node::HomeInReach(uint16_t slot) const {
   const NodeId elected = parts_->strict.WayTo(slot);
-  return elected != 0 ? elected : parts_->health.HomeInReach(slot);
+  return elected != 0 && !parts_->IsFar(elected) ? elected : parts_->health.HomeInReach(slot);
 }
 
 std::vector<StrictStatus> Node::StrictDatabases() const {

@@ -113,7 +113,13 @@ class Node {
   // Whether the node runs data operations. After leaving its ring, it does until its process ends.
   bool serves() const;
   NodeId id() const;
+  // The state as if this node's site were the whole ring (cluster/ring/sites.h).
   const ClusterState& state() const;
+  // With the members of all sites.
+  const ClusterState& whole_state() const;
+  std::vector<SiteReport> SiteReports(const Now& now) const;
+  // As `serves`, but false while this node's site is new, and lacks the ring's data.
+  bool HasData() const;
   const Ring& ring() const;
   bool IsAlive(NodeId id) const;  // in this node's view; always true for this node
   // Returns the time to pass to Step when this machine's clocks show `own`.

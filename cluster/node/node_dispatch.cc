@@ -43,6 +43,7 @@ void SpreadPublish(const NodeStep& step, Audience* audience, uint64_t client,
 }  // namespace
 
 void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
+  if ((sites.is_in_use() || op.sites > 1) && Serves() && sites.Take(step, &op)) return;
   if (strict.is_in_use() && Serves() && strict.Take(step, &op)) return;
   if (auto* join = std::get_if<JoinOperation>(&op.operation)) {
     NoteData();
@@ -87,6 +88,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           survey.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, StrictOperation>) {
           strict.Start(step, op.id, operation);
+        } else if constexpr (std::is_same_v<Type, SitesOperation>) {
+          sites.Start(step, op.id, std::move(operation));
         } else if constexpr (std::is_same_v<Type, SyncOperation>) {
           syncs.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, RepairOperation>) {
@@ -110,6 +113,7 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
 void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
   ++context.counters.messages_received;
   context.liveness.Heard(frame.from, step.now.mono_us);
+  if (sites.is_in_use()) sites.OnHeard(frame.from);
   const uint8_t type = FrameType(frame.fields);
   const bool may = MaySay(membership.StandingOf(frame.from, step.now.mono_us), type);
   if (IsControlType(type)) {
@@ -201,6 +205,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   context.offers.Tick(step);
   context.pulls.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
   strict.Tick(step);
+  if (sites.is_in_use()) sites.Tick(step);
   AdoptState(step);  // a ring of one decides a switch at once
   if (!membership.ready()) return;
   duty.Tick(step);
@@ -217,9 +222,13 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   expiry.Tick(step.now, &gone, &ended);
   step.effects->swept_keys += gone.size();
   for (const EndedKey& key : gone) context.expired_events.OnSwept(step, key);
-  for (const EndedKey& key : ended) coordinator.DeleteEnded(step, key);
+  for (const EndedKey& key : ended) {
+    if (!sites.is_in_use() || sites.MayDelete(key)) coordinator.DeleteEnded(step, key);
+  }
   const auto is_home = [this](uint16_t slot) { return context.homes.Of(slot) == context.self(); };
-  for (const Key& key : fields.Tick(step.now, is_home)) coordinator.RemoveExpiredFields(step, key);
+  for (const Key& key : fields.Tick(step.now, is_home)) {
+    if (!sites.is_in_use() || sites.AllowsRuns(key.db)) coordinator.RemoveExpiredFields(step, key);
+  }
   flushes.Tick(step.now);
   census.Tick(step.now);
   scrub.Tick(step.now, step.effects);
@@ -241,19 +250,22 @@ void Node::Parts::Dispatch(const NodeStep& step, const MemoryReady& ready) {
 
 void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
   context.liveness.NoteLink(link.peer, step.now.mono_us);
-  coordinator.ForgetCompared();
+  if (!IsFar(link.peer)) coordinator.ForgetCompared();
   if (membership.ready() && context.ring_clock.may_be_ahead()) {
     step.Request(link.peer, prober.MakePing(step.now));
   }
 }
 
 void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
-  if (context.liveness.IsAlive(link.peer)) backup_source.OnHomesInDoubt();
+  const bool is_far = IsFar(link.peer);
+  if (context.liveness.IsAlive(link.peer) && !is_far) backup_source.OnHomesInDoubt();
   context.liveness.Suspect(link.peer);
   context.audience.LookSoon();
   context.users.LookSoon();
   context.pulls.OnPeerLost(link.peer);
   health.OnPeerLost(link.peer);
+  if (sites.is_in_use()) sites.OnPeerLost(step, link.peer);
+  if (is_far) return strict.OnPeerLost(step, link.peer);
   coordinator.OnPeerLost(step, link.peer);
   ranges.OnPeerLost(step, link.peer);
   strict.OnPeerLost(step, link.peer);
@@ -290,20 +302,21 @@ void Node::Parts::Probe(const NodeStep& step) {
   prober.Probe(step);
   for (const auto& [node, alive] : context.liveness.TakeTransitions()) {
     membership.SetAlive(node, alive);
+    context.counters.nodes_lost += alive ? 0 : 1;
+    step.effects->log.push_back({alive ? LogLevel::kNotice : LogLevel::kWarning,
+                                 "node " + FormatNodeId(node) +
+                                     (alive ? " is alive" : " does not answer: taken for down")});
+    if (!alive) health.OnPeerLost(node);
+    if (IsFar(node)) continue;
     backup_source.OnHomesInDoubt();
     coordinator.waiting_clients().RenewSoon();
-    context.counters.nodes_lost += alive ? 0 : 1;
     if (alive) {
       coordinator.ForgetCompared();
       handoff.OnAlive(node, step.now);
       anti_entropy.OnAlive(step, node);
     } else {
       anti_entropy.OnDown(step, node);
-      health.OnPeerLost(node);
     }
-    step.effects->log.push_back({alive ? LogLevel::kNotice : LogLevel::kWarning,
-                                 "node " + FormatNodeId(node) +
-                                     (alive ? " is alive" : " does not answer: taken for down")});
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "cluster/cache/missed_partitions.h"
 #include "cluster/node/node_parts.h"
+#include "cluster/ring/sites.h"
 #include "commands/scripting/script_engine.h"
 
 namespace cartwheel {
@@ -22,14 +23,35 @@ bool HasComparedAll(const NodeContext& context) {
 
 }  // namespace
 
+// Returns the state as this node's site sees it.
+const ClusterState& Node::Parts::AdoptView() {
+  const ClusterState& whole = membership.state();
+  context.with_sites = nullptr;
+  if (const Member* const self = whole.Find(context.self())) context.site = self->site;
+  if (whole.sites.empty()) return whole;
+  with_sites = whole;
+  context.with_sites = &with_sites;
+  for (const Site& site : whole.sites) {
+    if (site.number == context.site) {
+      view = ViewOfSite(whole, site);
+    } else {
+      context.far_rings[site.number].emplace(ViewOfSite(whole, site));
+    }
+  }
+  // If the whole site has left, its last view serves until the process ends.
+  view.epoch = whole.epoch;
+  return view;
+}
+
 void Node::Parts::AdoptState(const NodeStep& step) {
-  const ClusterState& state = membership.state();
   if (!membership.ready() && !OnlyCoordinates()) return;
-  if (state.ring_id == adopted_ring && state.epoch == adopted_epoch) return;
+  const ClusterState& whole = membership.state();
+  if (whole.ring_id == adopted_ring && whole.epoch == adopted_epoch) return;
+  const ClusterState& state = AdoptView();
   const bool moved = state.ring_id != adopted_ring || state.placement_version != adopted_placement;
   std::optional<Ring> before;
   if (state.ring_id == adopted_ring) before.swap(context.ring);
-  adopted_ring = state.ring_id;
+  adopted_ring = whole.ring_id;
   adopted_epoch = state.epoch;
   context.state = &state;
   context.ring.emplace(state);
@@ -38,8 +60,12 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.replica.set_standing_clocks(StandingClocks(state.imports));
   context.replica.AllowPages(state.Has(Feature::kPages));
   context.replica.set_keeps_origins(state.Has(Feature::kOrigins));
-  context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
-  context.liveness.SetMembers(state.members, step.now.mono_us);
+  context.replica.set_is_alone(!whole.has_several_sites() &&
+                               (context.ring->n() == 1 || state.members.size() == 1));
+  context.liveness.SetMembers(whole.members, step.now.mono_us, context.site);
+  context.options.programs.site =
+      whole.has_several_sites() ? std::optional(context.site) : std::nullopt;
+  sites.OnState(step);
   strict.OnState(step);
   if (moved && context.replica.is_cache()) MoveCache(step, before ? &*before : nullptr);
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
@@ -110,6 +136,9 @@ void Node::Parts::Finish(const NodeStep& step) {
     replica_log.LogManySiblings(step);
   }
   AdoptState(step);
+  while (sites.HasReady()) {
+    for (ClientOp& op : sites.TakeReady()) Dispatch(step, std::move(op));
+  }
   if (context.local_writes.TakeWroteLeftOver()) handoff.NoteLeftOver(step.now);
   NoticeComplete(step);
   if (membership.ready()) {
@@ -123,6 +152,7 @@ void Node::Parts::Finish(const NodeStep& step) {
     if (cache.TakeTurnover()) coordinator.ForgetCompared();
     context.replica.MakeRoom(&step.effects->evicted);
   }
+  if (sites.is_in_use()) sites.Collect(step);
   if (context.replica.notes_changes()) PassOnChanges(step);
   Births* births = context.replica.births();
   if (births->NeedsMore(step.now.wall_ms)) {

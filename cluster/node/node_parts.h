@@ -39,6 +39,7 @@
 #include "cluster/requests/replica_service.h"
 #include "cluster/requests/script_survey.h"
 #include "cluster/requests/sync_survey.h"
+#include "cluster/sites/sites.h"
 #include "cluster/strict/databases.h"
 
 namespace cartwheel {
@@ -58,6 +59,7 @@ struct Node::Parts {
         reaper(&context, &handoff),
         anti_entropy(&context),
         strict(&context, &membership, {&coordinator, &anti_entropy, &flushes}),
+        sites(&context, {&membership, &service, &coordinator, &handoff, &strict}),
         backup_source(&context, &anti_entropy, &strict),
         backups(&context, &backup_source),
         transfer(&context),
@@ -87,6 +89,7 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const StrictMessage auto& m) {
     strict.On(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const SiteMessage auto& m) { sites.On(step, from, m); }
   void On(const NodeStep& step, NodeId from, const Publish& m) {
     context.audience.OnPublish(step, from, m);
   }
@@ -219,6 +222,7 @@ struct Node::Parts {
   }
   void On(const NodeStep& step, NodeId from, const MergeResponse& m) {
     if (handoff.OnMergeResponse(from, m) || anti_entropy.OnMergeResponse(step, m)) return;
+    if (sites.is_in_use() && sites.OnMergeResponse(step, from, m)) return;
     coordinator.OnMergeResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const ConfirmResponse& m) {
@@ -237,8 +241,10 @@ struct Node::Parts {
     if (!refill.OnResponse(step, from, m)) ranges.OnCountResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const Ping& m) {
-    duty.OnPing(from, m);
-    context.full_disks.Note(from, m.full);
+    if (!IsFar(from)) {
+      duty.OnPing(from, m);
+      context.full_disks.Note(from, m.full);
+    }
     context.tools.OnPing(m, step.now.wall_ms);
     membership.SetRelease(step.now, from, m.release);
     if (context.liveness.WantsPingBack(from, step.now.mono_us)) {
@@ -253,12 +259,14 @@ struct Node::Parts {
                             .vitals = health.Own()});
   }
   void On(const NodeStep& step, NodeId from, const Pong& m) {
-    duty.OnPong(step, from, m);
+    const bool is_far = IsFar(from);
+    if (!is_far) duty.OnPong(step, from, m);
     membership.SetRelease(step.now, from, m.release);
     prober.OnPong(step, from, m);
     health.OnPong(from, m.vitals);
     context.audience.OnPong(from);
     context.users.LookSoon();
+    if (is_far) return;
     coordinator.hearsay().OnPong(step, from, m);
     // A node that has just started is about to be a home again. It should have its hints by then.
     if (m.off_duty && membership.ready()) handoff.OnAlive(from, step.now);
@@ -317,6 +325,12 @@ struct Node::Parts {
     motion.OnReport(step, from, m);
   }
 
+  // Whether the node is a member of another site.
+  bool IsFar(NodeId node) const {
+    if (context.other_sites == nullptr) return false;
+    const Member* const member = context.whole().Find(node);
+    return member != nullptr && member->site != context.site;
+  }
   // Tells membership whether this node has data: it never gives up a ring of one that holds data.
   void NoteData() {
     if (membership.state().members.size() > 1) return;
@@ -331,6 +345,7 @@ struct Node::Parts {
   void NoticePause(const NodeStep& step);
   void Probe(const NodeStep& step);
   void AdoptState(const NodeStep& step);
+  const ClusterState& AdoptView();
   void MoveCache(const NodeStep& step, const Ring* before);
   void MovePlacement(const NodeStep& step, uint64_t before);
   std::string EncodedControl();
@@ -358,6 +373,7 @@ struct Node::Parts {
   Reaper reaper;
   AntiEntropy anti_entropy;
   strict::Databases strict;
+  sites::Sites sites;
   BackupSource backup_source;
   BackupReader backups;
   Transfer transfer;
@@ -375,6 +391,9 @@ struct Node::Parts {
   ValueCensus census;
   Scrub scrub;
 
+  // With named sites: the adopted state, and the view of this node's site.
+  ClusterState with_sites;
+  ClusterState view;
   uint64_t adopted_ring = 0;
   uint64_t adopted_epoch = 0;
   uint64_t adopted_placement = 0;

@@ -108,7 +108,7 @@ std::optional<int64_t> Reaper::Patience(uint16_t slot) const {
 
 Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry) const {
   const uint16_t slot = entry.position.slot;
-  if (context_->state->in_motion() || handoff_->HasLeftOvers() ||
+  if (entry.needs_absent || context_->state->in_motion() || handoff_->HasLeftOvers() ||
       context_->replica.hints().AnyIn(slot)) {
     return Vote::kAgainst;
   }
@@ -131,7 +131,14 @@ bool Reaper::Allows(Vote vote, const Entry& entry) {
 void Reaper::OnRequest(const NodeStep& step, NodeId from, const ReapRequest& request) {
   auto entries = Decode(request.entries);
   if (!entries || request.epoch != context_->epoch()) return;
+  // After AWAY on two sides, two rings have common members.
+  if (request.ring != 0 && request.ring != context_->state->ring_id) return;
   FollowEpoch();
+  Reader actors(request.actors);
+  for (size_t i = 0; request.absent != 0 && i < entries->size(); ++i) {
+    const auto context = DecodeContext(actors.Bytes());
+    (*entries)[i].needs_absent = !context || !NeedsNoneOf(request.absent, *context);
+  }
   Question question{from, request.request, *std::move(entries)};
   if (questions_.size() == kMostQuestions || AnswerPeer(step, &question)) return;
   questions_.push_back(std::move(question));
@@ -162,10 +169,28 @@ void Reaper::FollowEpoch() {
 }
 
 bool Reaper::MayPoll() const {
-  const auto is_alive = [this](const Member& member) {
-    return context_->liveness.IsAlive(member.id);
-  };
-  return !context_->state->in_motion() && std::ranges::all_of(context_->state->members, is_alive);
+  const auto is_alive = [this](NodeId node) { return context_->liveness.IsAlive(node); };
+  return !context_->state->in_motion() && std::ranges::all_of(OtherVoters(), is_alive);
+}
+
+OtherSites::Set Reaper::AbsentSites() const {
+  return context_->other_sites != nullptr ? context_->other_sites->Absent() : 0;
+}
+
+std::vector<NodeId> Reaper::OtherVoters() const {
+  const unsigned absent = AbsentSites();
+  std::vector<NodeId> voters;
+  for (const Member& member : context_->whole().members) {
+    if (member.id != context_->self() && (absent >> member.site & 1U) == 0) {
+      voters.push_back(member.id);
+    }
+  }
+  return voters;
+}
+
+bool Reaper::NeedsNoneOf(OtherSites::Set absent, const CausalContext& context) const {
+  return absent == 0 ||
+         (context_->other_sites != nullptr && context_->other_sites->IsUnknownTo(absent, context));
 }
 
 size_t Reaper::InProcess() const {
@@ -241,15 +266,30 @@ void Reaper::Find(const NodeStep& step) {
 void Reaper::Consider(const Now& now, const Due& due) {
   const auto record = context_->replica.RecordAt(due.position);
   if (!record || !MayGo(now, record->key.db, record->object)) return;
-  if (context_->replica.LeaveToHome(record->key)) return PutOff({due.position, 0, due.at_ms});
+  if (context_->replica.LeaveToHome(record->key) ||
+      !NeedsNoneOf(AbsentSites(), record->object.context)) {
+    return PutOff({due.position, 0, due.at_ms});
+  }
   const bool lives = !AllDead(record->object, context_->ViewOf(record->key.db, now));
   found_.push_back({due.position, record->version_hash, due.at_ms, lives});
 }
 
 void Reaper::Ask(const NodeStep& step, Batch batch) {
   const bool may_poll = MayPoll();
+  const OtherSites::Set absent = AbsentSites();
+  std::string actors;
+  const auto adds_actors = [&](const Entry& entry) {
+    const auto record = context_->replica.RecordAt(entry.position);
+    if (!record || !NeedsNoneOf(absent, record->object.context)) return false;
+    std::string encoded;
+    EncodeContext(record->object.context, &encoded);
+    PutBytes(&actors, encoded);
+    return true;
+  };
   std::erase_if(batch.entries, [&](const Entry& entry) {
-    if (may_poll && Allows(VoteOn(step, entry), entry)) return false;
+    if (may_poll && Allows(VoteOn(step, entry), entry) && (absent == 0 || adds_actors(entry))) {
+      return false;
+    }
     PutOff(entry);
     return true;
   });
@@ -257,10 +297,10 @@ void Reaper::Ask(const NodeStep& step, Batch batch) {
   std::string entries;
   Encode(batch.entries, &entries);
   ++request_;
-  std::vector<NodeId> peers = context_->state->MemberIds();
-  std::erase(peers, context_->self());
+  std::vector<NodeId> peers = OtherVoters();
+  const uint64_t ring = context_->other_sites != nullptr ? context_->state->ring_id : 0;
   for (const NodeId peer : peers) {
-    step.Request(peer, ReapRequest{.request = request_, .epoch = epoch_, .entries = entries});
+    step.Request(peer, ReapRequest{request_, epoch_, entries, ring, absent, actors});
   }
   const int64_t deadline_us = step.now.mono_us + 4 * context_->timeouts.ReplicaUs();
   Poll poll{.batch = std::move(batch), .survey = {std::move(peers), deadline_us}};
@@ -311,10 +351,9 @@ bool Reaper::FinishWhenAllSaidSo(const NodeStep& step, Poll* poll) {
 void Reaper::Commit(const NodeStep& step, const Batch& batch) {
   std::string entries;
   Encode(batch.entries, &entries);
-  for (const Member& member : context_->state->members) {
-    if (member.id == context_->self()) continue;
+  for (const NodeId peer : OtherVoters()) {
     step.Request(
-        member.id,
+        peer,
         ReapCommit{.epoch = epoch_, .stamp = context_->StampOf(step.now), .entries = entries});
   }
   Apply(step, batch.entries);

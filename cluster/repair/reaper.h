@@ -15,6 +15,8 @@
 // other replicas may still have them (cluster/replica/reaped_versions.h). A member that is down, or
 // a new epoch, delays reaping. Nothing else depends on it.
 //
+// A whole site may be absent, if it cannot have heard of the key (cluster/sites/fences.h).
+//
 // The reaper finds its records in the engine's index of due times (storage/due.h).
 #pragma once
 
@@ -51,7 +53,8 @@ class Reaper {
     uint64_t hash;
     // Not on the wire.
     int64_t due_ms = 0;
-    bool prunes = false;  // the object has a live value
+    bool prunes = false;        // the object has a live value
+    bool needs_absent = false;  // a site that is not asked may have a version of the key
   };
   // A member's vote on an entry, as a ReapResponse carries it.
   enum class Vote : char { kAgainst = 0, kFor = 1, kHasNothing = 2 };
@@ -76,6 +79,9 @@ class Reaper {
 
   void FollowEpoch();
   bool MayPoll() const;
+  OtherSites::Set AbsentSites() const;
+  std::vector<NodeId> OtherVoters() const;
+  bool NeedsNoneOf(OtherSites::Set absent, const CausalContext& context) const;
   // Returns false if the records are not read yet.
   bool AnswerPeer(const NodeStep& step, Question* question);
   void Find(const NodeStep& step);

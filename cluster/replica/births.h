@@ -30,6 +30,7 @@ class Births {
 
   // The node does not continue counting under marks from before this start.
   uint64_t era() const { return era_; }
+  uint64_t last() const { return last_; }
   uint64_t bound() const { return bound_; }
 
   // If the clock has jumped near the bound or past it, births follow it only after Extend. The rest

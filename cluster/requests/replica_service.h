@@ -22,6 +22,12 @@ class ReplicaService {
   void OnConfirm(const NodeStep& step, NodeId from, const ConfirmRequest& request);
   // Returns whether it has stored the writes.
   bool OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request);
+  // The same without an answer.
+  struct Stored {
+    bool waits = false;                  // the step's message comes again later
+    std::optional<uint64_t> after = {};  // the sequence of the writes; nothing: none is stored
+  };
+  Stored Store(const NodeStep& step, NodeId from, const WritesRequest& request);
   void OnInquiry(const NodeStep& step, NodeId from, const InquiryRequest& request);
   void OnHolds(const NodeStep& step, NodeId from, const HoldsRequest& request);
   void OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request);

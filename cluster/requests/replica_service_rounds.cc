@@ -185,6 +185,20 @@ std::optional<uint64_t> ReplicaService::Merge(const NodeStep& step, std::span<Wr
 }
 
 bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request) {
+  const Stored stored = Store(step, from, request);
+  if (stored.waits) return false;
+  if (stored.after) context_->witness.Keep(request.receipts, step.now.mono_us);
+  const MergeResponse response{.request = request.request,
+                               .stored = stored.after.has_value(),
+                               .placement = context_->placement(),
+                               .slot = request.slot};
+  step.Respond(from, response, stored.after.value_or(0));
+  return response.stored;
+}
+
+ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
+                                             const WritesRequest& request) {
+  constexpr Stored kWaits{.waits = true};
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const bool late = waited_us > context_->timeouts.OldestDataUs();
   // Store all writes or none, so that programs see another program's writes as a whole.
@@ -206,7 +220,7 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
     stored = MayName(db, write.key.bytes) && in.ok();
     if (stored && IsOffer(write.encoded) &&
         !HasPulled(step, from, request, write.key, write.encoded))
-      return false;
+      return kWaits;
     stored = stored && Decode(step, &write, &cold_pages);
     if (!stored) ++context_->counters.messages_bad;
     places.push_back(write.key.place());
@@ -218,27 +232,19 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
                     .in_slot_lines = !request.is_plain,
                     .in_sender_line = !request.pops.empty()};
   context_->replica.LookAhead(places);
-  if (stored && !context_->waits.Ready(step, from, request, needs)) return false;
+  if (stored && !context_->waits.Ready(step, from, request, needs)) return kWaits;
   stored = stored && !context_->replica.Refuses(std::ranges::any_of(writes, &Write::has_value));
   // The parent of a patch may have waited in the same line.
   for (Write& write : writes) {
     if (!stored || !IsPatch(write.encoded)) continue;
     if (!context_->pulls.ReadyPatch(step, from, write.key, write.encoded, request.pops.empty())) {
       SayLarge(step, from, request.request, request.slot, Pulls::SizeOf(write.encoded));
-      return false;
+      return kWaits;
     }
     stored = context_->pulls.Decode(step, std::exchange(write.encoded, {}),
                                     &*std::get<Boxed<Object>>(write.decoded));
   }
-  const std::optional<uint64_t> after = stored ? Merge(step, writes) : std::nullopt;
-  stored = after.has_value();
-  if (stored) context_->witness.Keep(request.receipts, step.now.mono_us);
-  const MergeResponse response{.request = request.request,
-                               .stored = stored,
-                               .placement = context_->placement(),
-                               .slot = request.slot};
-  step.Respond(from, response, after.value_or(0));
-  return stored;
+  return {.after = stored ? Merge(step, writes) : std::nullopt};
 }
 
 }  // namespace cartwheel

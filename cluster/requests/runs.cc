@@ -38,7 +38,7 @@ class Runs::HereHost final : public RunHost {
 
 RunPlace Runs::Place() const {
   if (context_->ring->in_motion()) return RunPlace::kNowhere;
-  if (context_->state->members.size() > 1) {
+  if (context_->state->members.size() > 1 || context_->other_sites != nullptr) {
     const bool has_batches =
         context_->state->Has(Feature::kBatches) && !context_->replica.is_cache();
     return has_batches ? RunPlace::kAtReplicas : RunPlace::kNowhere;

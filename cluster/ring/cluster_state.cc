@@ -14,6 +14,9 @@ namespace {
 
 // state     = 4 body                    at level 0
 //           | 5 level key_is_provisional body
+//           | 6 level key_is_provisional body     `sites` stands for serving, phase and target
+// sites     = { number name:bytes status since_epoch serving phase target }
+//             the site of each member, { db site is_closed voting_site } away_epoch
 // body      = ring:8 parent:8 epoch context_key:32 settings lowest_w members
 //             serving:placement phase target:placement placement_version removed flushes history
 //                                       numbers are varints, lists begin with their length
@@ -24,6 +27,7 @@ namespace {
 // change    = epoch wall_ms proposer:8 what:bytes
 constexpr uint64_t kStateWithoutLevel = 4;
 constexpr uint64_t kStateWithLevel = 5;
+constexpr uint64_t kStateWithSites = 6;
 
 void EncodeSettings(const ClusterSettings& settings, std::string* out) {
   PutVarint(out, settings.n);
@@ -119,15 +123,70 @@ bool DecodePlacement(Reader* in, uint32_t partitions, Placement* placement) {
   return true;
 }
 
-bool DecodePlacements(Reader* in, ClusterState* state) {
-  const uint32_t partitions = state->settings.partitions;
-  if (!DecodePlacement(in, partitions, &state->serving) || state->serving.empty()) return false;
+// These two take a ClusterState or a Site.
+void EncodePlacements(const auto& of, std::string* out) {
+  EncodePlacement(of.serving, out);
+  PutVarint(out, static_cast<uint64_t>(of.phase));
+  EncodePlacement(of.target, out);
+}
+
+bool DecodePlacements(Reader* in, uint32_t partitions, auto* of) {
+  if (!DecodePlacement(in, partitions, &of->serving) || of->serving.empty()) return false;
   const uint64_t phase = in->Varint();
   if (!in->ok() || phase > static_cast<uint64_t>(MotionPhase::kSwitch)) return false;
-  state->phase = static_cast<MotionPhase>(phase);
-  if (!DecodePlacement(in, partitions, &state->target)) return false;
-  state->placement_version = in->Varint();
-  return state->target.empty() != state->in_motion();
+  of->phase = static_cast<MotionPhase>(phase);
+  return DecodePlacement(in, partitions, &of->target) &&
+         of->target.empty() == (of->phase == MotionPhase::kSettled);
+}
+
+void EncodeSites(const ClusterState& state, std::string* out) {
+  PutVarint(out, state.sites.size());
+  for (const Site& site : state.sites) {
+    PutVarint(out, site.number);
+    PutBytes(out, site.name);
+    PutVarint(out, static_cast<uint64_t>(site.status));
+    PutVarint(out, site.since_epoch);
+    EncodePlacements(site, out);
+  }
+  for (const Member& member : state.members) PutVarint(out, member.site);
+  PutVarint(out, state.home_sites.size());
+  for (const auto& [db, home] : state.home_sites) {
+    PutVarint(out, db);
+    PutVarint(out, home.site);
+    PutVarint(out, home.is_closed ? 1 : 0);
+    PutVarint(out, home.voting_site);
+  }
+  PutVarint(out, state.away_epoch);
+}
+
+bool DecodeHomeSites(Reader* in, std::map<uint32_t, HomeSite>* homes) {
+  for (uint64_t left = in->Varint(); left > 0; --left) {
+    const uint64_t db = in->Varint();
+    const uint8_t site = in->Byte();
+    const uint8_t is_closed = in->Byte();
+    const bool in_order = homes->empty() || homes->rbegin()->first < db;
+    if (!in->ok() || !in_order || db >= kSelectableDatabases || is_closed > 1) return false;
+    (*homes)[static_cast<uint32_t>(db)] = {site, is_closed == 1, in->Byte()};
+  }
+  return in->ok();
+}
+
+bool DecodeSites(Reader* in, ClusterState* state) {
+  for (uint64_t left = in->Varint(); left > 0; --left) {
+    Site site{in->Byte(), std::string(in->Bytes()), static_cast<SiteStatus>(in->Byte()),
+              in->Varint()};
+    const bool in_order = state->sites.empty() || state->sites.back().number < site.number;
+    if (!in_order || site.number >= kMostSites || !IsSiteName(site.name) ||
+        site.status > SiteStatus::kLeaving ||
+        !DecodePlacements(in, state->settings.partitions, &site)) {
+      return false;
+    }
+    state->sites.push_back(std::move(site));
+  }
+  for (Member& member : state->members) member.site = in->Byte();
+  if (!DecodeHomeSites(in, &state->home_sites)) return false;
+  state->away_epoch = in->Varint();
+  return !state->sites.empty() && state->Has(Feature::kSites);
 }
 
 bool DecodeRemoved(Reader* in, std::vector<NodeId>* removed) {
@@ -240,7 +299,8 @@ Result<Member> DecodeMember(Reader* in) {
 void EncodeState(const ClusterState& state, std::string* out) {
   const bool has_level = state.Has(Feature::kLevels);
   CHECK(has_level || !state.key_is_provisional);
-  PutVarint(out, has_level ? kStateWithLevel : kStateWithoutLevel);
+  const bool has_sites = !state.sites.empty();
+  PutVarint(out, has_sites ? kStateWithSites : has_level ? kStateWithLevel : kStateWithoutLevel);
   if (has_level) {
     PutVarint(out, state.level);
     PutVarint(out, state.key_is_provisional ? 1 : 0);
@@ -253,9 +313,7 @@ void EncodeState(const ClusterState& state, std::string* out) {
   PutVarint(out, state.lowest_w);
   PutVarint(out, state.members.size());
   for (const Member& member : state.members) EncodeMember(member, out);
-  EncodePlacement(state.serving, out);
-  PutVarint(out, static_cast<uint64_t>(state.phase));
-  EncodePlacement(state.target, out);
+  has_sites ? EncodeSites(state, out) : EncodePlacements(state, out);
   PutVarint(out, state.placement_version);
   PutVarint(out, state.removed.size());
   for (const NodeId id : state.removed) PutFixed64(out, id);
@@ -288,11 +346,11 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
   Reader in(bytes);
   ClusterState state;
   const uint64_t format = in.Varint();
-  if (format != kStateWithoutLevel && format != kStateWithLevel) {
+  if (format < kStateWithoutLevel || format > kStateWithSites) {
     return Error(ErrorCode::kInvalid,
                  fmt::format("the cluster state has format {}, and this release reads formats {} "
-                             "and {}: start the release that wrote it",
-                             format, kStateWithoutLevel, kStateWithLevel));
+                             "to {}: start the release that wrote it",
+                             format, kStateWithoutLevel, kStateWithSites));
   }
   bool good = format == kStateWithoutLevel || DecodeLevel(&in, &state);
   state.ring_id = in.Fixed64();
@@ -304,9 +362,11 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
   good = good && DecodeSettings(&in, &state.settings);
   const uint64_t lowest_w = in.Varint();
   good = good && lowest_w >= 1 && lowest_w <= kMaxReplicas && DecodeMembers(&in, &state.members) &&
-         DecodePlacements(&in, &state) && DecodeRemoved(&in, &state.removed) &&
-         DecodeFlushes(&in, &state.flushed_before) && DecodeHistory(&in, &state.history) &&
-         DecodeToolNotes(&in, &state) &&
+         (format == kStateWithSites ? DecodeSites(&in, &state)
+                                    : DecodePlacements(&in, state.settings.partitions, &state));
+  state.placement_version = in.Varint();
+  good = good && DecodeRemoved(&in, &state.removed) && DecodeFlushes(&in, &state.flushed_before) &&
+         DecodeHistory(&in, &state.history) && DecodeToolNotes(&in, &state) &&
          (!state.Has(Feature::kStrict) || in.done() || DecodeStrictTable(&in, &state.strict));
   if (!good) return Error(ErrorCode::kInvalid, "malformed cluster state");
   state.lowest_w = static_cast<uint8_t>(lowest_w);

@@ -11,6 +11,7 @@
 #include "base/coding.h"
 #include "base/feature.h"
 #include "base/status.h"
+#include "cluster/api/sites.h"
 #include "cluster/api/types.h"
 #include "cluster/ring/imports.h"
 #include "cluster/ring/placement.h"
@@ -33,6 +34,7 @@ struct Member {
   std::string zone = "default";
   uint32_t weight_thousandths = 1000;
   MemberStatus status = MemberStatus::kNormal;
+  uint8_t site = 0;  // Site::number
 
   bool operator==(const Member&) const = default;
 };
@@ -63,6 +65,35 @@ enum class MotionPhase : uint8_t {
   kSettled = 0,
   kFetch = 1,   // writes go to both placements, reads to the serving one; gainers fetch
   kSwitch = 2,  // writes go to both placements, reads to the target
+};
+
+// A joining site serves no client yet. It has no vote, and neither has a site that is away.
+enum class SiteStatus : uint8_t { kJoining = 0, kNormal = 1, kAway = 2, kLeaving = 3 };
+
+// The part of a ring that stands in one data centre (cluster/ring/sites.h).
+struct Site {
+  uint8_t number = 0;  // below kMostSites
+  std::string name;
+  SiteStatus status = SiteStatus::kNormal;
+  uint64_t since_epoch = 0;  // of its status
+  Placement serving = {};
+  Placement target = {};
+  MotionPhase phase = MotionPhase::kSettled;
+
+  const Placement& reading() const { return phase == MotionPhase::kSwitch ? target : serving; }
+  bool votes() const { return status == SiteStatus::kNormal || status == SiteStatus::kLeaving; }
+  bool operator==(const Site&) const = default;
+};
+
+// The site that runs all commands of a database.
+struct HomeSite {
+  uint8_t site = 0;
+  bool is_closed = false;  // commands wait until that site has the writes of the others
+  // The site whose replicas elect a strict database's home. It differs from `site` only while
+  // `is_closed`. Such a database goes on serving, by majorities of both sites.
+  uint8_t voting_site = site;
+
+  bool operator==(const HomeSite&) const = default;
 };
 
 inline constexpr size_t kHistoryLength = 32;
@@ -96,9 +127,14 @@ struct ClusterState {
   std::vector<Import> imports;
   int64_t backup_ms = 0;  // of a recent backup (cluster/context/tool_watch.h); 0: none
   StrictTable strict;     // needs Feature::kStrict
+  // These three need Feature::kSites.
+  std::vector<Site> sites;                  // by number
+  std::map<uint32_t, HomeSite> home_sites;  // by database
+  uint64_t away_epoch = 0;                  // if AWAY with FORCE has made this ring: that change
 
   bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
   bool in_motion() const { return phase != MotionPhase::kSettled; }
+  bool has_several_sites() const { return sites.size() > 1; }
   StrictMode StrictModeOf(uint32_t db) const {
     const auto found = strict.find(db);
     return found == strict.end() ? StrictMode::kOff : found->second.mode;

@@ -30,7 +30,8 @@ struct NodeOptions : LiveOptions {
   NodeId id = 0;
   Release release = kThisRelease;  // tests play other releases
   Member self;                     // id, announced addresses, zone, weight; proposed to the ring
-  std::vector<Address> seeds;      // bus addresses
+  std::string site = std::string(kDefaultSite);
+  std::vector<Address> seeds;  // bus addresses
   bool bootstrap = false;
   NodeId replaces = 0;  // at a first start: the member whose place it takes
   std::string cluster_name = "cartwheel";

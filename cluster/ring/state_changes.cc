@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "cluster/ring/ring.h"
+#include "cluster/ring/sites.h"
 
 namespace cartwheel {
 namespace {
@@ -51,9 +52,7 @@ void Settle(ClusterState* state, Placement placement) {
   }
 }
 
-// Plans the target after a change of members, zones, weights or N.
-void Replan(ClusterState* state) {
-  state->placement_version += 1;
+void ReplanOneSite(ClusterState* state) {
   if (state->phase == MotionPhase::kSwitch) return;  // afterwards
   const Placement& present = state->in_motion() ? state->target : state->serving;
   Placement wanted = Place(RuleOf(state->settings), SeatsOf(*state), present, state->serving);
@@ -61,6 +60,21 @@ void Replan(ClusterState* state) {
   if (HaveSameReplicas(*state, state->serving, wanted)) return Settle(state, std::move(wanted));
   state->target = std::move(wanted);
   state->phase = MotionPhase::kFetch;
+}
+
+// Plans the targets after a change of members, zones, weights or N. A site without members ends.
+void Replan(ClusterState* state) {
+  state->placement_version += 1;
+  if (state->sites.empty()) return ReplanOneSite(state);
+  std::erase_if(state->sites,
+                [state](const Site& site) { return MembersOfSite(*state, site.number).empty(); });
+  for (size_t i = 0; i < state->sites.size(); ++i) {
+    ClusterState view = ViewOfSite(*state, state->sites[i]);
+    const Placement& planned = view.in_motion() ? view.target : view.serving;
+    if (planned.seats == SeatsOf(view) && planned.n == view.settings.n) continue;
+    ReplanOneSite(&view);
+    *state = WithView(*state, state->sites[i].number, std::move(view));
+  }
 }
 
 // Gives the seat of `old` to the joiner. Returns false if `old` has no seat.
@@ -90,15 +104,32 @@ void Erase(ClusterState* state, NodeId id) {
   if (state->removed.size() > kMaxRemoved) state->removed.erase(state->removed.begin());
 }
 
+// Each site must keep a member that stays. With `may_end`, all its members may go instead.
+Result<void> LeavesSitesWhole(const ClusterState& state, std::span<const NodeId> gone,
+                              bool may_end) {
+  const auto goes = [gone](NodeId node) { return Contains(gone, node); };
+  for (const Site& site : state.sites) {
+    if (AnyStays(ViewOfSite(state, site), gone)) continue;
+    if (!may_end || !std::ranges::all_of(MembersOfSite(state, site.number), goes)) {
+      return RefuseChange(
+          fmt::format("nobody would be left in site {}: use DYN.SITES REMOVE", site.name));
+    }
+    if (Result<void> may = IsNoHomeSite(state, site); !may) return may;
+  }
+  if (!std::ranges::all_of(VotersOf(state), goes)) return {};
+  return RefuseChange("only sites without a vote would be left");
+}
+
 // Checks that these nodes are members, and that at least one other member stays.
-Result<void> MayGo(const ClusterState& state, std::span<const NodeId> gone) {
+Result<void> MayGo(const ClusterState& state, std::span<const NodeId> gone,
+                   bool may_end_site = false) {
   for (const NodeId id : gone) {
     if (state.Find(id) == nullptr) {
       return RefuseChange(fmt::format("node {} is not a member", FormatNodeId(id)));
     }
   }
   if (!AnyStays(state, gone)) return RefuseChange("nobody would be left in the ring");
-  return {};
+  return LeavesSitesWhole(state, gone, may_end_site);
 }
 
 void Insert(ClusterState* state, Member member) {
@@ -112,8 +143,8 @@ void Insert(ClusterState* state, Member member) {
 void AddRemovals(const ClusterState& other, ClusterState* state) {
   for (const NodeId gone : other.removed) {
     const bool is_member = state->Find(gone) != nullptr;
-    const bool may_go =
-        is_member ? MayGo(*state, {&gone, 1}).has_value() : state->removed.size() < kMaxRemoved;
+    const bool may_go = is_member ? MayGo(*state, {&gone, 1}, true).has_value()
+                                  : state->removed.size() < kMaxRemoved;
     if (may_go && !state->WasRemoved(gone)) Erase(state, gone);
   }
 }
@@ -122,7 +153,10 @@ void AddMembers(const ClusterState& other, ClusterState* state) {
   for (const Member& member : other.members) {
     Member* const known = FindIn(state, member.id);
     if (known == nullptr) {
-      if (MayJoin(*state, member)) Insert(state, member);
+      const bool has_site = SiteNameOf(*state, member) == SiteNameOf(other, member) &&
+                            (member.site == 0 && state->sites.empty()) ==
+                                (SiteNumbered(*state, member.site) == nullptr);
+      if (has_site && MayJoin(*state, member)) Insert(state, member);
     } else if (member.status == MemberStatus::kLeaving && MayGo(*state, {&member.id, 1})) {
       known->status = MemberStatus::kLeaving;
     }
@@ -131,8 +165,7 @@ void AddMembers(const ClusterState& other, ClusterState* state) {
 
 // Two placements never have the same number, and a node's number never goes back.
 void NumberAbove(const ClusterState& other, ClusterState* state) {
-  const bool is_same = state->serving == other.serving && state->target == other.target &&
-                       state->phase == other.phase;
+  const bool is_same = PlaceAlike(*state, other);
   state->placement_version =
       std::max(state->placement_version, other.placement_version + (is_same ? 0 : 1));
 }
@@ -280,9 +313,9 @@ Result<ClusterState> WithUpdatedMember(const ClusterState& state, const Member& 
   Member* changed = FindIn(&next, member.id);
   const bool moves =
       changed->zone != member.zone || changed->weight_thousandths != member.weight_thousandths;
-  const MemberStatus status = changed->status;
   *changed = member;
-  changed->status = status;
+  changed->status = known->status;
+  changed->site = known->site;
   if (moves) Replan(&next);
   return next;
 }
@@ -325,7 +358,9 @@ Result<ClusterState> WithLeaving(const ClusterState& state, NodeId leaver, const
 
 Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, const Author& author) {
   const Member* member = state.Find(leaver);
-  if (member == nullptr || member->status != MemberStatus::kLeaving || state.in_motion()) {
+  const Site* const site = SiteOfMember(state, leaver);
+  const bool moves = (site != nullptr ? site->phase : state.phase) != MotionPhase::kSettled;
+  if (member == nullptr || member->status != MemberStatus::kLeaving || moves) {
     return RefuseChange(fmt::format("node {} is not about to leave", FormatNodeId(leaver)));
   }
   ClusterState next = NextState(state, author, "LEFT " + FormatNodeId(leaver));
@@ -336,7 +371,7 @@ Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, cons
 
 Result<ClusterState> WithRemoved(const ClusterState& state, std::span<const NodeId> gone,
                                  const Author& author) {
-  if (Result<void> may = MayGo(state, gone); !may) return tl::unexpected(may.error());
+  if (Result<void> may = MayGo(state, gone, true); !may) return tl::unexpected(may.error());
   ClusterState next = NextState(state, author, "REMOVE " + Describe(gone));
   for (const NodeId id : gone) Erase(&next, id);
   Replan(&next);
@@ -349,13 +384,20 @@ Result<ClusterState> WithForced(const ClusterState& state, std::span<const NodeI
   if (!AnyStays(state, gone)) {
     for (Member& member : kept.members) member.status = MemberStatus::kNormal;
   }
+  if (std::ranges::all_of(VotersOf(state), [gone](NodeId node) { return Contains(gone, node); })) {
+    for (Site& site : kept.sites) site.status = SiteStatus::kNormal;
+  }
   Result<ClusterState> next = WithRemoved(kept, gone, author);
   if (!next) return next;
-  next->history.front().what += " FORCE";
-  next->parent_ring_id = state.ring_id;
-  next->ring_id = ring_id;
-  ForgetWhoWrote(&*next);
-  return next;
+  return AsForcedRing(*std::move(next), ring_id);
+}
+
+ClusterState AsForcedRing(ClusterState state, uint64_t ring_id) {
+  state.history.front().what += " FORCE";
+  state.parent_ring_id = std::exchange(state.ring_id, ring_id);
+  state.away_epoch = 0;
+  ForgetWhoWrote(&state);
+  return state;
 }
 
 Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSettings& wanted,

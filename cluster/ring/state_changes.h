@@ -60,6 +60,8 @@ Result<ClusterState> WithRemoved(const ClusterState& state, std::span<const Node
 // they stay.
 Result<ClusterState> WithForced(const ClusterState& state, std::span<const NodeId> gone,
                                 uint64_t ring_id, const Author& author);
+// Makes the latest change one by FORCE, which begins a ring of its own.
+ClusterState AsForcedRing(ClusterState state, uint64_t ring_id);
 Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSettings& settings,
                                   const Author& author);
 ClusterState WithFlush(const ClusterState& state, uint32_t db, uint64_t flushed_before,

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/api/hybrid_clock.h"
+#include "cluster/ring/sites.h"
 #include "cluster/ring/state_changes.h"
 
 namespace cartwheel {
@@ -83,6 +84,32 @@ Result<void> CheckPlacements(const ClusterState& state, const std::vector<NodeId
   return {};
 }
 
+Result<void> CheckSites(const ClusterState& state, const std::vector<NodeId>& removed) {
+  for (const Member& member : state.members) {
+    if (SiteNumbered(state, member.site) == nullptr) return Wrong("a member has no site");
+  }
+  for (const auto& [db, home] : state.home_sites) {
+    if (SiteNumbered(state, home.site) == nullptr) return Wrong("a home site does not exist");
+    if (!state.settings.keys.together.Contains(db)) return Wrong("a spread database has a home");
+    const bool may_move = home.is_closed && state.StrictModeOf(db) == StrictMode::kOn &&
+                          SiteNumbered(state, home.voting_site) != nullptr;
+    if (home.voting_site != home.site && !may_move) return Wrong("the wrong site votes");
+  }
+  if (VotersOf(state).empty()) return Wrong("no member has a vote");
+  for (const auto& [db, entry] : state.strict) {
+    if (state.has_several_sites() && !state.home_sites.contains(db)) {
+      return Wrong("a strict database has no home site");
+    }
+  }
+  for (const Site& site : state.sites) {
+    if (SiteNamed(state, site.name) != &site) return Wrong("two sites have one name");
+    const ClusterState view = ViewOfSite(state, site);
+    if (SeatsOf(view).empty()) return Wrong("all members of a site leave");
+    if (Result<void> sound = CheckPlacements(view, removed); !sound) return sound;
+  }
+  return {};
+}
+
 Result<void> CheckHistory(const ClusterState& state) {
   if (state.history.size() != std::min<uint64_t>(state.epoch, kHistoryLength)) {
     return Wrong("changes are missing in its history");
@@ -148,6 +175,7 @@ Result<void> CheckPeople(const ClusterState& known, const ClusterState& next, ui
   for (const Member& was : known.members) {
     const Member* is = next.Find(was.id);
     if (is == nullptr && !forgets && !Has(removed, was.id)) return Wrong("a member has vanished");
+    if (is != nullptr && is->site != was.site) return Wrong("a member has changed its site");
     if (is != nullptr && is->status < was.status) return Wrong("a member's status has gone back");
   }
   const auto joined = static_cast<uint64_t>(
@@ -167,9 +195,7 @@ Result<void> CheckNumbers(const ClusterState& known, const ClusterState& next, u
       next.placement_version - known.placement_version > 2 * changes) {
     return Wrong("its placement's number does not follow");
   }
-  const bool moved =
-      next.phase != known.phase || next.serving != known.serving || next.target != known.target;
-  if (moved && next.placement_version == known.placement_version) {
+  if (!PlaceAlike(known, next) && next.placement_version == known.placement_version) {
     return Wrong("another placement has the same number");
   }
   return {};
@@ -209,7 +235,9 @@ Result<void> CheckSound(const ClusterState& state) {
   const std::vector<NodeId> removed = Sorted(state.removed);
   Result<void> sound = CheckMembers(state);
   if (sound) sound = CheckRemoved(state, removed);
-  if (sound) sound = CheckPlacements(state, removed);
+  if (sound) {
+    sound = state.sites.empty() ? CheckPlacements(state, removed) : CheckSites(state, removed);
+  }
   if (sound) sound = CheckHistory(state);
   return sound;
 }

@@ -7,6 +7,7 @@
 
 #include "cluster/api/strict.h"
 #include "cluster/ring/ring.h"
+#include "cluster/ring/sites.h"
 
 namespace cartwheel {
 namespace {
@@ -39,7 +40,22 @@ Result<void> MaySwitchStrict(const ClusterState& state, uint32_t db) {
                     "can be strict (here: {})",
                     db, together.ToString()));
   }
-  if (state.in_motion()) return refuse("the ring is in motion: try again when it has settled");
+  const auto home = state.home_sites.find(db);
+  if (home == state.home_sites.end() && state.has_several_sites()) {
+    return refuse(fmt::format(
+        "in a ring of several sites, a strict database needs a home site: see DYN.SITES HOME {}",
+        db));
+  }
+  const auto away = std::ranges::find(state.sites, SiteStatus::kAway, &Site::status);
+  if (away != state.sites.end()) {
+    return refuse(fmt::format(
+        "site {} is away, and may have other writes: wait for it, or remove it", away->name));
+  }
+  const auto moves = [](const Site& site) { return site.phase != MotionPhase::kSettled; };
+  if (state.in_motion() || std::ranges::any_of(state.sites, moves) ||
+      (home != state.home_sites.end() && home->second.is_closed)) {
+    return refuse("the ring is in motion: try again when it has settled");
+  }
   if (state.strict.size() >= kMostStrictDatabases && !state.strict.contains(db)) {
     return refuse(fmt::format("a ring has at most {} strict databases", kMostStrictDatabases));
   }
@@ -62,9 +78,9 @@ ClusterState WithStrictMode(const ClusterState& state, uint32_t db, StrictMode m
 }
 
 Result<void> SparesStrictMajorities(const ClusterState& state, std::span<const NodeId> gone) {
-  if (state.strict.empty()) return {};
-  const Ring ring(state);
   for (const auto& [db, entry] : state.strict) {
+    const Site* const site = SiteNumbered(state, VotingSiteOf(state, db));
+    const Ring ring(site != nullptr ? ViewOfSite(state, *site) : state);
     const Ring::Seats seats = ring.ServingSeats(state.settings.keys.SlotOf(db, {}));
     const auto left = static_cast<size_t>(
         std::ranges::count_if(seats.nodes, [gone](NodeId node) { return !Contains(gone, node); }));

@@ -52,11 +52,21 @@ StrictStatus Database::Status() const {
 }
 
 bool Database::HasFetched() {
-  if (!group_.Holds(group_.self()) || group_.Votes(group_.self())) return true;
+  if (!group_.Holds(group_.self()) || group_.Votes(group_.self()) || group_.IsAway()) return true;
   if (!follower_ || !follower_->IsInStep() || !election_.is_sound()) return false;
   DiskState& disk = group_.context()->replica.disk();
   if (!fetched_) disk.SyncSoon(fetched_.emplace(copy_.sequence()));
   return disk.sequences().synced >= *fetched_;
+}
+
+std::optional<Proof> Database::BeginProof() {
+  return tenure_ ? std::optional(Proof{election_.promise(), tenure_->feed()->Mark()})
+                 : std::nullopt;
+}
+
+uint8_t Database::SitesWith(const Proof& proof) const {
+  return tenure_ && election_.promise() == proof.ballot ? tenure_->feed()->SitesWith(proof.mark)
+                                                        : 0;
 }
 
 bool Database::MayEnd() const {

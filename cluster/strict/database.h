@@ -13,6 +13,12 @@
 
 namespace cartwheel::strict {
 
+// Names all writes that were acknowledged before a moment.
+struct Proof {
+  HomeBallot ballot;
+  FeedMark mark;
+};
+
 class Database {
  public:
   // `pledged` outlives this.
@@ -29,6 +35,11 @@ class Database {
   bool IsClean() const { return !to_drop_; }
   // For a gainer: whether its disk has a serial of this placement.
   bool HasFetched();
+  // For DYN.QUORUM SITES. Only the home has a proof. A site counts if most of its replicas do.
+  std::optional<Proof> BeginProof();
+  uint8_t SitesWith(const Proof& proof) const;
+  // 0 unless this node is the home.
+  int64_t LagUs(uint8_t site) const { return tenure_ ? tenure_->feed()->LagUs(site) : 0; }
   bool MayEnd() const;
 
   void On(const NodeStep& step, NodeId from, const SerialRequest& request);

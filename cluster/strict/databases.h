@@ -67,6 +67,11 @@ class Databases {
   std::vector<StrictStatus> Status() const;
   // The node that takes this node's calls for a strict database in the slot. 0 if there is none.
   NodeId WayTo(uint16_t slot) const;
+  // Returns nullptr if the database is not strict.
+  const Database* Find(uint32_t db) const {
+    const auto found = databases_.find(db);
+    return found != databases_.end() ? &found->second : nullptr;
+  }
   // Whether this gainer has its copies, and whether the target placement may serve alone.
   bool HaveFetched();
   bool HaveSwitched() const;

@@ -36,6 +36,14 @@ bool Election::IsChosenInPlacement() const {
   return std::max(chosen_in_, copy_->chosen().ballot.placement) == group_->context()->placement();
 }
 
+std::optional<Serial> Election::SerialOf(NodeId replica) const {
+  if (replica == group_->self()) return copy_->serial();
+  const auto heard = heard_.find(replica);
+  if (heard == heard_.end() || group_->now_us() > heard->second.asked_us + 40 * kLongestPollUs)
+    return std::nullopt;
+  return heard->second.serial;
+}
+
 // --- promises ---
 
 void Election::Promise(const HomeBallot& ballot) {
@@ -88,6 +96,7 @@ void Election::NoteHome(const HomeBallot& ballot, NodeId way) {
 
 bool Election::OnFeed(const NodeStep& step, const FeedRequest& request) {
   const NodeId from = request.ballot.node;
+  if (!group_->Votes(from)) return false;
   if (!Admits(request.ballot)) {
     if (request.ballot < promise())
       step.Respond(from,
@@ -131,8 +140,9 @@ void Election::OnResponse(NodeId from, const SerialResponse& response) {
   if (response.run != context->replica.births()->era() ||
       response.placement != context->placement())
     return;
-  if (!group_->Votes(from) || response.asked_us < heard_[from].asked_us) return;
+  if (response.asked_us < heard_[from].asked_us) return;
   heard_[from] = {response, group_->now_us()};
+  if (!group_->Votes(from)) return;
   NoteHigher(response.promise);
   chosen_in_ = std::max(chosen_in_, response.chosen_in);
   if (!response.hears_home || response.promise.node == group_->self()) {
@@ -167,7 +177,10 @@ void Election::Ask(const NodeStep& step) {
   asked_us_ = group_->now_us();
   const SerialRequest request{group_->name(), context->epoch(), context->replica.births()->era(),
                               asked_us_,      promise(),        role_ == Role::kCandidate};
-  for (const NodeId node : group_->voters()) {
+  const auto lives = [context](NodeId node) { return context->liveness.IsAlive(node); };
+  const auto voters = group_->voters();
+  const bool asks_all = context->other_sites != nullptr && std::ranges::none_of(voters, lives);
+  for (const NodeId node : asks_all ? group_->holders() : NodeList(voters.begin(), voters.end())) {
     if (node != group_->self()) step.Request(node, request);
   }
 }

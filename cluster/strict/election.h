@@ -33,6 +33,9 @@ class Election {
   uint8_t counting() const;
   bool IsChosenInPlacement() const;
 
+  // While no voter lives, this node also asks the replicas of other sites. Returns a recent answer.
+  std::optional<Serial> SerialOf(NodeId replica) const;
+
   // Returns whether this node follows the sender.
   bool OnFeed(const NodeStep& step, const FeedRequest& request);
   void OnRequest(const NodeStep& step, NodeId from, const SerialRequest& request);

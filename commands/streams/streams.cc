@@ -42,6 +42,14 @@ std::optional<StreamId> NextIdFor(const WantedId& wanted, StreamId last, int64_t
   return id > last ? std::optional(id) : std::nullopt;
 }
 
+// Each site takes its own sequences, so the ids of two sites differ.
+std::optional<StreamId> IdOfSite(StreamId least, uint64_t site) {
+  constexpr uint64_t kSites = 8;
+  const uint64_t more = (site - least.sequence) % kSites;
+  if (least.sequence <= UINT64_MAX - more) return StreamId{least.ms, least.sequence + more};
+  return least.ms == UINT64_MAX ? std::nullopt : std::optional(StreamId{least.ms + 1, site});
+}
+
 // After XSETID, a client may use the id of a trimmed entry again. If that entry is still pending,
 // the new one takes its place. Otherwise the id would be pending twice.
 StreamPlace PlaceForNew(Stream* stream, StreamId id, bool is_chosen) {
@@ -73,7 +81,9 @@ void XAdd(Execution& x) {
   if (head.last == kLastStreamId) {
     return x.Error("ERR The stream has exhausted the last possible ID, unable to add more items");
   }
-  const auto id = NextIdFor(*wanted, head.last, x.now_ms());
+  auto id = NextIdFor(*wanted, head.last, x.now_ms());
+  const std::optional<uint8_t> site = x.settings().site;
+  if (id && site && !wanted->id && !wanted->ms) id = IdOfSite(*id, *site);
   if (!id) return x.Error(kIdTooSmall);
   if (!AffordsTrim(x, options->trim, &stream)) return;
   head.Grow(stream.elements().minter(), *id);

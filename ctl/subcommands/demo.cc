@@ -63,13 +63,8 @@ struct DemoPlan {
   }
 };
 
-Result<void> CheckDemoSites(const DemoPlan& plan, const Invocation& invocation) {
+Result<void> CheckDemoSites(const DemoPlan& plan) {
   if (plan.sites == 1) return {};
-  if (invocation.Text("--strict", "none") != "none") {
-    return Error(ErrorCode::kInvalid,
-                 "a ring of several sites has no strict databases: leave out --strict or "
-                 "MODE=strict. `cartwheelctl sites home DB SITE` makes locks exact for all sites");
-  }
   if (plan.nodes >= plan.sites * kDemoReplicas && plan.nodes <= kMostDemoNodes) return {};
   return Error(ErrorCode::kInvalid,
                fmt::format("with --sites {}, --nodes must be from {} to {}", plan.sites,
@@ -91,7 +86,7 @@ Result<DemoPlan> ReadDemoPlan(const Invocation& invocation) {
     return Error(ErrorCode::kInvalid,
                  "--nodes, --sites and -p must be above 0, and --dir not empty");
   }
-  if (auto fits = CheckDemoSites(plan, invocation); !fits) return tl::unexpected(fits.error());
+  if (auto fits = CheckDemoSites(plan); !fits) return tl::unexpected(fits.error());
   for (uint32_t own = plan.port; own < plan.port + plan.nodes; ++own) {
     for (const uint32_t needed : {own, own + kBusOffset}) {
       if (IsPortFree(static_cast<uint16_t>(needed))) continue;

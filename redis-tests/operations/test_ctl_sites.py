@@ -224,9 +224,12 @@ class Demo(unittest.TestCase):
         self.assertIn("ready: 6 nodes", self.start(*flags)[1])
         self.assertEqual(self.call(5, "GET", "visits"), b"15")
 
+    def test_a_strict_database_has_the_first_site_as_its_home(self) -> None:
+        self.start("--sites", "2", "--redis-mode", "standalone", "--strict", "0")
+        self.assertEqual([self.call(index, "INCR", "n") for index in (0, 3, 5)], [1, 2, 3])
+
     def test_what_sites_cannot_do_is_refused(self) -> None:
-        for flags, advice in ((["--sites", 2, "--strict", "1"], "no strict databases"),
-                              (["--sites", 2, "--nodes", 2], "from 3 to 49"),
+        for flags, advice in ((["--sites", 2, "--nodes", 2], "from 3 to 49"),
                               (["--sites", 0], "above 0"), (["--sites", 9], "--sites")):
             self.assertIn(advice, run_ctl(*self.words, *flags, status=1).stderr)
         self.assertEqual(list(self.folder.iterdir()), [])

@@ -158,11 +158,15 @@ void ConfigSet(Call& call) {
   }
   Node& node = *call.server().node;
   if (shares_events && !node.state().Has(Feature::kSharedAudience) &&
-      node.state().members.size() > 1) {
+      node.whole_state().members.size() > 1) {
     return call.Error(SetFailure(kEventsOption, "it holds on all nodes, which needs DYN.UPGRADE"));
   }
   if (!node.state().strict.empty() && changed.maxmemory_policy.evicts != Evicts::kNothing) {
     return call.Error(SetFailure("maxmemory-policy", kStrictForbidsEviction));
+  }
+  if (node.whole_state().has_several_sites() &&
+      changed.maxmemory_policy.evicts != Evicts::kNothing) {
+    return call.Error(SetFailure("maxmemory-policy", kSitesForbidEviction));
   }
   const auto fits = CheckOptions(changed);
   if (!fits) return call.Error(SetFailure(last, fits.error().message));

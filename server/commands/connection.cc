@@ -160,6 +160,7 @@ void FinishReset(Call& call) {
   session.import.clear();
   session.r = 0;
   session.w = 0;
+  session.sites = 0;
   session.name.clear();
   session.reply_off = session.skip_next_reply = false;
   call.Mute(false);

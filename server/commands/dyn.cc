@@ -231,11 +231,15 @@ void ReplyQuorum(Call& call) {
   const Session& session = call.session();
   const Ring& ring = call.server().node->ring();
   ReplyWriter reply = call.Reply();
-  reply.Map(2);
+  // A client that knows nothing of sites gets the two fields that it expects.
+  reply.Map(session.sites != 0 ? 3 : 2);
   reply.Bulk("r");
   reply.Integer(session.r != 0 ? std::min(session.r, ring.n()) : ring.r());
   reply.Bulk("w");
   reply.Integer(session.w != 0 ? std::min(session.w, ring.n()) : ring.w());
+  if (session.sites == 0) return;
+  reply.Bulk("sites");
+  reply.Integer(session.sites);
 }
 
 // DYN.GET key [R n]
@@ -266,14 +270,25 @@ void DynSiblingsCommand(Call& call) {
 }
 void DynExplainCommand(Call& call) { StartRead(call, call.r(), true, ReplyExplanation); }
 
-// DYN.QUORUM [R n] [W n]: for this connection until RESET.
+// DYN.QUORUM [R n] [W n] [SITES n]: for this connection until RESET.
 void DynQuorumCommand(Call& call) {
   if (!RingKnown(call)) return;
   if (call.arg_count() == 1) return ReplyQuorum(call);
   const uint8_t n = StateOf(call).settings.n;
   uint8_t r = call.session().r;
   uint8_t w = call.session().w;
+  uint8_t sites = call.session().sites;
   for (size_t index = 1; index < call.arg_count(); index += 2) {
+    if (EqualsIgnoreCase(call.arg(index), "SITES") && index + 1 < call.arg_count()) {
+      const int64_t most =
+          std::max<int64_t>(std::ssize(call.server().node->whole_state().sites), 1);
+      const int64_t wanted = ParseInteger(call.arg(index + 1)).value_or(0);
+      if (wanted < 1 || wanted > most) {
+        return call.Error(fmt::format("ERR SITES must be between 1 and the ring's {}", most));
+      }
+      sites = static_cast<uint8_t>(wanted);
+      continue;
+    }
     const bool read = EqualsIgnoreCase(call.arg(index), "R");
     const auto words = ParseDynOptions(
         call.args().subspan(index).first(std::min<size_t>(2, call.arg_count() - index)), false,
@@ -283,6 +298,7 @@ void DynQuorumCommand(Call& call) {
   }
   call.session().r = r;
   call.session().w = w;
+  call.session().sites = sites;
   call.Reply().Ok();
 }
 
@@ -306,7 +322,7 @@ constexpr CommandRow kVersionCommands[] = {
      "key context value [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
      "unix-time-milliseconds] [W w]"},
     {"dyn.quorum", -1, kFast | kAnytime, kNoKeys, DynQuorumCommand, "7.0.0",
-     "Sets R and W of this connection.", "[R r] [W w]"},
+     "Sets R, W and the sites that this connection's writes wait for.", "[R r] [W w] [SITES n]"},
     {"dyn.scope", 2, kFast | kAnytime | kNoScript, kNoKeys, DynScopeCommand, "7.0.0",
      "Lets this connection list and count the keys of the whole ring, in every mode.",
      "scope:(RING | MODE)"},

@@ -44,7 +44,7 @@ CommandSet AllCommands() {
        TransactionCommands(), PubSubCommands(),  WaitCommands(),          ScanCommands(),
        SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
        ClusterCommands(),     MigrateCommands(), BackupCommands(),        HealthCommands(),
-       SentinelCommands(),    ImportCommands(),  StrictCommands()},
+       SentinelCommands(),    ImportCommands(),  StrictCommands(),        SiteCommands()},
       HandlerOf,
       HelpCommand};
   for (const CommandFamily& family : ProgramFamilies()) set.families.push_back(family);

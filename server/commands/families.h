@@ -37,6 +37,7 @@ CommandFamily BackupCommands();         // server/commands/backup.cc
 CommandFamily ImportCommands();         // server/commands/imports.cc
 CommandFamily VersionCommands();        // server/commands/dyn.cc
 CommandFamily RingCommands();           // server/commands/ring.cc
+CommandFamily SiteCommands();           // server/commands/sites.cc
 CommandFamily StrictCommands();         // server/commands/strict.cc
 CommandFamily HealthCommands();         // server/commands/health.cc
 CommandFamily SentinelCommands();       // server/commands/sentinel.cc

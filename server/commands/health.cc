@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cluster/context/tool_watch.h"
 #include "server/commands/families.h"
+#include "server/commands/sites.h"
 #include "server/commands/strict.h"
 #include "server/execution/command.h"
 #include "server/statistics/readings.h"
@@ -49,8 +50,8 @@ void WriteVitals(ReplyWriter* reply, const Vitals& vitals, int64_t wall_ms) {
 
 void WriteAllVitals(ReplyWriter* reply, const Node& node, int64_t wall_ms) {
   if (!node.ready()) return reply->Map(0);
-  reply->Map(node.state().members.size());
-  for (const Member& member : node.state().members) {
+  reply->Map(node.whole_state().members.size());
+  for (const Member& member : node.whole_state().members) {
     reply->Bulk(FormatNodeId(member.id));
     WriteVitals(reply, node.VitalsOf(member.id), wall_ms);
   }
@@ -70,7 +71,7 @@ void DynHealthCommand(Call& call) {
   const Node& node = *call.server().node;
   const Health health = HealthOf(call.server());
   ReplyWriter reply = call.Reply();
-  reply.Map(10);
+  reply.Map(11);
   reply.Bulk("id");
   reply.Bulk(FormatNodeId(node.id()));
   reply.Bulk("not-ready");
@@ -87,6 +88,8 @@ void DynHealthCommand(Call& call) {
   WriteAllVitals(&reply, node, call.server().now.wall_ms);
   reply.Bulk("strict");
   WriteStrictRows(&reply, node);
+  reply.Bulk("sites");
+  WriteSiteRows(&reply, call.server());
 }
 
 // DYN.USAGE node-id [after]

@@ -130,7 +130,7 @@ void DoubtIfAnyIsAway(Call& call, Answer& answer) {
   if (!IsNoted(call, answer)) return;
   const Node& node = *call.server().node;
   const auto is_alive = [&](const Member& member) { return node.IsAlive(member.id); };
-  if (std::ranges::all_of(node.state().members, is_alive)) return call.Reply().Ok();
+  if (std::ranges::all_of(node.whole_state().members, is_alive)) return call.Reply().Ok();
   ToolNote note = std::move(call.StateAs<ImportState>().note);
   note.kind = ToolNote::Kind::kDoubt;
   call.Start(std::move(note), ReplyNoted);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "cluster/ring/sites.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
@@ -35,13 +36,15 @@ int64_t TokensOf(const Member& member, const ClusterSettings& settings, int64_t 
 
 void WriteMember(ReplyWriter* reply, const Member& member, const Server& server) {
   const Node& node = *server.node;
-  const Placement& placement = node.state().reading();
+  const ClusterState& whole = node.whole_state();
+  const Site* const site = SiteNumbered(whole, member.site);
+  const Placement& placement = site == nullptr ? whole.reading() : site->reading();
   int64_t owned = 0;
   for (uint32_t partition = 0; partition < placement.owners.size(); ++partition) {
     owned += placement.OwnerOf(partition) == member.id ? 1 : 0;
   }
   const double share = static_cast<double>(owned) / static_cast<double>(placement.owners.size());
-  reply->Map(14);
+  reply->Map(15);
   reply->Bulk("id");
   reply->Bulk(FormatNodeId(member.id));
   reply->Bulk("host");
@@ -72,6 +75,8 @@ void WriteMember(ReplyWriter* reply, const Member& member, const Server& server)
   reply->Integer(release ? release->highest_level : node.state().level);
   reply->Bulk("tls-port");
   reply->Integer(server.TlsPortOf(member.id));
+  reply->Bulk("site");
+  reply->Bulk(SiteNameOf(whole, member));
 }
 
 // DYN.PREFLIST key [ALL]
@@ -100,8 +105,9 @@ void DynNodesCommand(Call& call) {
   if (!RingKnown(call)) return;
   const Node& node = *call.server().node;
   ReplyWriter reply = call.Reply();
-  reply.Array(node.state().members.size());
-  for (const Member& member : node.state().members) WriteMember(&reply, member, call.server());
+  reply.Array(node.whole_state().members.size());
+  for (const Member& member : node.whole_state().members)
+    WriteMember(&reply, member, call.server());
 }
 
 void DynRingCommand(Call& call) {

@@ -163,6 +163,18 @@ void AskForSyncs(Call& call) {
   });
 }
 
+// Only this site's nodes report, and they may not have such a write yet.
+bool WritesAtAnotherSite(Call& call) {
+  const ClusterState& state = call.server().node->state();
+  const auto is_far = [&state](uint32_t db) {
+    const auto home = state.home_sites.find(db);
+    return home != state.home_sites.end() && home->second.voting_site != state.members.front().site;
+  };
+  return !state.home_sites.empty() &&
+         (is_far(call.db()) ||
+          std::ranges::any_of(call.session().unsynced.Keys(), is_far, &Key::db));
+}
+
 // WAITAOF numlocal numreplicas timeout
 void WaitAofCommand(Call& call) {
   const auto copies = ParseCopiesToSync(call.arg(1), call.arg(2));
@@ -173,6 +185,9 @@ void WaitAofCommand(Call& call) {
   const bool has_disk = call.server().options.engine != EngineKind::kMemory;
   if (wanted.local != 0 && !has_disk) return call.Error(kNoDiskToSync);
   if (!RingKnown(call)) return;
+  if (WritesAtAnotherSite(call)) {
+    return call.Error("ERR WAITAOF works only at the database's home site: use DYN.QUORUM SITES");
+  }
   const Node& node = *call.server().node;
   auto state = std::make_unique<SyncWaitState>(
       SyncTally(call.session().unsynced, node.state().settings.keys, node.id(), has_disk, wanted));

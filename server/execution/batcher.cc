@@ -8,6 +8,7 @@ namespace cartwheel {
 bool Batcher::Take(Call& call, Continuation then) {
   // An outcome does not say which of its commands has caused an event.
   if (!CallBatch::IsShort(call.command(), call.args()) || call.wants_events()) return false;
+  if (call.session().sites > 1) return false;
   if (call.imports() && call.command().name == "hsetex") return false;  // it may give an expiry
   if ((call.command().flags & kBatchesFromLevel1) != 0 &&
       !server_->node->state().Has(Feature::kBatchedZadd))

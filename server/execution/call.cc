@@ -132,7 +132,8 @@ void Call::Submit(AnyOperation&& operation) {
     events_.resize(next_index_);
     events_.push_back(EventOf(*command_, operation));
   }
-  server_->submit(ClientOp{uint64_t{pool_index_} << 32 | next_index_++, std::move(operation)});
+  server_->submit(
+      ClientOp{uint64_t{pool_index_} << 32 | next_index_++, std::move(operation), session_->sites});
 }
 
 void Call::Deliver(Answer&& answer) {
@@ -245,6 +246,16 @@ void Call::ReplyFailure(const Answer& answer) {
       return Error(
           "NOQUORUM this node reaches no majority of the strict database's replicas, and nothing "
           "is written: `cartwheelctl status` says what to do");
+    }
+    if (quorum->which == kOfHomeSite) {
+      return Error(
+          "NOQUORUM the database's home site is silent or moving, and nothing is written: see "
+          "DYN.SITES");
+    }
+    if (quorum->which == kOfSites || quorum->which == kOfReachedSites) {
+      return Error(fmt::format(
+          "NOQUORUM SITES={} needed, {} answered ({})", quorum->needed, quorum->answered,
+          quorum->which == kOfSites ? "the write has taken effect here" : "nothing is written"));
     }
     // If a program misses its read quorum, it has written nothing.
     const char* const doubt = quorum->which == 'W' ? " (the write may still take effect)" : "";

@@ -20,8 +20,11 @@ void ReplyDecided(Call& call, Answer& answer) {
   if (const auto* quorum = std::get_if<NoQuorum>(&answer.result)) {
     return call.Error(fmt::format(
         "NOQUORUM a change of the ring needs {} members, {} answered (it may still be decided): "
-        "start the others, or take lost ones out with DYN.REMOVE and FORCE",
-        quorum->needed, quorum->answered));
+        "start the others, or {}",
+        quorum->needed, quorum->answered,
+        call.server().node->whole_state().has_several_sites()
+            ? "go on without a silent site by DYN.SITES AWAY and FORCE"
+            : "take lost ones out with DYN.REMOVE and FORCE"));
   }
   ReplyDone(call, answer);
 }
@@ -49,7 +52,7 @@ void ReplyWrongWords(Call& call) {
 
 std::string WaitsForRing(const Node& node) {
   return "LOADING Cartwheel is waiting for its ring" +
-         (node.serves() ? "" : ": " + node.JudgeHealth().why_not_serving);
+         (node.HasData() ? "" : ": " + node.JudgeHealth().why_not_serving);
 }
 
 bool RingKnown(Call& call) {

@@ -26,6 +26,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.self.port = options.announce_port;
   node.self.bus_port = options.announce_bus_port;
   node.self.zone = options.zone;
+  node.site = options.site;
   node.self.weight_thousandths = options.weight_thousandths;
   if (!options.KeepsBusClosed()) node.seeds = options.seeds;  // else they all name this node
   node.bootstrap = options.bootstrap;

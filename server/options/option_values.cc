@@ -346,6 +346,12 @@ std::string ReadDatabaseSet(Words words, TogetherSet* set) {
   return {};
 }
 
+std::string ReadSite(Options* options, Words words) {
+  if (words.size() == 1 && !IsSiteName(words[0]))
+    return "a site's name is one printable word, and not `any`";
+  return ReadName<&Options::site, 255>(options, words);
+}
+
 std::string ReadWeight(Options* options, Words words) {
   if (words.size() != 1) return std::string(kWrongCount);
   double weight = 0;

@@ -177,6 +177,7 @@ template <auto kField>
 std::string PrintDatabases(const Options& options) {
   return (options.*kField).ToString();
 }
+std::string ReadSite(Options* options, Words words);
 std::string ReadWeight(Options* options, Words words);
 std::string PrintWeight(const Options& options);
 std::string ReadLogLevel(Options* options, Words words);

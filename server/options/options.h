@@ -117,6 +117,7 @@ struct Options : PlainOptions {
   RedisMode mode = RedisMode::kBoth;
   uint32_t weight_thousandths = 1000;
   std::string zone = "default";
+  std::string site = "default";
   int64_t gossip_interval_ms = 1000;
   int64_t node_timeout_ms = 3000;
   std::string requirepass;

@@ -72,7 +72,7 @@ bool RunStarter::MayRun() const {
   const Session& session = *session_;
   return server_->run_here && !session.tracking.on && !session.reply_off &&
          !session.skip_next_reply && !session.no_touch && session.import.empty() &&
-         server_->monitors.empty() && !KeyspaceEventsWanted(*server_);
+         session.sites <= 1 && server_->monitors.empty() && !KeyspaceEventsWanted(*server_);
 }
 
 // Whether the Pipeline would admit any command on keys, if it has admitted one.

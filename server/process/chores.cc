@@ -50,8 +50,8 @@ void Chores::LogFullness() {
 
 void Chores::WarnOfUnsavedRing() {
   const Node& node = *server_->node;
-  const bool is_unsaved =
-      !server_->options.save_points.empty() && node.ready() && node.state().members.size() > 1;
+  const bool is_unsaved = !server_->options.save_points.empty() && node.ready() &&
+                          node.whole_state().members.size() > 1;
   if (std::exchange(is_unsaved_ring_, is_unsaved) || !is_unsaved) return;
   LogText(LogLevel::kWarning,
           "`save` acts only in a ring of one: this ring is a cache, and its keys end when all "

@@ -89,7 +89,7 @@ void Driver::GoOnLoading() {
     BeginStop(0, "this node begins anew, to join the other ring", true);
     return;
   }
-  const bool has_joined = node_->state().members.size() > 1;
+  const bool has_joined = node_->whole_state().members.size() > 1;
   if (verdict == LoadVerdict::kWait && !has_joined && !first_load_->has_begun()) return;
   const Result<bool> has_ended = first_load_->GoOn(
       node_->state(), [this](int socket) { clients_->ServeLoader(socket); },
@@ -160,10 +160,11 @@ bool Driver::HoldMemory() {
 void Driver::CarryOut() {
   if (effects_.control) {
     const bool is_outside =
-        !node_->state().members.empty() && node_->state().Find(node_->id()) == nullptr;
+        !node_->whole_state().members.empty() && node_->state().Find(node_->id()) == nullptr;
     if (is_outside && (effects_.departed || effects_.stop)) directory_->NoteLeft();
-    const ControlFacts facts{.has_peers = !node_->ready() || node_->state().members.size() > 1,
-                             .has_users = !node_->users()->table().empty()};
+    const ControlFacts facts{
+        .has_peers = !node_->ready() || node_->whole_state().members.size() > 1,
+        .has_users = !node_->users()->table().empty()};
     Result<void> written = directory_->WriteControlWith(*effects_.control, facts);
     if (written) written = FollowLevel(engine_.get(), *effects_.control);
     if (!written) Fatal(written.error());

@@ -340,6 +340,10 @@ Result<void> Driver::CheckMode() const {
       server_.options.maxmemory_policy.evicts != Evicts::kNothing) {
     return Error(ErrorCode::kInvalid, std::string(kStrictForbidsEviction));
   }
+  if (node_->whole_state().has_several_sites() &&
+      server_.options.maxmemory_policy.evicts != Evicts::kNothing) {
+    return Error(ErrorCode::kInvalid, std::string(kSitesForbidEviction));
+  }
   if (!server_.options.IsStandalone() || !node_->ready()) return {};
   if (!node_->state().settings.keys.together.Contains(0)) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
@@ -352,7 +356,7 @@ Result<void> Driver::CheckMode() const {
 
 // Only a ring of one can do without its bus.
 Result<void> Driver::CheckAlone(const Options& options) const {
-  const size_t members = node_->state().members.size();
+  const size_t members = node_->whole_state().members.size();
   if (node_->ready() && members == 1) return {};
   return tl::unexpected(members > 1
                             ? RingNeedsBus(options, members)
@@ -395,7 +399,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
   }
   const Options& old = server_.options;
   const bool changes_protection = changed.ProtectsBus() != old.ProtectsBus();
-  if (changes_protection && node_->state().members.size() > 1) {
+  if (changes_protection && node_->whole_state().members.size() > 1) {
     *name = "cluster-secret";
     return Error(
         ErrorCode::kInvalid,

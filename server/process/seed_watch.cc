@@ -18,7 +18,7 @@ constexpr int64_t kCalmLookUpUs = 30'000'000;
 void SeedWatch::LookUpNames() {
   const Node& node = *server_.node;
   const auto is_alive = [&node](const Member& member) { return node.IsAlive(member.id); };
-  const bool is_calm = node.ready() && std::ranges::all_of(node.state().members, is_alive);
+  const bool is_calm = node.ready() && std::ranges::all_of(node.whole_state().members, is_alive);
   const int64_t now_us = server_.now.mono_us;
   const int64_t pause_us = is_calm ? kCalmLookUpUs : kEagerLookUpUs;
   if (server_.options.KeepsBusClosed()) return;
@@ -55,7 +55,7 @@ bool SeedWatch::HasAddress(const Address& seed, const Address& address) const {
 
 std::optional<std::string> SeedWatch::OnFailure(const Address& address, std::string_view reason) {
   if (reason == uv_strerror(UV_ECONNREFUSED)) server_.node->NoteRefusal(server_.now, address);
-  if (reason != kIsClientPort || !server_.node->state().members.empty()) return std::nullopt;
+  if (reason != kIsClientPort || !server_.node->whole_state().members.empty()) return std::nullopt;
   const Options& options = server_.options;
   const auto seed = std::ranges::find_if(
       options.seeds, [&](const Address& other) { return HasAddress(other, address); });

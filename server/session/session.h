@@ -51,6 +51,7 @@ struct Session {
   // Quorum sizes of DYN.QUORUM; 0: the cluster's default.
   uint8_t r = 0;
   uint8_t w = 0;
+  uint8_t sites = 0;
 
   std::shared_ptr<const User> user;  // follows the changes of that user
   // Set if it came in before the node knew the ring's users: the hash of its password, if any.

@@ -157,6 +157,38 @@ void WriteDatabases(const Server& server, MetricsPage* page) {
   for (const auto& [db, count] : counts) page->Value(labels(db), count.expiring);
 }
 
+void WriteSites(const Server& server, MetricsPage* page) {
+  const std::vector<SiteReport> rows = server.node->SiteReports(server.now);
+  page->Family("cartwheel_site_info", "gauge",
+               "1 for each site, by site, state, and own: 1 for this node's site");
+  for (const SiteReport& row : rows) {
+    page->Value(LabelsText({{"site", row.name},
+                            {"state", std::string(NameOf(row.state))},
+                            {"own", row.is_own ? "1" : "0"}}),
+                1);
+  }
+  const auto for_others = [&rows](const auto& write) {
+    for (const SiteReport& row : rows) {
+      if (!row.is_own) write(LabelsText({{"site", row.name}}), row);
+    }
+  };
+  page->Family("cartwheel_site_lag_seconds", "gauge",
+               "age of this node's oldest write that another site may lack, by site");
+  for_others([page](const std::string& labels, const SiteReport& row) {
+    page->Fraction(labels, row.lag_ms, 1000);
+  });
+  page->Family("cartwheel_site_round_trip_seconds", "gauge",
+               "usual round trip to another site, by site; 0 while it is silent");
+  for_others([page](const std::string& labels, const SiteReport& row) {
+    page->Fraction(labels, row.round_trip_us, 1'000'000);
+  });
+  page->Family("cartwheel_site_waiting_bytes", "gauge",
+               "bytes of writes that wait in this node for another site, by site");
+  for_others([page](const std::string& labels, const SiteReport& row) {
+    page->Value(labels, row.waiting_bytes);
+  });
+}
+
 void WriteStrictDatabases(const Node& node, MetricsPage* page) {
   const auto rows = node.ready() ? node.StrictDatabases() : std::vector<StrictStatus>();
   const auto write_member = [&](uint32_t db, NodeId id, uint64_t value) {
@@ -266,6 +298,7 @@ std::string PrometheusText(const Server& server) {
   page.Topic("By database, command and error");
   WriteDatabases(server, &page);
   WriteStrictDatabases(*server.node, &page);
+  WriteSites(server, &page);
   WriteCommandCounts(used, &page);
   WriteHistograms(used, &page);
   WriteErrors(server, &page);

@@ -290,7 +290,8 @@ std::string Users::Change(const UserChanges& changes) {
   const auto deletions =
       std::ranges::count_if(changes, [](const auto& one) { return !one.second; });
   // The table would forget some of them before the peers have heard, and those users would return.
-  if (std::cmp_greater(deletions, RingUsers::kMostDeletions) && node_->state().members.size() > 1) {
+  if (std::cmp_greater(deletions, RingUsers::kMostDeletions) &&
+      node_->whole_state().members.size() > 1) {
     return fmt::format("one command may delete {} users: delete them in several steps",
                        RingUsers::kMostDeletions);
   }

@@ -35,14 +35,14 @@ constexpr size_t kStepBytes = 3;
 // Operations with ids from here on need no answer.
 constexpr uint64_t kUnbounded = uint64_t{1} << 32;
 
-// Values of a step's first byte. Lower values name a message type, and each type has several.
+// Values of a step's first byte. Lower values name a message type.
 constexpr uint8_t kClient = 222;
 constexpr uint8_t kTamper = 235;
 constexpr uint8_t kWait = 244;
 constexpr uint8_t kBreakLinks = 251;
 constexpr uint8_t kStartSpare = 252;
 constexpr uint8_t kRestart = 253;
-static_assert(2 * Forger::kTypes <= kClient);
+static_assert(Forger::kTypes <= kClient);
 
 // How many frames of each type the liar's peers could decode, in all inputs together.
 class Coverage {

@@ -57,7 +57,10 @@ add_test(NAME simulation_refused_program
 # A home returns while its stand-in has a round without a quorum. Only one of them may pop.
 add_test(NAME simulation_stuck_round
          COMMAND cartwheel-sim --no-runs --upgrade --seed 800497 --seconds 10)
-list(APPEND simulation_tests simulation_upgrade simulation_refused_program simulation_stuck_round)
+# The same with R = 1, while the stuck round waits for the returning home's copy.
+add_test(NAME simulation_stuck_copy COMMAND cartwheel-sim --upgrade --seed 4000915 --seconds 20)
+list(APPEND simulation_tests simulation_upgrade simulation_refused_program simulation_stuck_round
+     simulation_stuck_copy)
 # Random records are on a slow disk, so rounds and messages wait for them.
 add_test(NAME simulation_cold
          COMMAND cartwheel-sim --cold --seed 400000 --seeds ${upgrade_seeds} --seconds 15)
@@ -91,6 +94,9 @@ add_test(NAME simulation_strict COMMAND cartwheel-sim --strict --seeds ${strict_
 add_test(NAME simulation_strict_finds_ack-before-stored
          COMMAND cartwheel-sim --strict --mutant ack-before-stored --seeds 200 --seconds 20)
 list(APPEND simulation_tests simulation_strict simulation_strict_finds_ack-before-stored)
+math(EXPR site_seeds "${simulation_seeds} / 2")
+add_test(NAME simulation_sites COMMAND cartwheel-sim --sites --seeds ${site_seeds} --seconds 20)
+list(APPEND simulation_tests simulation_sites)
 # This mutant shows only when two sides have written the same keys.
 add_test(NAME simulation_finds_times-apart
          COMMAND cartwheel-sim --mutant times-apart --faults two-way-cut --seeds 150)

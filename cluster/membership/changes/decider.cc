@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/ring/sites.h"
 
 namespace cartwheel {
 
@@ -29,7 +30,9 @@ int64_t Decider::NextDeadline() const {
 
 void Decider::Adopt(ControlStep step, ClusterState state) {
   const Member* const was = ring_.state().Find(ring_.self());
-  const bool was_leaving = was != nullptr && was->status == MemberStatus::kLeaving;
+  const Site* const site = SiteOfMember(ring_.state(), ring_.self());
+  const bool was_leaving = (was != nullptr && was->status == MemberStatus::kLeaving) ||
+                           (site != nullptr && site->status == SiteStatus::kLeaving);
   if (ring_.IsOurs(state.ring_id)) {
     for (auto at = state.history.rbegin(); at != state.history.rend(); ++at) {
       if (at->epoch <= ring_.state().epoch) continue;
@@ -42,7 +45,10 @@ void Decider::Adopt(ControlStep step, ClusterState state) {
     if (clock_.last() <= time) clock_.TickAbove(time, step.now.wall_ms);
   }
   if (ring_.removed()) return BeRemoved(step, was_leaving);
-  register_.Open(adopted.ring_id, adopted.epoch + 1, adopted.MemberIds());
+  const std::vector<NodeId> voters = VotersOf(adopted);
+  std::vector<NodeId> guests = adopted.MemberIds();
+  std::erase_if(guests, [&voters](NodeId node) { return Contains(voters, node); });
+  register_.Open(adopted.ring_id, adopted.epoch + 1, voters, std::move(guests));
   proposed_serial_ = 0;
   WishToUpdateSelf(step);
   if (adopted.key_is_provisional && !Wishes(Wish::Kind::kKey)) {
@@ -52,6 +58,9 @@ void Decider::Adopt(ControlStep step, ClusterState state) {
 }
 
 void Decider::BeRemoved(ControlStep step, bool was_leaving) {
+  for (const Wish& wish : wishes_) {
+    if (wish.kind == Wish::Kind::kSites && HasComeTrue(ring_, wish)) GrantWish(step, ring_, wish);
+  }
   wishes_.clear();
   register_.Close();
   if (was_leaving) return departure_.Begin(step);

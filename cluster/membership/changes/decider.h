@@ -66,7 +66,6 @@ class Decider {
   void Receive(ControlStep step, NodeId from, const Accept& message);
   void Receive(ControlStep step, NodeId from, const Accepted& message);
   void TickRegister(ControlStep step);
-  size_t majority() const { return register_.majority(); }
 
   int64_t NextDeadline() const;
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/ring/sites.h"
 #include "cluster/ring/state_changes.h"
 #include "cluster/ring/strict_changes.h"
 
@@ -37,9 +38,49 @@ void Removals::Remove(ControlStep step, Wish wish, bool force) {
     return RefuseWish(step, wish,
                       {ErrorCode::kInvalid, "that is this node itself: tell it DYN.LEAVE"});
   }
-  const size_t alive = state.members.size() - ring_.down().size();
-  if (alive < decider_.majority() || keeps_leavers) return Force(step, wish);
+  if (!ring_.HasMajority() || keeps_leavers) return Force(step, wish);
   decider_.Submit(step, std::move(wish));
+}
+
+void Removals::ChangeSites(ControlStep step, Wish wish) {
+  const SitesOperation& operation = wish.sites;
+  const Site* const site = SiteNamed(ring_.state(), operation.site);
+  const bool removes = operation.change == SitesOperation::Change::kRemove;
+  const bool takes_votes = operation.change == SitesOperation::Change::kAway;
+  const auto refuse = [&](std::string why) {
+    RefuseWish(step, wish, {ErrorCode::kInvalid, std::move(why)});
+  };
+  // Such a change may look like one that has come true.
+  if (site == nullptr && (removes || operation.change == SitesOperation::Change::kRename)) {
+    if (const Result<void> may = MayWish(ring_, wish); !may) return refuse(may.error().message);
+  }
+  if (site != nullptr && removes && operation.force) {
+    wish.kind = Wish::Kind::kRemove;
+    wish.nodes = MembersOfSite(ring_.state(), site->number);
+    if (Contains(wish.nodes, ring_.self())) return refuse("send FORCE to a node of another site");
+    return Remove(step, std::move(wish), true);
+  }
+  if (site != nullptr && takes_votes && site->votes()) {
+    if (const NodeId heard = HeardHere(MembersOfSite(ring_.state(), site->number)); heard != 0) {
+      return refuse(
+          fmt::format("site {} is not silent: node {} answers", site->name, FormatNodeId(heard)));
+    }
+    if (operation.force && !ring_.HasMajority()) return ForceAway(step, wish);
+  }
+  decider_.SubmitUnlessTrue(step, std::move(wish));
+}
+
+// All silent sites go at once. After a second FORCE, they could not follow the ring any more.
+void Removals::ForceAway(ControlStep step, const Wish& wish) {
+  const ClusterState& state = ring_.state();
+  std::vector<uint8_t> silent;
+  for (const Site& site : state.sites) {
+    if (site.votes() && HeardHere(MembersOfSite(state, site.number)) == 0) {
+      silent.push_back(site.number);
+    }
+  }
+  BeginForced(step, wish,
+              WithSitesForcedAway(state, silent, NewRingId(), {ring_.self(), step.now.wall_ms}));
 }
 
 NodeId Removals::HeardHere(std::span<const NodeId> nodes) const {
@@ -113,20 +154,28 @@ int64_t Removals::NextDeadline() const {
 // member. Otherwise that member could be in both rings.
 void Removals::Force(ControlStep step, const Wish& wish) {
   for (const NodeId node : ring_.down()) {
-    if (Contains(wish.nodes, node)) continue;
+    if (Contains(wish.nodes, node) || !Contains(VotersOf(ring_.state()), node)) continue;
     return RefuseWish(
         step, wish,
         {ErrorCode::kInvalid,
          fmt::format("node {} does not answer either: name it as well", FormatNodeId(node))});
   }
+  Result<ClusterState> next =
+      WithForced(ring_.state(), wish.nodes, NewRingId(), {ring_.self(), step.now.wall_ms});
+  if (!next) return RefuseWish(step, wish, next.error());
+  BeginForced(step, wish, *std::move(next));
+}
+
+uint64_t Removals::NewRingId() {
   uint64_t ring = 0;
   while (ring == 0) ring = random_->Next();
-  Result<ClusterState> next =
-      WithForced(ring_.state(), wish.nodes, ring, {ring_.self(), step.now.wall_ms});
-  if (!next) return RefuseWish(step, wish, next.error());
-  step.Log(LogLevel::kWarning, fmt::format("ring {:016x} is made by force of ring {:016x}", ring,
-                                           ring_.state().ring_id));
-  decider_.Adopt(step, *std::move(next));
+  return ring;
+}
+
+void Removals::BeginForced(ControlStep step, const Wish& wish, ClusterState state) {
+  step.Log(LogLevel::kWarning, fmt::format("ring {:016x} is made by force of ring {:016x}",
+                                           state.ring_id, ring_.state().ring_id));
+  decider_.Adopt(step, std::move(state));
   for (const Member& member : ring_.state().members) {
     if (member.id != ring_.self()) gossip_.PushState(step, member.id, false, false);
   }

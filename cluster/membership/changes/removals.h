@@ -27,6 +27,8 @@ class Removals {
 
   // Takes a wish of kind kRemove.
   void Remove(ControlStep step, Wish wish, bool force);
+  // Takes a wish of kind kSites.
+  void ChangeSites(ControlStep step, Wish wish);
   // Submits the wish if no member hears the nodes that it would remove. A member that does not
   // answer in time counts as hearing none.
   void Inquire(ControlStep step, Wish wish);
@@ -46,6 +48,9 @@ class Removals {
   // One of the nodes that this node hears, or 0.
   NodeId HeardHere(std::span<const NodeId> nodes) const;
   void Force(ControlStep step, const Wish& wish);
+  void ForceAway(ControlStep step, const Wish& wish);
+  uint64_t NewRingId();
+  void BeginForced(ControlStep step, const Wish& wish, ClusterState state);
 
   const NodeOptions& options_;
   Random* const random_;

@@ -14,13 +14,13 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
   switch (wish.kind) {
     case Wish::Kind::kJoin:
       return MayRun(state, wish.release).and_then([&] {
-        return WithMember(state, wish.member, wish.replaces, author);
+        return WithMemberOfSite(state, wish.member, wish.site, wish.replaces, author);
       });
     case Wish::Kind::kUpdate: return WithUpdatedMember(state, wish.member, author);
     case Wish::Kind::kLeave: return WithLeaving(state, ring.self(), author);
     case Wish::Kind::kRemove: return WithRemoved(state, wish.nodes, author);
     case Wish::Kind::kSettings: return WithSettings(state, wish.settings, author);
-    case Wish::Kind::kPhase: return WithNextPhase(state, wish.placement_version, author);
+    case Wish::Kind::kPhase: return WithNextPhaseOfSite(state, wish.placement_version, author);
     case Wish::Kind::kDepart: return WithDeparted(state, ring.self(), author);
     case Wish::Kind::kLevel:
       if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the pledges have ended");
@@ -28,6 +28,10 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
     case Wish::Kind::kStrict:
       if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the ring has changed");
       return WithStrictMode(state, wish.db, wish.mode, author);
+    case Wish::Kind::kSites: return WithSiteChange(state, wish.sites, author);
+    case Wish::Kind::kSiteStep:
+      if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the ring has changed");
+      return WithSiteStep(state, wish.site_step, author);
     case Wish::Kind::kKey: return WithKey(state, wish.key, author);
     case Wish::Kind::kMove: return WithAddresses(state, wish.addresses, author);
     case Wish::Kind::kToolNote: return WithToolNote(state, wish.note, flush_time, author);
@@ -39,8 +43,11 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
 Result<void> MayWish(const OwnRing& ring, const Wish& wish) {
   if (wish.kind == Wish::Kind::kJoin) {
     if (ring.loads()) return Error(ErrorCode::kBusy, std::string(kFounderLoads));
+    if (ring.evicts() && JoinsSeveralSites(ring.state(), wish.site)) {
+      return Error(ErrorCode::kInvalid, std::string(kSitesForbidEviction));
+    }
     return MayRun(ring.state(), wish.release).and_then([&] {
-      return MayJoin(ring.state(), wish.member, wish.replaces);
+      return MayJoinSite(ring.state(), wish.member, wish.site, wish.replaces);
     });
   }
   const Result<ClusterState> next = WithWish(ring, wish, 0, 0);
@@ -55,8 +62,10 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     case Wish::Kind::kJoin: return known != nullptr;
     case Wish::Kind::kUpdate: {
       Member wanted = wish.member;
-      if (known != nullptr) wanted.status = known->status;
-      return known != nullptr && *known == wanted;
+      if (known == nullptr) return false;
+      wanted.status = known->status;
+      wanted.site = known->site;
+      return *known == wanted;
     }
     case Wish::Kind::kLeave: return state.Find(ring.self())->status == MemberStatus::kLeaving;
     case Wish::Kind::kRemove:
@@ -71,6 +80,8 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     }
     case Wish::Kind::kPhase: return state.placement_version != wish.placement_version;
     case Wish::Kind::kDepart: return state.Find(ring.self())->status != MemberStatus::kLeaving;
+    case Wish::Kind::kSites: return HasSiteChange(state, wish.sites);
+    case Wish::Kind::kSiteStep:
     case Wish::Kind::kMove:
     case Wish::Kind::kStrict:
     case Wish::Kind::kLevel: return ring.hash() != wish.state_hash;

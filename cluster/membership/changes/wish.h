@@ -13,6 +13,7 @@
 #include "cluster/api/tool_note.h"
 #include "cluster/membership/control_step.h"
 #include "cluster/membership/own_ring.h"
+#include "cluster/ring/site_changes.h"
 #include "cluster/ring/state_changes.h"
 
 namespace cartwheel {
@@ -34,24 +35,29 @@ struct Wish {
     kKey,
     kMove,
     kToolNote,
-    kStrict
+    kStrict,
+    kSites,
+    kSiteStep
   } kind;
   uint64_t serial = 0;  // Decider numbers the wishes
   int64_t deadline_us = INT64_MAX;
-  std::optional<uint64_t> client_op_id = {};  // the operation that waits for it
-  Member member = {};                         // kJoin: the joiner; kUpdate: this node
-  NodeId replaces = 0;                        // kJoin
-  Release release = {};                       // kJoin
-  uint32_t db = 0;                            // kFlush, kStrict
-  StrictMode mode = StrictMode::kOff;         // kStrict
-  std::vector<NodeId> nodes = {};             // kRemove
-  QuorumSettings settings = {};               // kSettings
-  uint64_t placement_version = 0;             // kPhase
-  uint32_t level = 0;                         // kLevel
-  uint64_t state_hash = 0;                    // kLevel, kMove, kStrict: it ends with this state
-  ContextKey key = {};                        // kKey
-  std::map<NodeId, Address> addresses = {};   // kMove
-  ToolNote note = {};                         // kToolNote
+  std::optional<uint64_t> client_op_id = {};     // the operation that waits for it
+  Member member = {};                            // kJoin: the joiner; kUpdate: this node
+  NodeId replaces = 0;                           // kJoin
+  Release release = {};                          // kJoin
+  std::string site = std::string(kDefaultSite);  // kJoin
+  uint32_t db = 0;                               // kFlush, kStrict
+  StrictMode mode = StrictMode::kOff;            // kStrict
+  std::vector<NodeId> nodes = {};                // kRemove
+  QuorumSettings settings = {};                  // kSettings
+  uint64_t placement_version = 0;                // kPhase
+  uint32_t level = 0;                            // kLevel
+  uint64_t state_hash = 0;  // kLevel, kMove, kStrict, kSiteStep: it ends with this state
+  ContextKey key = {};      // kKey
+  std::map<NodeId, Address> addresses = {};  // kMove
+  ToolNote note = {};                        // kToolNote
+  SitesOperation sites = {};                 // kSites
+  SiteStep site_step = SiteStep::kVote;      // kSiteStep
 
   // Whether its client waits until the live members know of it.
   bool must_spread() const { return kind == Kind::kFlush || kind == Kind::kToolNote; }

@@ -18,7 +18,8 @@ std::string WhyNotAdmitted(const OwnRing& ring, NodeId from, const SeedProbe& pr
   const Result<void> may = MayWish(ring, {.kind = Wish::Kind::kJoin,
                                           .member = asker,
                                           .replaces = probe.replaces,
-                                          .release = probe.release});
+                                          .release = probe.release,
+                                          .site = std::string(probe.site)});
   return may ? std::string() : may.error().message;
 }
 
@@ -29,7 +30,8 @@ std::optional<Wish> AdmitJoiner(ControlStep step, const OwnRing& ring, NodeId fr
             .deadline_us = step.in_ms(kForgetJoinerMs),
             .member = request.member,
             .replaces = request.replaces,
-            .release = request.release};
+            .release = request.release,
+            .site = std::string(request.site)};
   if (!ring.IsOurs(request.ring)) {
     step.Say(from, true, JoinAnswer{JoinStatus::kOtherRing, {}, {}});
   } else if (HasComeTrue(ring, wish)) {
@@ -46,6 +48,9 @@ std::string SettingsConflict(const NodeOptions& options, const SeedAnswer& ring)
   if (ring.has_strict && options.evicts != Evicts::kNothing) {
     return std::string(kStrictForbidsEviction);
   }
+  if (options.site != kDefaultSite && !ring.knows_site) return std::string(kSitesNeedLevel);
+  if (ring.has_sites && options.evicts != Evicts::kNothing)
+    return std::string(kSitesForbidEviction);
   const ClusterSettings& theirs = ring.settings;
   const ClusterSettings& mine = options.settings;
   if (options.partitions_given && mine.partitions != theirs.partitions) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cluster/membership/joining/admission.h"
+#include "cluster/ring/site_changes.h"
 #include "cluster/ring/state_changes.h"
 #include "cluster/ring/strict_changes.h"
 
@@ -68,7 +69,7 @@ void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
   state.context_key = options_.context_key;
   state.level = options_.release.highest_level;
   AddStrictDatabases(options_.strict, &state);
-  decider_.Adopt(step, std::move(state));
+  decider_.Adopt(step, WithFirstSite(std::move(state), options_.site));
 }
 
 // --- probes ---
@@ -85,6 +86,7 @@ SeedProbe Joiner::MakeProbe(std::string_view asked) const {
   probe.joining = join_op_.has_value();
   probe.replaces = Replaces();
   probe.release = options_.release;
+  probe.site = options_.site;
   return probe;
 }
 
@@ -180,10 +182,13 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     answer.members = state.members.size();
     answer.settings = state.settings;
     answer.has_strict = !state.strict.empty();
+    answer.has_sites = JoinsSeveralSites(state, probe.site);
+    answer.knows_site = probe.site != kDefaultSite && state.Has(Feature::kSites);
     refusal = WhyNotAdmitted(ring_, from, probe);
     answer.refusal = refusal;
     answer.refused_for_good =
-        !refusal.empty() && (state.WasRemoved(probe.replaces) || !MayRun(state, probe.release));
+        !refusal.empty() && (state.WasRemoved(probe.replaces) || !MayRun(state, probe.release) ||
+                             (answer.has_sites && refusal == kSitesForbidEviction));
     const Member* const occupant = state.FindByBus(asker);
     if (occupant != nullptr && !ring_.HasMember(from)) answer.occupant = occupant->id;
   } else {
@@ -319,6 +324,7 @@ void Joiner::RequestJoin(ControlStep step, const Address& peer, uint64_t ring) {
   request.member.id = ring_.self();
   request.replaces = Replaces();
   request.release = options_.release;
+  request.site = options_.site;
   step.SayTo(peer, request);
 }
 

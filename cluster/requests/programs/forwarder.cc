@@ -304,7 +304,8 @@ void Forwarder::ActOn(const NodeStep& step, ForwardedProgram* program, ProgramRe
   switch (response.status) {
     case ProgramStatus::kDone:
       if (PutsBackIfGone(step, *program, text)) return Finish(step, program, after, Unknown{});
-      return Finish(step, program, after, ProgramAnswer{std::move(response.outcome)});
+      return Finish(step, program, after,
+                    ProgramAnswer{std::move(response.outcome), response.home});
     case ProgramStatus::kWaits:
       return clients_->NoteWaiting(*program, response) ? Drop(step, program)
                                                        : FinishUnknown(step, program);

@@ -138,6 +138,7 @@ void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
                              .answered = op->write.answered(),
                              .sloppy = op->sloppy,
                              .outcome = std::move(entry.outcome),
+                             .home = context_->other_sites != nullptr ? context_->self() : 0,
                              .slot = entry.slot};
     Respond(step, entry.from, std::move(response), op->after);
   }

@@ -47,6 +47,7 @@ std::string RoundWriter::StandIn(const NodeStep& step, Operation* op, const KeyR
                                  bool is_lacked, Events* changes, const Object& object) {
   Events& events = *changes;
   const bool has_receivers = context_->ring->n() > 1 || context_->ring->in_motion() ||
+                             context_->other_sites != nullptr ||
                              !context_->Replicates(op->slot(), context_->self());
   // A cache drops its copy if a collection's delta does not fit that copy.
   const bool must_stay =

@@ -86,6 +86,12 @@ void WaitingClients::EndWait(const EndWaitOperation& operation) {
   tasks_->to_try.push_back(client->number);
 }
 
+void WaitingClients::EndPresent() {
+  table_.ForEach([this](const WaitingClient& client) {
+    if (client.end == WaitEnd::kNot) EndWait({client.id, WaitEnd::kTimeout});
+  });
+}
+
 void WaitingClients::EndAll() {
   ends_ = true;
   table_.ForEach([this](const WaitingClient& client) { tasks_->to_try.push_back(client.number); });

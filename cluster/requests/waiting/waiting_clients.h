@@ -37,6 +37,8 @@ class WaitingClients {
   // If the wait is over, answers the client instead.
   std::optional<Try> NextTry(const NodeStep& step, uint64_t number);
   void EndWait(const EndWaitOperation& operation);
+  // As if their timeouts were over.
+  void EndPresent();
   // The process ends, and so do all waits.
   void EndAll();
   // Takes out the clients of a database that stays together, unless their programs are under way.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/messages/written.h"
 #include "cluster/requests/operations/client_answers.h"
 
 namespace cartwheel {
@@ -21,6 +22,7 @@ void ForEachSlot(const Operation& op, Visit visit) {
 }  // namespace
 
 void Storing::Spread(const NodeStep& step, Operation* op, const Asked& minter, Object&& here) {
+  if (context_->other_sites != nullptr) SendToOtherSites(step, *op);
   Outbox& outbox = step.effects->outbox;
   std::optional<Send> sent;
   NodeList down;
@@ -45,6 +47,13 @@ void Storing::Spread(const NodeStep& step, Operation* op, const Asked& minter, O
     // A replica that seems down gets the delta only if the other nodes are too few for W.
     if (!HopesForQuorum(*op)) SendDelta(step, op, node, 0);
   }
+}
+
+void Storing::SendToOtherSites(const NodeStep& step, const Operation& op) const {
+  Rope write;
+  if (!op.is_round()) AppendWritten(op.key, op.delta, &write);
+  context_->other_sites->Send(step.now.mono_us, op.is_round() ? op.round->writes : write,
+                              op.slot());
 }
 
 void Storing::SendDelta(const NodeStep& step, Operation* op, NodeId to, NodeId hint_for) {

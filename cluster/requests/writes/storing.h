@@ -36,6 +36,7 @@ class Storing {
   bool HasQuorum(const Operation& op, NodeId besides = 0) const;
 
  private:
+  void SendToOtherSites(const NodeStep& step, const Operation& op) const;
   void SendDelta(const NodeStep& step, Operation* op, NodeId to, NodeId hint_for);
   void RequestMerge(const NodeStep& step, const Operation& op, const Asked& asked) const;
   void StoreAgain(const NodeStep& step, Operation* op);

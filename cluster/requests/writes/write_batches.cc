@@ -205,6 +205,11 @@ void WriteBatches::Spread(const NodeStep& step, Batches::iterator sent) {
   batch.minted_us = step.now.mono_us;
   batch.hedge_us = kNoDeadline;
   batch.write.Stored(batch.minter());
+  if (context_->other_sites != nullptr) {
+    Rope writes;
+    writes.tail()->assign(batch.writes);
+    context_->other_sites->Send(step.now.mono_us, writes, batch.items.front().position.slot);
+  }
   auto& sends = step.effects->outbox.sends;
   bool has_frame = false;
   for (const NodeId node : batch.replicas) {

@@ -25,6 +25,7 @@ void Writes::Start(const NodeStep& step, uint64_t client, PutOperation&& operati
 // In a ring with N = 1, the replica answers at once and needs no Operation.
 bool Writes::TryPutAlone(const NodeStep& step, uint64_t client, PutOperation* operation) {
   if (context_->ring->n() != 1 || context_->ring->in_motion()) return false;
+  if (context_->other_sites != nullptr) return false;
   const KeyRef key = context_->Locate(operation->key.db, operation->key.bytes);
   if (!context_->Replicates(key.position.slot, context_->self())) return false;
   if (context_->HoldOf(key.position.slot, 0, step.now).waits) return false;

@@ -98,6 +98,33 @@ bool Feed::HasReached(const FeedMark& mark) const {
   return group_->IsQuorum(WithSelf([&mark](const Peer& peer) { return peer.beat >= mark.beat; }));
 }
 
+uint8_t Feed::SitesWith(const FeedMark& mark) const {
+  if (!HasReached(mark)) return 0;
+  const NodeContext& context = *group_->context();
+  const auto has = WithSelf([&mark](const Peer& peer) { return peer.stored >= mark.number; });
+  return static_cast<uint8_t>(std::ranges::count_if(context.whole().sites, [&](const Site& site) {
+    return site.status != SiteStatus::kJoining &&
+           group_->HasCopyIn(context.RingOf(site.number), has);
+  }));
+}
+
+int64_t Feed::LagUs(uint8_t site) const {
+  int64_t level_us = 0;
+  for (const Peer& latest : peers_) {
+    const auto has = WithSelf([&](const Peer& peer) { return peer.level_us >= latest.level_us; });
+    if (!group_->HasCopyIn(group_->context()->RingOf(site), has)) continue;
+    level_us = std::max(level_us, latest.level_us);
+  }
+  return level_us == 0 ? 0 : group_->now_us() - level_us;
+}
+
+void Feed::NoteLevel(Peer* peer) const {
+  if (peer->stored < peer->awaited) return;
+  peer->awaited = copy_->serial().number;
+  const int64_t before_us = std::exchange(peer->awaited_us, group_->now_us());
+  peer->level_us = peer->stored >= peer->awaited || before_us == 0 ? peer->awaited_us : before_us;
+}
+
 uint64_t Feed::Needless() const {
   uint64_t number = copy_->serial().number;
   for (const Peer& peer : peers_) number = std::min(number, peer.stored);
@@ -185,10 +212,12 @@ void Feed::Send(const NodeStep& step) {
                          Needless(),
                          counting};
   for (Peer& peer : peers_) {
+    if (group_->context()->other_sites != nullptr) NoteLevel(&peer);
     const bool has_sent = SendBatches(step, beat, &peer);
     // A batch may wait for the disk, or take the link for large frames. So it is no heartbeat.
     const bool is_due = now_us >= peer.sent_us + group_->TimeoutUs() / 4;
     if (!is_due && !(wants_beat && Answers(peer) && (!has_sent || beat.busy_us > 0))) continue;
+    if (!is_due && group_->IsBystander(peer.node)) continue;
     peer.sent_us = now_us;
     step.Request(peer.node, beat);
   }

@@ -40,6 +40,9 @@ class Feed {
   // It is reached when a quorum has acknowledged all that has happened here so far.
   FeedMark Mark();
   bool HasReached(const FeedMark& mark) const;
+  uint8_t SitesWith(const FeedMark& mark) const;
+  // Most replicas of that site have all batches that are older than this, or than the tenure.
+  int64_t LagUs(uint8_t site) const;
   // Work on so many bytes may keep this node and its followers silent.
   void Allow(size_t bytes);
 
@@ -59,8 +62,11 @@ class Feed {
     bool goes_back = false;  // to `received`
     int64_t heard_us = 0;
     int64_t busy_until_us = 0;
-    int64_t sent_us = 0;  // the last heartbeat
-    int64_t lost_us = 0;  // when the batches on their way count as lost
+    int64_t sent_us = 0;   // the last heartbeat
+    int64_t lost_us = 0;   // when the batches on their way count as lost
+    int64_t level_us = 0;  // it has all batches of that time
+    uint64_t awaited = 0;  // the last number at `awaited_us`
+    int64_t awaited_us = 0;
   };
 
   template <typename Is>
@@ -72,6 +78,7 @@ class Feed {
   }
   bool Answers(const Peer& peer) const;
   uint8_t Counting() const;
+  void NoteLevel(Peer* peer) const;
   void Choose(uint64_t number);
   uint64_t Needless() const;
   // Returns whether it has sent anything.

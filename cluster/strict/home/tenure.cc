@@ -77,7 +77,8 @@ void Tenure::WatchLanes() {
     if (!may_put_back) continue;
     if (inlet.HasPops()) {
       service_.Close(&inlet, inlet.marks().run + 1);
-    } else if (inlet.SilentUs() > kForgottenUs && group_->context()->state->Find(node) == nullptr) {
+    } else if (inlet.SilentUs() > kForgottenUs &&
+               group_->context()->whole().Find(node) == nullptr) {
       std::erase_if(news_.progress.lanes, [node](const auto& lane) { return lane.first == node; });
       inlets_.erase(node);
     }

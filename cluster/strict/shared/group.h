@@ -1,5 +1,6 @@
 // Group: the replicas of one strict database under the present placement, and what a majority of
-// them is. All parts of the database point to it.
+// them is. All parts of the database point to it. The replicas of one site vote, and those of all
+// other sites follow.
 #pragma once
 
 #include <fmt/format.h>
@@ -7,6 +8,7 @@
 #include <algorithm>
 
 #include "cluster/context/node_context.h"
+#include "cluster/ring/sites.h"
 
 namespace cartwheel::strict {
 
@@ -45,14 +47,26 @@ class Group {
 
   // Only the serving replicas stand and vote. Gainers just follow.
   std::span<const NodeId> voters() const { return serving().nodes; }
-  NodeList holders() const { return context_->HoldersOf(slot_); }
+  NodeList holders() const { return context_->HoldersInAllSites(slot_); }
   bool Votes(NodeId node) const { return Contains(voters(), node); }
+  // For a node of this site.
   bool Holds(NodeId node) const { return context_->Holds(slot_, node); }
-  // Whether the next placement has other majorities.
+  // Whether this site's next placement has other majorities.
   bool Moves() const {
-    return serving().count != target().count || !context_->ring->OtherReplicas(slot_).empty();
+    const Ring* const own = &*context_->ring;
+    return (own == &voting() || own == gaining()) && MovesIn(*own);
   }
-  bool Switches() const { return context_->ring->phase() == MotionPhase::kSwitch && Moves(); }
+  bool Switches() const { return SwitchesIn(voting()) || gaining() != nullptr; }
+  // Whether no answer waits for the node, because it is of another site than the voters.
+  bool IsBystander(NodeId node) const {
+    return context_->with_sites != nullptr && !voting().Holds(slot_, node) &&
+           (gaining() == nullptr || !gaining()->Holds(slot_, node));
+  }
+  // Whether the ring goes on without the site of the voters.
+  bool IsAway() const {
+    const Site* const site = SiteNumbered(context_->whole(), VotingSiteOf(context_->whole(), db()));
+    return site != nullptr && site->number != context_->site && site->status == SiteStatus::kAway;
+  }
 
   template <typename Is>
   bool IsMajority(const Is& is) const {
@@ -66,7 +80,13 @@ class Group {
   // Whether these nodes choose a batch.
   template <typename Is>
   bool IsQuorum(const Is& is) const {
-    return IsMajority(is) && (!Switches() || HasMost(target(), is));
+    if (context_->with_sites == nullptr) return HasQuorumIn(*context_->ring, is);
+    return HasQuorumIn(voting(), is) && (gaining() == nullptr || HasCopyIn(*gaining(), is));
+  }
+  // Whether these nodes are a majority of that site's replicas.
+  template <typename Is>
+  bool HasCopyIn(const Ring& site, const Is& is) const {
+    return !site.ServingSeats(slot_).nodes.empty() && HasQuorumIn(site, is);
   }
   bool IsPair(NodeId one, NodeId other) const {
     return IsQuorum([=](NodeId node) { return node == one || node == other; });
@@ -88,9 +108,32 @@ class Group {
   }
 
  private:
-  Ring::Seats serving() const { return context_->ring->ServingSeats(slot_); }
-  Ring::Seats target() const { return context_->ring->TargetSeats(slot_); }
+  const Ring& voting() const {
+    if (context_->with_sites == nullptr) return *context_->ring;
+    return context_->RingOf(VotingSiteOf(*context_->with_sites, db()));
+  }
+  // The new home site, until it has a chosen batch. Otherwise nullptr.
+  const Ring* gaining() const {
+    if (context_->with_sites == nullptr) return nullptr;
+    const auto home = context_->with_sites->home_sites.find(db());
+    const bool moves = home != context_->with_sites->home_sites.end() &&
+                       home->second.site != home->second.voting_site;
+    return moves ? &context_->RingOf(home->second.site) : nullptr;
+  }
+  Ring::Seats serving() const { return voting().ServingSeats(slot_); }
+  bool MovesIn(const Ring& ring) const {
+    return ring.ServingSeats(slot_).count != ring.TargetSeats(slot_).count ||
+           !ring.OtherReplicas(slot_).empty();
+  }
+  bool SwitchesIn(const Ring& ring) const {
+    return ring.phase() == MotionPhase::kSwitch && MovesIn(ring);
+  }
 
+  template <typename Is>
+  bool HasQuorumIn(const Ring& ring, const Is& is) const {
+    return HasMost(ring.ServingSeats(slot_), is) &&
+           (!SwitchesIn(ring) || HasMost(ring.TargetSeats(slot_), is));
+  }
   // If most replicas were removed, the remaining ones count as all.
   template <typename Is>
   static bool HasMost(const Ring::Seats& seats, const Is& is) {

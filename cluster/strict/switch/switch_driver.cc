@@ -26,7 +26,7 @@ tl::unexpected<Status> NeedsMember(NodeId node) {
 
 Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation& operation) const {
   using enum SwitchStep;
-  const ClusterState& state = *context_->state;
+  const ClusterState& state = context_->whole();
   const StrictMode mode = state.StrictModeOf(operation.db);
   const auto is_closed = [](const auto& one) { return one.second.mode != StrictMode::kOn; };
   if (switch_ || std::ranges::any_of(state.strict, is_closed))
@@ -87,7 +87,7 @@ Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSel
   if (asks) switch_->ask_us = common_->now_us + kSwitchPollUs;
   const SwitchRequest request{db, switch_->epoch, switch_->request, asked};
   NodeId awaited = 0;
-  for (const NodeId node : context_->state->MemberIds()) {
+  for (const NodeId node : context_->whole().MemberIds()) {
     if (asks && node == context_->self()) OnResponse(step, node, ask_self(request));
     if (asks && node != context_->self()) step.Request(node, request);
     if (switch_->figures.contains(node)) continue;
@@ -125,7 +125,11 @@ Result<bool> SwitchDriver::Judge(SwitchStep asked) {
   constexpr int kMostComparisons = 4;
   const StrictOperation& operation = switch_->operation;
   std::set<uint64_t> figures;
-  for (const NodeId node : context_->HoldersOf(context_->SlotOf({operation.db, {}})))
+  // After ON, the other sites copy from the home. After OFF, all that they hold would merge.
+  const uint16_t slot = context_->SlotOf({operation.db, {}});
+  const Ring& voting = context_->RingOf(VotingSiteOf(context_->whole(), operation.db));
+  for (const NodeId node :
+       operation.on ? KnownRing::HoldersIn(voting, slot) : context_->HoldersInAllSites(slot))
     figures.insert(switch_->figures[node]);
   if (asked == SwitchStep::kPrepare) {
     switch_->since_us = common_->now_us;

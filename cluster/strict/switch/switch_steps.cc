@@ -55,6 +55,9 @@ bool SwitchSteps::IsReadyForOff(const NodeStep& step, const OfStrict& strict, Ta
   task->figure = strict.copy->holes().size();
   const bool may_be_mended = step.now.mono_us < task->since_us + 2 * context_->timeouts.ReplicaUs();
   if (task->figure > 0 && may_be_mended) return false;
+  // A write from before ON would bring back a key that was deleted since.
+  if (context_->other_sites != nullptr && !context_->other_sites->HasSent(task->since_us))
+    return false;
   return strict.is_clean && strict.copy->ledger().progress.chore != Chore::kWipe;
 }
 

@@ -66,7 +66,7 @@ void Forger::Hear(std::string_view frame, bool is_own) {
     using Message = std::decay_t<decltype(message)>;
     if (is_own && !requires { message.name.life; }) return;
     if constexpr (requires { message.request; }) Note(message.request, kMostHeard, &requests_);
-    if constexpr (requires { message.operation; })
+    if constexpr (requires { uint64_t{message.operation}; })
       Note(message.operation, kMostHeard, &operations_);
     if constexpr (std::is_same_v<Message, ProgramRequest>) {
       Note(message.name, kMostHeard, &requests_);

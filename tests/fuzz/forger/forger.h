@@ -131,6 +131,20 @@ class Forger {
   void Fill(SwitchRequest* m);
   void Fill(SwitchResponse* m);
 
+  void Fill(SiteWrites* m);
+  void Fill(SiteStored* m);
+  void Fill(SiteQuestion* m);
+  void Fill(SiteAnswer* m);
+  void Fill(SiteMarks* m);
+  void Fill(SitesRequest* m);
+  void Fill(SitesResponse* m);
+  void Fill(BirthRequest* m);
+  void Fill(BirthResponse* m);
+  void Fill(HomeCall* m);
+  void Fill(HomeAnswer* m);
+  void Fill(HomeRenewal* m);
+  void Fill(DrainReport* m);
+
   void Fill(Digest* m);
   void Fill(StatePush* m);
   void Fill(StateAsk* m);

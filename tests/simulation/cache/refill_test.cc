@@ -182,7 +182,9 @@ TEST(MissedPartitions, NamesEachPartitionThatWasLostInASkippedPlacement) {
   for (auto first = rings.begin(); first != rings.end(); ++first) {
     const Ring before(first->second);
     for (auto last = std::next(first); last != rings.end(); ++last) {
-      const KnownRing now{&last->second, Ring(last->second)};
+      KnownRing now;
+      now.state = &last->second;
+      now.ring.emplace(last->second);
       const std::vector<uint32_t> missed = MissedPartitions(&before, now, node);
       for (uint32_t partition = 0; partition < before.partition_count(); ++partition) {
         const uint16_t slot = before.FirstSlot(partition);

@@ -14,6 +14,7 @@
 #include "tests/simulation/field_simulation.h"
 #include "tests/simulation/forced_simulation.h"
 #include "tests/simulation/simulation.h"
+#include "tests/simulation/sites/site_simulation.h"
 #include "tests/simulation/strict/strict_simulation.h"
 
 namespace cartwheel::sim {
@@ -27,6 +28,7 @@ struct Mode {
 constexpr Mode kModes[] = {{"--cache", SimulateCache},
                            {"--fields", SimulateFields},
                            {"--forced", SimulateForced},
+                           {"--sites", SimulateSites},
                            {"--strict", SimulateStrict}};
 
 struct Arguments {
@@ -43,7 +45,7 @@ constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
-    "              [--cold] [--fields] [--forced] [--strict] [--no-runs]\n"
+    "              [--cold] [--fields] [--forced] [--sites] [--strict] [--no-runs]\n"
     "              [--trace]\n";
 
 struct MutantName {

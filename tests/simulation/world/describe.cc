@@ -264,6 +264,18 @@ struct Words {
   std::string operator()(const SwitchResponse& m) const {
     return fmt::format("db{} switch step {}: {}", m.db, m.is_done ? "done" : "goes on", m.figure);
   }
+  std::string operator()(const SiteWrites& m) const {
+    return fmt::format("site writes {} of {} bytes", m.request, m.writes.size());
+  }
+  std::string operator()(const SiteStored& m) const {
+    return fmt::format("site has stored {}", m.request);
+  }
+  std::string operator()(const SiteMarks& m) const {
+    return fmt::format("marks for site {} of epoch {}", m.site, m.began_epoch);
+  }
+  std::string operator()(const DrainReport& m) const {
+    return fmt::format("drain of epoch {} at stage {}", m.epoch, static_cast<int>(m.stage));
+  }
   // The messages that a story about a key does not describe.
   template <typename Other>
   std::string operator()(const Other&) const {

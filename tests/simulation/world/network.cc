@@ -48,7 +48,10 @@ int64_t Network::Between(int64_t low, int64_t high) {
   return low + static_cast<int64_t>(random_.Below(static_cast<uint64_t>(high - low) + 1));
 }
 
-int64_t Network::Latency() { return Between(weather_.min_latency_us, weather_.max_latency_us); }
+int64_t Network::Latency(const Connection& c) {
+  return Between(weather_.min_latency_us, weather_.max_latency_us) +
+         path(c.dialler, c.acceptor).distance_us;
+}
 
 void Network::Send(int64_t now_us, int from, int to, bool response, std::string frame) {
   CHECK(from != to && to >= 0 && to < nodes_);
@@ -91,7 +94,7 @@ void Network::Dial(int64_t now_us, Connection* c, AtAddress found) {
   const Path& out = path(c->dialler, c->acceptor);
   const Path& in = path(c->acceptor, c->dialler);
   const bool silent = out.cut || (in.cut && !in.dials_pass) || found == AtAddress::kNoMachine;
-  const int64_t takes_us = silent ? kDialTimeoutUs : 2 * Latency();
+  const int64_t takes_us = silent ? kDialTimeoutUs : 2 * Latency(*c);
   c->dialled_us = now_us;
   AnswerLater(now_us + takes_us, *c, silent);
 }
@@ -143,7 +146,7 @@ void Network::Transmit(int64_t now_us, Connection* c, bool back, std::string fra
     hits_->Count(FaultKind::kLoss);
     return;
   }
-  int64_t arrival_us = now_us + Latency();
+  int64_t arrival_us = now_us + Latency(*c);
   if (Chance(weather_.delay_ppm)) {
     hits_->Count(FaultKind::kDelay);
     arrival_us += Between(0, weather_.max_delay_us);
@@ -189,6 +192,7 @@ std::optional<Delivery> Network::Delivered(const Event& event) {
   free_frames_.push_back(event.c);
   const Connection& c = connections_[event.a];
   if (c.generation != event.b || c.state != ConnectionState::kUp) return std::nullopt;
+  if (c.has_outlived && !event.flag) return std::nullopt;
   Delivery delivery{c.dialler, c.acceptor, event.flag, std::move(frame)};
   if (event.flag) std::swap(delivery.from, delivery.to);
   return delivery;
@@ -229,7 +233,7 @@ void Network::HangUp(int64_t now_us, int dialler, int peer) {
 void Network::Close(Connection* c) {
   ++c->generation;
   c->state = ConnectionState::kDown;
-  c->misses = c->is_silent = false;
+  c->misses = c->is_silent = c->has_outlived = false;
   c->waiting.clear();
 }
 
@@ -238,9 +242,9 @@ void Network::NodeDown(int64_t now_us, int node) {
   for (Connection& c : connections_) {
     if (c.dialler == node) Close(&c);
     // The node's last frames may still arrive. The peer's frames reach nobody.
-    if (c.acceptor == node && c.state == ConnectionState::kUp && !c.is_silent) {
-      End(now_us + Latency(), &c);
-    }
+    if (c.acceptor != node || c.state != ConnectionState::kUp) continue;
+    c.has_outlived = true;
+    if (!c.is_silent) End(now_us + Latency(c), &c);
   }
 }
 
@@ -288,7 +292,7 @@ void Network::Break(int64_t now_us, int node) {
 }
 
 void Network::Heal() {
-  for (Path& p : paths_) p = Path();
+  for (Path& p : paths_) p = Path{.distance_us = p.distance_us};
   const int64_t min_us = weather_.min_latency_us;
   const int64_t max_us = weather_.max_latency_us;
   weather_ = Weather();

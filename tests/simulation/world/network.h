@@ -103,6 +103,10 @@ class Network {
   // Forgets every cut and clog. Broken connections stay broken until they are noticed.
   void Heal();
 
+  // Each frame between these two takes that much longer, in both directions.
+  void SetDistance(int a, int b, int64_t us) {
+    path(a, b).distance_us = path(b, a).distance_us = us;
+  }
   Weather& weather() { return weather_; }
   uint64_t sent() const { return sent_; }
 
@@ -123,6 +127,7 @@ class Network {
     bool is_second = false;  // it carries only frames to an address
     bool misses = false;     // it is dialled at an address where the acceptor is not
     bool is_silent = false;
+    bool has_outlived = false;  // the acceptor's process
     Direction outward;
     Direction back;
     std::deque<std::string> waiting;  // sent while dialling
@@ -133,6 +138,7 @@ class Network {
     bool swallows = false;
     FaultKind why = FaultKind::kTwoWayCut;
     int64_t clogged_until_us = 0;
+    int64_t distance_us = 0;
   };
 
   Connection& connection(int dialler, int acceptor, bool second = false);
@@ -152,7 +158,7 @@ class Network {
   // Closes the connection. The core does not hear of the end of a second one.
   std::optional<LinkEvent> Lose(Connection* c, bool refused = false);
   bool Chance(uint32_t ppm) { return ppm != 0 && random_.Chance(ppm, 1'000'000); }
-  int64_t Latency();
+  int64_t Latency(const Connection& c);
   int64_t Between(int64_t low, int64_t high);
 
   const int nodes_;

@@ -148,6 +148,16 @@ TEST_F(NetworkTest, ASilentConnectionStaysUntilItsDiallerHangsUp) {
   EXPECT_EQ(Play(), "0+1 0>1:c ");
 }
 
+TEST_F(NetworkTest, AFrameUnderWayDoesNotReachTheNextProcess) {
+  Send(0, 1, "a");
+  EXPECT_EQ(Play(), "0+1 0>1:a ");
+  Send(0, 1, "b");
+  network_.Silence(0, 1);
+  network_.NodeDown(now_us_, 1);
+  network_.NodeUp(1);
+  EXPECT_EQ(Play(), "");
+}
+
 TEST_F(NetworkTest, OnlyAFrameToItsAddressReachesANodeThatHasMoved) {
   for (const AtAddress found : {AtAddress::kAnotherNode, AtAddress::kNoMachine}) {
     found_ = found;

@@ -35,7 +35,7 @@ size_t RunSender::Begin(const Turn& turn, std::span<const ClientOp> ops) {
   if (place == RunPlace::kNowhere) return 0;
   std::vector<Asked> commands;
   for (const ClientOp& op : ops.first(std::min(ops.size(), CommandRun::kMostCommands))) {
-    if (op.id == kNobody || !random_.Chance(in_four_, 4)) break;
+    if (op.id == kNobody || op.sites > 1 || !random_.Chance(in_four_, 4)) break;
     std::optional<Asked> next = CommandOf(turn, op);
     if (!next || !MayFollow(place, commands, *next)) break;
     commands.push_back(*std::move(next));

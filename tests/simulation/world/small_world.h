@@ -24,11 +24,11 @@ class SmallWorld : public WorldObserver {
   void Run(int64_t ms) { world.RunUntil(world.now_us() + ms * 1000); }
 
   // Runs until the answer arrives, and returns it. A node answers everything within two seconds.
-  Answer Ask(int node, ClientOp op) {
+  Answer Ask(int node, ClientOp op, int most_ms = 3000) {
     op.id = ++last_id_;
     const uint64_t id = op.id;
     CHECK(world.Submit(node, std::move(op)));
-    for (int waited = 0; waited < 3000 && !answers_.contains(id); ++waited) Run(1);
+    for (int waited = 0; waited < most_ms && !answers_.contains(id); ++waited) Run(1);
     CHECK(answers_.contains(id));
     return answers_.extract(id).mapped();
   }

@@ -64,6 +64,11 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.self.bus_port = static_cast<uint16_t>(17000 + i);
     o.settings = options.settings;
     o.strict = options.strict;
+    if (!options.sites.empty()) o.site = SiteName(SiteOf(i));
+    o.site_buffer_bytes = options.site_buffer_bytes;
+    for (int other = 0; other < i; ++other) {
+      if (SiteOf(other) != SiteOf(i)) network_.SetDistance(i, other, options.site_distance_us);
+    }
     o.context_key = KeyFrom(options.seed);
     o.tombstone_min_age_ms = options.tombstone_min_age_ms;
     o.transfer_rate_bytes = options.transfer_rate_bytes;

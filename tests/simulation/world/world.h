@@ -54,6 +54,10 @@ inline constexpr ProgramSettings kSmallSlices{.inline_work = 100'000, .slice_wor
 struct WorldOptions {
   int nodes = 5;
   int spares = 0;  // nodes that may join later
+  // The site of each node, spares included; empty: one site. The founders are of site 0.
+  std::vector<int> sites = {};
+  int64_t site_distance_us = 25'000;
+  uint64_t site_buffer_bytes = NodeOptions().site_buffer_bytes;
   uint64_t seed = 1;
   ClusterSettings settings;
   TogetherSet strict = {};
@@ -102,6 +106,10 @@ class World {
   static NodeId IdOf(int node) { return static_cast<NodeId>(node + 1) * 0x1111111111111111ULL; }
   int IndexOf(NodeId id) const;  // -1: none of ours
 
+  int SiteOf(int node) const {
+    return options_.sites.empty() ? 0 : options_.sites[static_cast<size_t>(node)];
+  }
+  static std::string SiteName(int site) { return {static_cast<char>('a' + site)}; }
   int size() const { return static_cast<int>(nodes_.size()); }
   bool has_cold_records() const { return options_.max_read_us > 0; }
   bool has_runs() const { return options_.runs_in_four > 0; }

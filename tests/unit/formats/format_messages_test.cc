@@ -370,6 +370,29 @@ void CheckStrict(Frames* frames) {
   frames->Check("SwitchRequest", SwitchRequest{9, kEpoch, kRequest, SwitchStep::kCompare});
   frames->Check("SwitchResponse", SwitchResponse{9, kRequest, 0x1021, true, false});
 }
+
+void CheckSites(Frames* frames) {
+  frames->Check("SiteWrites", SiteWrites{kRequest, kEpoch, kStamp, true, "writes"});
+  frames->Check("SiteStored", SiteStored{kRequest});
+  frames->Check("SiteQuestion", SiteQuestion{kRequest, kEpoch, TreeLevel::kLeaf, "entries"});
+  frames->Check("SiteAnswer", SiteAnswer{kRequest, "verdicts"});
+  frames->Check("SiteMarks", SiteMarks{kEpoch, 7, 0x1030, 0x1031, "partitions"});
+  frames->Check("SitesRequest", SitesRequest{kRequest, kEpoch, kStamp, 3, 15});
+  frames->Check("SitesResponse", SitesResponse{kRequest, 2});
+  frames->Check("BirthRequest", BirthRequest{kRequest, kEpoch});
+  frames->Check("BirthResponse", BirthResponse{kRequest, kHash});
+  frames->Check("HomeCall", HomeCall{kRequest, kEpoch, kStamp, "operation", "bytes"});
+  frames->Check("HomeAnswer", HomeAnswer{kRequest, HomeAnswer::Status::kMoved, kEpoch, "result"});
+  frames->Check("HomeRenewal", HomeRenewal{kEpoch, "calls"});
+  frames->Check("DrainReport", DrainReport{kEpoch, DrainReport::Stage::kDrained});
+  frames->Check("ReapRequest_of_sites", ReapRequest{kRequest, kEpoch, "entries", kRing, 6, "actors"});
+  frames->Check("SeedProbe_with_site", SeedProbe{"asked", kNodeA, 17001, "host", kRing, 3, false,
+      false, 0, {2, 0x300}, "site"});
+  frames->Check("SeedAnswer_of_sites", SeedAnswer{.asked = "asked", .settings = {}, .refusal = {},
+      .has_sites = true, .knows_site = true});
+  frames->Check("JoinRequest_with_site", JoinRequest{kRing, {kNodeA, "host", 7001, 17001}, 0,
+      {2, 0x300}, "site"});
+}
 // clang-format on
 
 template <typename... Messages>
@@ -391,6 +414,7 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckDraining(&level2);
   CheckBatches(&level2);
   CheckStrict(&level2);
+  CheckSites(&level2);
 
   std::set<uint8_t> types = TypesOf(DataMessage());
   types.merge(TypesOf(ControlMessage()));

@@ -6,6 +6,7 @@
 #include "base/coding.h"
 #include "cluster/membership/own_ring.h"
 #include "cluster/node/node.h"
+#include "cluster/ring/sites.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
@@ -65,6 +66,21 @@ TEST(FormatOfStates, WithStrictDatabasesStaysAsFrozen) {
                   {2, {StrictMode::kHeld, 0x1012}},
                   {15, {StrictMode::kDraining, 0x1013}}};
   CheckState(&samples, "each_mode", state);
+}
+
+TEST(FormatOfStates, WithSitesStaysAsFrozen) {
+  Samples samples(2, "site_states");
+  ClusterState state = WithNamedSites(RingInMotion(MotionPhase::kFetch));
+  state.level = LevelOf(Feature::kSites);
+  state.settings.keys.together = {1, 15};
+  const Member far{UINT64_MAX, "far", 7009, 17009, "default", 1000, MemberStatus::kNormal, 5};
+  state.members.push_back(far);
+  const Placement alone{
+      state.settings.n, {{far.id}}, std::vector<uint32_t>(state.settings.partitions)};
+  state.sites.push_back({far.site, "far", SiteStatus::kAway, state.epoch, alone});
+  state.home_sites = {{1, {0, true}}, {15, {far.site, false}}};
+  state.away_epoch = state.epoch;
+  CheckState(&samples, "two_sites", state);
 }
 
 ClusterState InNextEpoch(ClusterState state) {

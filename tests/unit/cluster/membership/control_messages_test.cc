@@ -23,6 +23,7 @@ std::vector<ControlMessage> OneOfEach() {
   probe.has_data = probe.joining = true;
   probe.replaces = 77;
   probe.release = kThisRelease;
+  probe.site = "far";
   SeedAnswer answer;
   answer.asked = "seed:1";
   answer.ring = 6;
@@ -41,6 +42,7 @@ std::vector<ControlMessage> OneOfEach() {
   request.member.weight_thousandths = 1500;
   request.replaces = 78;
   request.release = kThisRelease;
+  request.site = "far";
   return {Digest{1, 2, 3, true, 4},
           StatePush{true, true, "state"},
           StateAsk{true},
@@ -91,12 +93,18 @@ TEST(ControlMessages, CutOrUnknownFramesAreRefused) {
     const std::string frame = EncodeControl(message);
     const FrameReader reader(frame);
     const std::vector<std::string_view> fields(reader.fields().begin(), reader.fields().end());
-    const size_t shortest = FrameReader(EncodeControl(AsOfLevel0(message))).fields()[0].size();
+    ControlMessage plain = message;
+    const auto drop_site = [](auto& one) {
+      if constexpr (requires { one.site; }) one.site = kDefaultSite;
+    };
+    std::visit(drop_site, plain);
+    const bool has_new_end =
+        std::holds_alternative<SeedAnswer>(message) || EncodeControl(plain) != frame;
+    const size_t shortest = FrameReader(EncodeControl(AsOfLevel0(plain))).fields()[0].size();
     for (size_t length = 0; length < fields[0].size(); ++length) {
       std::vector<std::string_view> cut = fields;
       cut[0] = fields[0].substr(0, length);
-      const bool is_of_level1 =
-          std::holds_alternative<SeedAnswer>(message) && length + 1 == fields[0].size();
+      const bool is_of_level1 = has_new_end && length + 1 == fields[0].size();
       EXPECT_EQ(DecodeControl(cut).has_value(), length == shortest || is_of_level1);
     }
     for (size_t count = 0; count < fields.size(); ++count) {

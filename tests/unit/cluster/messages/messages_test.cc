@@ -98,6 +98,19 @@ std::vector<DataMessage> Samples() {
       PieceResponse{{15, UINT64_MAX}, 4, {{4, 5, 6}, 7}, {16383, 1, 2}, true, "piece"},
       SwitchRequest{9, 5, 4, SwitchStep::kCompare},
       SwitchResponse{9, 4, 33, true, false},
+      SiteWrites{4, 5, {6, 7}, true, "writes"},
+      SiteStored{4},
+      SiteQuestion{4, 5, TreeLevel::kLeaf, "entries"},
+      SiteAnswer{4, "verdicts"},
+      SiteMarks{5, 7, 0x1030, 0x1031, "partitions"},
+      SitesRequest{4, 5, {6, 7}, 3, 8},
+      SitesResponse{4, 2},
+      BirthRequest{4, 5},
+      BirthResponse{4, UINT64_MAX},
+      HomeCall{4, 5, {6, 7}, "operation", "bytes"},
+      HomeAnswer{4, HomeAnswer::Status::kMoved, 5, "result"},
+      HomeRenewal{5, "calls"},
+      DrainReport{5, DrainReport::Stage::kDrained},
       SameResponse{4, 5, std::string_view("\0\1", 2)},
       MissesRequest{4, {5, 6}, 7, "notes"},
       MissesResponse{{5, 6}, 7, "notes", 8, "lapses", "keys", 9},
@@ -176,7 +189,7 @@ std::vector<DataMessage> Samples() {
       HoldsResponse{23, true, 306},
       LeavesRequest{31, 32, "leaves"},
       LeavesResponse{33, 34, std::string_view("\0\1", 2)},
-      ReapRequest{24, 25, "entries"},
+      ReapRequest{24, 25, "entries", 26, 2, "actors"},
       ReapResponse{26, std::string_view("\0\1", 2)},
       ReapCommit{28, {29, 30}, "entries"},
       TreeRequest{
@@ -249,6 +262,7 @@ TEST(MessagesTest, ShortFramesAreRefused) {
       ping->backup_ms = 0;
       ping->imports.clear();
     }
+    if (auto* const reap = std::get_if<ReapRequest>(&plain)) reap->ring = 0;
     auto* const pong = std::get_if<Pong>(&plain);
     if (pong != nullptr) pong->vitals.notices = {};
     const size_t quiet = FrameReader(FrameOf(plain)).fields()[0].size();

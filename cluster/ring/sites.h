@@ -1,0 +1,40 @@
+// The sites of a cluster state. A state without any has one site, named `default`. Otherwise each
+// site has its own placements, and the state itself has none. All sites share one placement
+// version.
+//
+// Most of the core knows only a *view*: the state as if the node's site were the whole ring.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "cluster/ring/cluster_state.h"
+
+namespace cartwheel {
+
+// These return nullptr if there is none.
+const Site* SiteNumbered(const ClusterState& state, uint8_t number);
+const Site* SiteNamed(const ClusterState& state, std::string_view name);
+const Site* SiteOfMember(const ClusterState& state, NodeId member);
+
+std::string_view SiteNameOf(const ClusterState& state, const Member& member);
+std::vector<NodeId> MembersOfSite(const ClusterState& state, uint8_t number);
+// The members that decide the changes of the ring.
+std::vector<NodeId> VotersOf(const ClusterState& state);
+// Whether the site gets the writes of the others. A misspelt name makes a site that never does.
+bool TakesWrites(const ClusterState& state, const Site& site);
+// The site whose replicas elect the home of a strict database.
+uint8_t VotingSiteOf(const ClusterState& state, uint32_t db);
+// A database's home site cannot be removed.
+Result<void> IsNoHomeSite(const ClusterState& state, const Site& site);
+// Whether all sites have the same placements and phases in both states.
+bool PlaceAlike(const ClusterState& a, const ClusterState& b);
+
+ClusterState ViewOfSite(const ClusterState& state, const Site& site);
+// The state after a change of that view.
+ClusterState WithView(const ClusterState& state, uint8_t number, ClusterState view);
+// The same ring, with an entry for each site.
+ClusterState WithNamedSites(ClusterState state);
+
+}  // namespace cartwheel

@@ -1,0 +1,224 @@
+#include "cluster/sites/held_answers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "cluster/ring/site_changes.h"
+#include "cluster/sites/home/operations.h"
+
+namespace cartwheel::sites {
+namespace {
+
+constexpr int64_t kHeldPollUs = 10'000;
+constexpr int kMostFailedPasses = 5;
+
+bool HasWritten(const Answer& answer) {
+  if (const auto* const ran = std::get_if<ProgramAnswer>(&answer.result))
+    return ran->outcome.changed;
+  if (const auto* const removal = std::get_if<DeleteAnswer>(&answer.result))
+    return removal->deleted;
+  return std::holds_alternative<PutAnswer>(answer.result);
+}
+
+}  // namespace
+
+bool HeldAnswers::Note(const NodeStep& step, const ClientOp& op) {
+  if (op.id == kNobody) return true;
+  Held held{.began_us = step.now.mono_us, .sites = op.sites, .db = DatabaseOf(op).value_or(0)};
+  const auto* const change = std::get_if<SitesOperation>(&op.operation);
+  if (change != nullptr && change->change == SitesOperation::Change::kHome) {
+    held.kind = Held::Kind::kHome;
+    held.db = change->db;
+    held.site = change->site;
+  } else if (std::holds_alternative<RepairOperation>(op.operation)) {
+    held.kind = Held::Kind::kRepair;
+  } else if (op.sites <= 1 || !MayWrite(op)) {
+    return true;
+  }
+  const auto reached = 1 + std::ranges::count_if(*links_, [](const auto& entry) {
+                         return entry.second.site.takes_writes() && !entry.second.site.IsSilent();
+                       });
+  if (held.kind == Held::Kind::kWrite && reached < op.sites) {
+    step.effects->answers.push_back(
+        {op.id, 0, NoQuorum{kOfReachedSites, op.sites, static_cast<uint8_t>(reached)}});
+    return false;
+  }
+  noted_.try_emplace(op.id, std::move(held));
+  return true;
+}
+
+uint8_t HeldAnswers::Forget(uint64_t client) {
+  const auto node = noted_.extract(client);
+  return node.empty() ? 0 : node.mapped().sites;
+}
+
+void HeldAnswers::Collect(const NodeStep& step) {
+  const auto is_noted = [this](const Answer& answer) { return noted_.contains(answer.id); };
+  if (noted_.empty() || std::ranges::none_of(step.effects->answers, is_noted)) return;
+  std::vector<Held> taken;
+  std::vector<Answer> others;
+  for (Answer& answer : step.effects->answers) {
+    auto node = noted_.extract(answer.id);
+    const bool is_held =
+        !node.empty() && (HasWritten(answer) || std::holds_alternative<Done>(answer.result) ||
+                          std::holds_alternative<RepairAnswer>(answer.result));
+    (is_held ? taken.emplace_back(std::move(node.mapped())).answer : others.emplace_back()) =
+        std::move(answer);
+  }
+  step.effects->answers = std::move(others);
+  for (Held& held : taken) Hold(step, std::move(held));
+  if (!taken.empty()) Release(step);
+}
+
+void HeldAnswers::Hold(const NodeStep& step, Held held) {
+  const int64_t now_us = step.now.mono_us;
+  const uint64_t request = context_->NewOperation();
+  if (held.kind == Held::Kind::kRepair) {
+    std::vector<uint32_t> all(context_->ring->partition_count());
+    std::iota(all.begin(), all.end(), 0U);
+    for (auto& [number, link] : *links_) {
+      if (link.site.takes_writes() && !link.site.IsSilent()) {
+        held.demands[number] = link.comparer.Demand(all);
+      }
+    }
+  } else if (held.kind == Held::Kind::kHome) {
+    held.until_us = now_us + 2000 * context_->options.node_timeout_ms;
+  } else {
+    held.until_us = now_us + 2 * context_->timeouts.ReplicaUs();
+    const NodeId home = SpreaderOf(held);
+    if (home == context_->self()) {
+      Await(step, {home, request, held.sites, held.began_us, now_us, held.db});
+    } else if (context_->whole().Find(home) != nullptr) {
+      step.Request(home, SitesRequest{request, context_->epoch(),
+                                      context_->StampOf({held.began_us, 0}), held.sites, held.db});
+    } else {
+      held.confirmed = 1;  // the home has died, and its queues with it
+    }
+  }
+  held_.emplace(request, std::move(held));
+}
+
+void HeldAnswers::OnRequest(const NodeStep& step, NodeId from, const SitesRequest& request) {
+  // Transit leaves out the time of the fastest message.
+  constexpr int64_t kMarginUs = 100'000;
+  const int64_t now_us = step.now.mono_us;
+  const int64_t age_us = std::min(context_->transit.Waited(from, request.since, now_us), now_us);
+  Await(step,
+        {from, request.request, request.sites, now_us - age_us - kMarginUs, now_us, request.db});
+  Release(step);
+}
+
+NodeId HeldAnswers::SpreaderOf(const Held& held) const {
+  if (const strict::Database* const database = strict_->Find(held.db)) {
+    return database->election().home().node;
+  }
+  const auto* const ran = std::get_if<ProgramAnswer>(&held.answer.result);
+  return ran != nullptr ? ran->home : context_->self();
+}
+
+void HeldAnswers::Await(const NodeStep& step, Spread spread) {
+  if (strict::Database* const database = strict_->Wake(step, spread.db)) {
+    spread.is_strict = true;
+    spread.proof = database->BeginProof();
+  }
+  spreads_.push_back(spread);
+  for (auto& [number, link] : *links_) link.queue.Hurry(step.now.mono_us);
+}
+
+void HeldAnswers::OnResponse(const NodeStep& step, const SitesResponse& response) {
+  const auto found = held_.find(response.request);
+  if (found == held_.end()) return;
+  found->second.confirmed = response.sites;
+  Release(step);
+}
+
+std::pair<uint8_t, int> HeldAnswers::Count(const Spread& spread) const {
+  if (spread.is_strict) {
+    const strict::Database* const database = strict_->Find(spread.db);
+    if (database == nullptr || !spread.proof) return {1, 0};
+    return {std::max<uint8_t>(database->SitesWith(*spread.proof), 1), spread.sites};
+  }
+  uint8_t stored = 1;
+  int waiting = 0;
+  for (const auto& [number, link] : *links_) {
+    if (!link.site.takes_writes()) continue;
+    const Queue::Fate fate = link.queue.FateOf(spread.from_us, spread.to_us);
+    if (fate == Queue::Fate::kStored) ++stored;
+    if (fate == Queue::Fate::kWaits) ++waiting;
+  }
+  return {stored, waiting};
+}
+
+bool HeldAnswers::Report(const NodeStep& step, const Spread& spread) {
+  const auto [stored, waiting] = Count(spread);
+  const bool is_late = step.now.mono_us > spread.to_us + 2 * context_->timeouts.ReplicaUs();
+  if (stored < spread.sites && stored + waiting >= spread.sites && !is_late) return false;
+  if (spread.asker != context_->self()) {
+    step.Respond(spread.asker, SitesResponse{spread.request, stored});
+  } else if (held_.contains(spread.request)) {
+    held_.at(spread.request).confirmed = stored;
+  }
+  return true;
+}
+
+bool HeldAnswers::HasRepaired(Held* held) const {
+  for (const auto& [number, demand] : held->demands) {
+    const auto found = links_->find(number);
+    if (found == links_->end() || found->second.comparer.HasMet(demand)) continue;
+    const Link& link = found->second;
+    if (!link.site.IsSilent() && link.comparer.failures() < kMostFailedPasses) return false;
+    held->answer.result =
+        Status{ErrorCode::kIo,
+               fmt::format(
+                   "this site is repaired, but site {} does not store what it lacks: see DYN.SITES",
+                   link.site.name())};
+  }
+  return true;
+}
+
+bool HeldAnswers::Ends(const NodeStep& step, Held* held) const {
+  const bool is_late = step.now.mono_us >= held->until_us;
+  if (held->kind == Held::Kind::kRepair) return HasRepaired(held);
+  if (held->kind == Held::Kind::kHome) {
+    const auto home = context_->state->home_sites.find(held->db);
+    if (!HasSiteChange(context_->whole(),
+                       {SitesOperation::Change::kHome, held->site, {}, held->db})) {
+      held->answer.result = Status{ErrorCode::kInvalid,
+                                   "another change came between: see DYN.SITES for the home site"};
+      return true;
+    }
+    if (home == context_->state->home_sites.end() || !home->second.is_closed) return true;
+    if (!is_late) return false;
+    held->answer.result = Status{
+        ErrorCode::kIo,
+        fmt::format("the database waits until its new home site has all writes: see DYN.SITES for "
+                    "a site that lags or is silent. HOME with {} ends the wait",
+                    context_->state->IsStrict(held->db) ? "the old site" : "ANY")};
+    return true;
+  }
+  if (!held->confirmed && !is_late) return false;
+  const uint8_t confirmed = held->confirmed.value_or(1);
+  if (confirmed < held->sites) {
+    ++context_->counters.no_quorum;
+    held->answer.result = NoQuorum{kOfSites, held->sites, confirmed};
+  }
+  return true;
+}
+
+void HeldAnswers::Release(const NodeStep& step) {
+  std::erase_if(spreads_, [&](const Spread& spread) { return Report(step, spread); });
+  for (auto at = held_.begin(); at != held_.end();) {
+    if (!Ends(step, &at->second)) {
+      ++at;
+      continue;
+    }
+    step.effects->answers.push_back(std::move(at->second.answer));
+    at = held_.erase(at);
+  }
+  next_us_ = held_.empty() && spreads_.empty() ? INT64_MAX : step.now.mono_us + kHeldPollUs;
+}
+
+}  // namespace cartwheel::sites

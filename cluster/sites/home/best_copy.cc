@@ -1,0 +1,44 @@
+#include "cluster/sites/home/best_copy.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+
+#include "cluster/ring/sites.h"
+
+namespace cartwheel::sites {
+
+Result<void> ChoosesBestCopy(const NodeContext& context, const strict::Databases& strict,
+                             const SitesOperation& operation) {
+  const strict::Database* const database = strict.Find(operation.db);
+  const Site* const chosen = SiteNamed(context.whole(), operation.site);
+  if (operation.change != SitesOperation::Change::kHome || !operation.force ||
+      database == nullptr || chosen == nullptr || !database->group().IsAway()) {
+    return {};
+  }
+  if (std::ranges::count_if(context.whole().sites, &Site::votes) < 2) return {};
+  std::map<const Site*, Serial> latest;
+  for (const NodeId node : database->group().holders()) {
+    const Site* const site = SiteOfMember(context.whole(), node);
+    if (site == nullptr || !site->votes() || !context.liveness.IsAlive(node)) continue;
+    const std::optional<Serial> serial = database->election().SerialOf(node);
+    if (!serial) {
+      return Error(ErrorCode::kInvalid,
+                   fmt::format("node {} has not said yet how far its copy is: try again",
+                               FormatNodeId(node)));
+    }
+    latest[site] = std::max(latest[site], *serial);
+  }
+  const Serial own = latest[chosen];
+  const auto best =
+      std::ranges::max_element(latest, {}, [](const auto& one) { return one.second; });
+  if (best->second == own) return {};
+  return Error(ErrorCode::kInvalid,
+               fmt::format("site {} has later writes of this strict database: choose that one, and "
+                           "move on from there",
+                           best->first->name));
+}
+
+}  // namespace cartwheel::sites

@@ -1,0 +1,13 @@
+// After FORCE, a strict database goes on with the copy of its new home site, and all others become
+// equal to that. So no site that answers may have a later one.
+#pragma once
+
+#include "cluster/strict/databases.h"
+
+namespace cartwheel::sites {
+
+// Passes every operation that forces no strict database away from its home site.
+Result<void> ChoosesBestCopy(const NodeContext& context, const strict::Databases& strict,
+                             const SitesOperation& operation);
+
+}  // namespace cartwheel::sites

@@ -1,0 +1,46 @@
+// FarSite: another site of the ring, as this node knows it. It says which of that site's nodes take
+// a partition's writes and questions. It sends nothing.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+
+namespace cartwheel::sites {
+
+class FarSite {
+ public:
+  explicit FarSite(const NodeContext* context) : context_(context) {}
+
+  void Adopt(const Site& site);
+
+  uint8_t number() const { return number_; }
+  const std::string& name() const { return name_; }
+  SiteStatus status() const { return status_; }
+  bool votes() const { return status_ == SiteStatus::kNormal || status_ == SiteStatus::kLeaving; }
+  bool takes_writes() const { return takes_writes_; }
+  const std::vector<NodeId>& members() const { return members_; }
+
+  bool IsSilent() const;
+  // How many of the slot's replicas are down.
+  size_t DownOf(uint16_t slot) const;
+  // These return 0 if no replica lives. A sender prefers the same replica for all slots, so that
+  // its writes share messages.
+  NodeId FirstLive(uint16_t slot) const;
+  NodeId Receiver(uint16_t slot) const;
+  // Changes whenever Receiver may.
+  uint64_t Shape() const;
+
+ private:
+  const NodeContext* context_;
+  uint8_t number_ = 0;
+  std::string name_;
+  SiteStatus status_ = SiteStatus::kJoining;
+  bool takes_writes_ = false;
+  std::vector<NodeId> members_;  // in the order of this node's preference
+  const Ring* ring_ = nullptr;
+};
+
+}  // namespace cartwheel::sites

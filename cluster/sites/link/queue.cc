@@ -1,0 +1,282 @@
+#include "cluster/sites/link/queue.h"
+
+#include <absl/container/flat_hash_map.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cluster/messages/written.h"
+#include "storage/cell.h"
+
+namespace cartwheel::sites {
+namespace {
+
+constexpr int64_t kGatherUs = 10'000;
+constexpr int64_t kLookUs = 100'000;
+constexpr int64_t kLongestParcelUs = 1'000'000;
+constexpr size_t kParcelBytes = 64 << 10;
+constexpr size_t kWindowBytes = 2 << 20;
+constexpr int kMostSends = 4;
+
+// Leaves out each cell that a later one of its key replaces. So a hot counter costs one write.
+void DropReplaced(std::string* writes) {
+  std::vector<Written> all;
+  absl::flat_hash_map<std::pair<uint32_t, std::string_view>, size_t> latest;
+  Cell earlier;
+  Cell later;
+  bool has_dropped = false;
+  ForEachWritten(*writes, [&](const Written& write) {
+    const auto [known, is_new] = latest.try_emplace({write.key.db, write.key.bytes}, all.size());
+    Written* const before = is_new ? nullptr : &all[std::exchange(known->second, all.size())];
+    if (before != nullptr && earlier.Read(before->encoded) && later.Read(write.encoded) &&
+        later.Supersedes(earlier)) {
+      before->whole = {};
+      has_dropped = true;
+    }
+    all.push_back(write);
+  });
+  if (!has_dropped) return;
+  std::string kept;
+  for (const Written& write : all) kept += write.whole;
+  *writes = std::move(kept);
+}
+
+}  // namespace
+
+Queue::Queue(NodeContext* context, const FarSite* site, Compressor* compressor, int64_t mono_us)
+    : context_(context),
+      site_(site),
+      compressor_(compressor),
+      last_request_(context->random.Below(uint64_t{1} << 27)),
+      dropped_us_(mono_us - 1) {}
+
+// --- adding ---
+
+void Queue::Add(int64_t mono_us, const Rope& writes, uint16_t first_slot) {
+  FollowSite();
+  // One value may be larger than the buffer.
+  const uint64_t most = std::max<uint64_t>(context_->options.site_buffer_bytes, writes.size());
+  while (bytes_ + writes.size() > most) DropOldest();
+  Route(writes, first_slot, mono_us, mono_us);
+  next_us_ = std::min(next_us_, mono_us + (writes.is_flat() ? kGatherUs : 0));
+}
+
+void Queue::Hurry(int64_t mono_us) {
+  hurried_us_ = mono_us;
+  if (bytes_ > 0) next_us_ = mono_us;
+}
+
+void Queue::Route(const Rope& writes, uint16_t first_slot, int64_t first_us, int64_t last_us) {
+  const Ring& ring = *context_->ring;
+  bytes_ += writes.size();
+  if (!writes.is_flat()) {
+    lines_[receivers_[ring.PartitionOf(first_slot)]].unsent.push_back(
+        {writes, first_slot, first_us, last_us, false});
+    return;
+  }
+  ++additions_;
+  ForEachWritten(writes.tail_view(), [&](const Written& write) {
+    Line& line = lines_[receivers_[ring.PartitionOf(context_->SlotOf(write.key))]];
+    const bool is_offer = IsOffer(write.encoded);
+    // An offer takes its time, so it shares a parcel only with its own transaction.
+    if (is_offer && line.addition != additions_ && !line.unsent.empty()) {
+      line.unsent.back().takes_more = false;
+    }
+    Parcel& parcel = ParcelFor(&line, first_us, last_us);
+    parcel.writes.tail()->append(write.whole);
+    parcel.takes_more = parcel.takes_more && !is_offer;
+    parcel.offered_bytes += is_offer ? Pulls::SizeOf(write.encoded) : 0;
+  });
+}
+
+// One addition's writes stay in one parcel.
+Queue::Parcel& Queue::ParcelFor(Line* line, int64_t first_us, int64_t last_us) {
+  if (std::exchange(line->addition, additions_) == additions_) return line->unsent.back();
+  const Parcel* const last = line->unsent.empty() ? nullptr : &line->unsent.back();
+  if (last == nullptr || !last->takes_more || last->writes.size() >= kParcelBytes ||
+      first_us < last->first_us || last_us > last->first_us + kLongestParcelUs) {
+    line->unsent.push_back({.first_us = first_us});
+  }
+  Parcel& parcel = line->unsent.back();
+  parcel.last_us = std::max(parcel.last_us, last_us);
+  return parcel;
+}
+
+// Finds new receivers for all waiting writes if the site's nodes have changed. A slot's writes
+// stay in one line, and so keep their order.
+void Queue::FollowSite() {
+  if (std::exchange(shape_, site_->Shape()) == shape_ && !receivers_.empty()) return;
+  const Ring& ring = *context_->ring;
+  std::vector<NodeId> receivers(ring.partition_count());
+  for (uint32_t partition = 0; partition < receivers.size(); ++partition) {
+    receivers[partition] = site_->Receiver(ring.FirstSlot(partition));
+  }
+  if (std::exchange(receivers_, std::move(receivers)) == receivers_) return;
+  std::vector<Parcel> parcels;
+  for (auto& [node, line] : std::exchange(lines_, {})) {
+    std::ranges::move(line.sent, std::back_inserter(parcels));
+    std::ranges::move(line.unsent, std::back_inserter(parcels));
+  }
+  std::ranges::stable_sort(parcels, {}, &Parcel::first_us);
+  bytes_ = 0;
+  for (Parcel& parcel : parcels) {
+    Route(std::exchange(parcel.writes, {}), parcel.slot, parcel.first_us, parcel.last_us);
+  }
+}
+
+// --- dropping ---
+
+void Queue::NoteDropped(const Parcel& parcel) {
+  bytes_ -= parcel.writes.size();
+  dropped_us_ = std::max(dropped_us_, parcel.last_us);
+  dropped_bytes_ += parcel.writes.size();
+  context_->counters.site_bytes_dropped += parcel.writes.size();
+}
+
+void Queue::DropOldest() {
+  const auto first_us = [](const auto& entry) {
+    const Line& line = entry.second;
+    const std::deque<Parcel>& parcels = line.sent.empty() ? line.unsent : line.sent;
+    return parcels.empty() ? INT64_MAX : parcels.front().first_us;
+  };
+  Line& line = std::ranges::min_element(lines_, {}, first_us)->second;
+  std::deque<Parcel>& parcels = line.sent.empty() ? line.unsent : line.sent;
+  NoteDropped(parcels.front());
+  if (!line.sent.empty()) line.sent_bytes -= parcels.front().writes.size();
+  parcels.pop_front();
+}
+
+// The receiver would refuse these.
+void Queue::DropOld(int64_t mono_us) {
+  const int64_t oldest_us = mono_us - context_->timeouts.OldestDataUs();
+  for (auto& [node, line] : lines_) {
+    for (; !line.unsent.empty() && line.unsent.front().first_us < oldest_us;
+         line.unsent.pop_front()) {
+      NoteDropped(line.unsent.front());
+    }
+  }
+}
+
+// --- sending ---
+
+void Queue::Tick(const NodeStep& step) {
+  if (step.now.mono_us < next_us_) return;
+  FollowSite();
+  DropOld(step.now.mono_us);
+  next_us_ = bytes_ > 0 ? step.now.mono_us + kLookUs : INT64_MAX;
+  for (auto& [node, line] : lines_) {
+    if (node != 0) Pump(step, node, &line);
+  }
+}
+
+// If a later parcel has its answer, the first one is lost. Otherwise the link may just be slow.
+int64_t Queue::RepeatUs(const Line& line) const {
+  const Parcel& first = line.sent.front();
+  const int64_t patience_us = (2 * context_->timeouts.ReplicaUs() << (first.sends - 1)) +
+                              4 * TransferUs(first.writes.size() + first.offered_bytes);
+  const bool is_overtaken = line.answered_sent_us > first.sent_us;
+  return (is_overtaken ? first.sent_us : std::max(first.sent_us, line.answered_us)) + patience_us;
+}
+
+// Pings and all other messages share the link. So a slow link gets no more until it has caught up.
+bool Queue::HasRoom(const Line& line, int64_t mono_us) const {
+  if (line.sent.empty()) return true;
+  const int64_t sent_us = line.sent.front().sent_us;
+  const bool is_slow =
+      line.answered_sent_us <= sent_us && mono_us > sent_us + context_->timeouts.ReplicaUs();
+  return line.sent_bytes < kWindowBytes && !is_slow;
+}
+
+void Queue::Pump(const NodeStep& step, NodeId to, Line* line) {
+  const int64_t now_us = step.now.mono_us;
+  while (!line->sent.empty() && RepeatUs(*line) <= now_us) {
+    Parcel parcel = std::move(line->sent.front());
+    line->sent.pop_front();
+    line->sent_bytes -= parcel.writes.size();
+    parcel.sends == kMostSends ? NoteDropped(parcel) : Transmit(step, to, line, std::move(parcel));
+  }
+  for (; !line->unsent.empty() && HasRoom(*line, now_us); line->unsent.pop_front()) {
+    Parcel& parcel = line->unsent.front();
+    const int64_t due_us = parcel.first_us + kGatherUs;
+    if (line->unsent.size() == 1 && parcel.takes_more && parcel.first_us > hurried_us_ &&
+        due_us > now_us) {
+      next_us_ = std::min(next_us_, due_us);
+      return;
+    }
+    Transmit(step, to, line, std::move(parcel));
+  }
+}
+
+void Queue::Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel) {
+  const bool compresses =
+      parcel.writes.is_flat() && parcel.writes.size() <= SiteWrites::kMostExpandedBytes;
+  if (parcel.sends++ == 0) {
+    parcel.request = ++last_request_;
+    bytes_ -= parcel.writes.size();
+    if (compresses) DropReplaced(parcel.writes.tail());
+    bytes_ += parcel.writes.size();
+  }
+  SiteWrites message{parcel.request, context_->epoch(), context_->StampOf({parcel.first_us, 0})};
+  const std::string_view packed =
+      compresses ? compressor_->Compress(parcel.writes.tail_view()) : "";
+  message.is_compressed = compresses && packed.size() < parcel.writes.size();
+  message.writes = packed;
+  message.is_compressed ? step.Request(to, message) : step.RequestWith(to, message, parcel.writes);
+  context_->counters.site_bytes_sent += step.effects->outbox.sends.back().bytes;
+  parcel.sent_us = step.now.mono_us;
+  parcel.takes_more = false;
+  line->sent_bytes += parcel.writes.size();
+  line->sent.push_back(std::move(parcel));
+}
+
+void Queue::OnStored(const NodeStep& step, NodeId from, const SiteStored& stored) {
+  const auto found = lines_.find(from);
+  if (found == lines_.end()) return;
+  Line& line = found->second;
+  const auto parcel = std::ranges::find(line.sent, stored.request, &Parcel::request);
+  if (parcel == line.sent.end()) return;
+  line.answered_us = step.now.mono_us;
+  line.answered_sent_us = std::max(line.answered_sent_us, parcel->sent_us);
+  line.sent_bytes -= parcel->writes.size();
+  bytes_ -= parcel->writes.size();
+  line.sent.erase(parcel);
+  Pump(step, from, &line);
+}
+
+// The peer may be back before FollowSite has seen it down.
+void Queue::OnPeerLost(NodeId peer) {
+  const auto found = lines_.find(peer);
+  if (found == lines_.end() || found->second.sent.empty()) return;
+  FollowSite();
+  next_us_ = 0;
+}
+
+// --- questions ---
+
+Queue::Fate Queue::FateOf(int64_t from_us, int64_t to_us) const {
+  if (dropped_us_ >= from_us) return Fate::kDropped;
+  const auto has_any = [=](const Parcel& parcel) {
+    return parcel.first_us <= to_us && parcel.last_us >= from_us;
+  };
+  const bool waits = std::ranges::any_of(lines_, [&](const auto& entry) {
+    return std::ranges::any_of(entry.second.sent, has_any) ||
+           std::ranges::any_of(entry.second.unsent, has_any);
+  });
+  return waits ? Fate::kWaits : Fate::kStored;
+}
+
+std::optional<int64_t> Queue::OldestUs() const {
+  std::optional<int64_t> oldest_us;
+  const auto note = [&oldest_us](const Parcel& parcel) {
+    oldest_us = std::min(oldest_us.value_or(INT64_MAX), parcel.first_us);
+  };
+  for (const auto& [node, line] : lines_) {
+    std::ranges::for_each(line.sent, note);
+    std::ranges::for_each(line.unsent, note);
+  }
+  return oldest_us;
+}
+
+}  // namespace cartwheel::sites

@@ -1,0 +1,55 @@
+// Receiver takes the writes of other sites. It stores a message in this node's copies, passes it to
+// the other replicas of its own site, and answers when W of them have each write. It answers
+// nothing else: the sender repeats the message. It keeps no hints.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/compression.h"
+#include "cluster/context/node_context.h"
+#include "cluster/requests/replica_service.h"
+
+namespace cartwheel::sites {
+
+class Receiver {
+ public:
+  Receiver(NodeContext* context, ReplicaService* service, Compressor* compressor)
+      : context_(context), service_(service), compressor_(compressor) {}
+
+  void OnWrites(const NodeStep& step, NodeId from, const SiteWrites& message);
+  // Returns false if the response belongs to no message of another site.
+  bool OnMergeResponse(const NodeStep& step, NodeId from, const MergeResponse& response);
+  // Forgets the messages whose copies are overdue.
+  void Expire(int64_t mono_us);
+
+ private:
+  struct Storing {
+    NodeId from = 0;
+    uint64_t request = 0;
+    uint64_t after = 0;
+    int64_t until_us = 0;
+    std::vector<uint16_t> slots = {};  // one of each partition
+    NodeList stored = {};
+    size_t awaited = 0;
+    bool is_answered = false;
+  };
+  using Pending = std::map<uint64_t, Storing>;
+
+  // Returns the number of peers.
+  size_t PassOn(const NodeStep& step, const WritesRequest& request,
+                const std::vector<uint16_t>& slots, bool has_offers);
+  Rope WritesFor(const NodeStep& step, NodeId peer, std::string_view writes);
+  void Check(const NodeStep& step, Pending::iterator at);
+
+  NodeContext* context_;
+  ReplicaService* service_;
+  Compressor* compressor_;
+  Pending pending_;  // by the request to the peers
+  std::string expanded_;
+};
+
+}  // namespace cartwheel::sites

@@ -1,0 +1,43 @@
+"""The mutants of sites, for mutant_table.py. Each breaks one rule of docs/internals/sites.md."""
+
+from strict_mutants import Mutant
+
+REAPER = "cluster/repair/reaper.cc"
+SITES = "cluster/sites/sites.cc"
+DRAIN = "cluster/sites/drain.cc"
+
+
+def mutant(name: str, file: str, text: str, becomes: str, test: str) -> Mutant:
+    return f"sites: {name}", file, text, becomes, ("unit_simulation", f"--gtest_filter=*.{test}")
+
+
+SITE_MUTANTS = [
+    mutant("an absent site has no vote on a tombstone", REAPER,
+           "return absent == 0 ||", "return true ||", "ALongAbsenceLosesNothing"),
+    mutant("only the proposer checks its fences", REAPER,
+           "!context || !NeedsNoneOf(request.absent, *context)", "!context",
+           "ATombstoneWaitsIfOneNodeHadALinkForLonger"),
+    mutant("each node checks only its own births", "cluster/sites/fences.cc",
+           "return fence != births.end() && dots.actor.birth > fence->second;",
+           "return fence != births.begin() || dots.actor.birth > fence->second;",
+           "ATombstoneWaitsIfOneNodeHadALinkForLonger"),
+    mutant("a sweep does not wait for the marks", SITES,
+           "if (unheard == 0) return true;", "if (unheard < 256) return true;",
+           "ASessionThatOneSiteExtendsSurvivesWhole"),
+    mutant("a new site serves without the data", SITES,
+           "joins_ = own->status == SiteStatus::kJoining;", "", "GetsNoDataAndHasNoVote"),
+    mutant("a site leaves without a comparison", DRAIN,
+           "if (HasCompared()) own = Stage::kDrained;", "own = Stage::kDrained;",
+           "ALeavingSiteHandsOverWhatItsQueueHasDropped"),
+    mutant("a write does not wait for its sites", "cluster/sites/held_answers.cc",
+           "if (fate == Queue::Fate::kStored) ++stored;", "++stored;", "AWriteMayWaitForBothSites"),
+    mutant("a strict write does not wait for its sites", "cluster/strict/home/feed.cc",
+           "return peer.stored >= mark.number;", "return peer.stored + mark.number > 0;",
+           "ForceKeepsWhatHasWaitedForTwoSitesAndDiscardsTheRest"),
+    mutant("FORCE takes any copy", "cluster/sites/home/best_copy.cc",
+           "if (best->second == own) return {};", "if (best->second >= own) return {};",
+           "ForceTakesOnlyTheBestCopyOfAStrictDatabase"),
+    mutant("the new home site need not have the batches", "cluster/strict/shared/group.h",
+           "gaining() == nullptr || HasCopyIn(*gaining(), is)", "true",
+           "AMovingDatabaseNeedsMajoritiesOfBothSites"),
+]

@@ -1,0 +1,96 @@
+// SiteClients: clients of all sites, and the checks of their answers. They count, fill and empty a
+// set, write and delete keys, and write pairs of keys together. In database 1 they draw numbers and
+// share a queue.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/checks/checker.h"
+#include "tests/simulation/world/world.h"
+
+namespace cartwheel::sim {
+
+class SiteClients {
+ public:
+  static constexpr uint32_t kHomedDb = 1;
+
+  // What a run promises beyond the final values.
+  struct Promises {
+    bool pairs_are_whole = false;
+    bool numbers_rise = false;  // each is drawn once, and is above all that were drawn before
+    bool pops_once = false;
+    bool never_refuses = false;  // outside database 1
+    // The writes of that site, and those of database 1, count only if they have waited for sites.
+    int lost_site = -1;
+    bool may_lose_home = false;
+  };
+  SiteClients(World* world, uint64_t seed, const Promises& promises)
+      : world_(world), random_(seed), promises_(promises) {}
+
+  void Act(int node);
+  // Returns false for an answer to somebody else.
+  bool OnAnswer(const Answer& answer);
+  void OnNodeDown(int node);
+  // Reads everything through the node, in a ring at rest.
+  void ReadAll(int node);
+  bool IsIdle() const { return open_.empty(); }
+
+  const std::optional<std::string>& failure() const { return failure_; }
+  const Checker::Counts& counts() const { return counts_; }
+
+ private:
+  struct Reply {
+    bool is_answered = false;
+    bool lasts = false;  // no loss of a site may take the write away
+    std::vector<std::string> texts = {};
+  };
+  using Then = std::function<void(const Reply&)>;
+  struct Open {
+    int node = 0;
+    bool lasts = false;
+    bool must_succeed = false;
+    Then then;
+  };
+  struct Counted {
+    int64_t least = 0;
+    int64_t most = 0;
+  };
+  // A key, or an element of the set.
+  struct Thing {
+    bool must_stay = false;
+    bool must_go = false;
+    bool is_removed = false;  // somebody has tried
+  };
+
+  void Submit(int node, ClientOp op, uint32_t db, Then then);
+  void Ask(int node, uint32_t db, const std::vector<std::string_view>& words, Then then);
+  void Count(int node, uint32_t db, const std::string& key);
+  void Create(int node, const std::string& name);
+  void Remove(int node);
+  void WritePair(int node);
+  void ReadPair(int node);
+  void UseQueue(int node);
+  void Fail(std::string why);
+
+  World* world_;
+  Random random_;
+  Promises promises_;
+  std::map<uint64_t, Open> open_;
+  uint64_t last_id_ = 0;
+  bool is_final_ = false;
+  std::map<std::pair<uint32_t, std::string>, Counted> counters_;
+  std::map<std::string, Thing> things_;  // elements begin with 'e'
+  std::vector<std::string> names_;
+  std::set<int64_t> drawn_{0};
+  std::set<std::string> popped_;
+  std::optional<std::string> failure_;
+  Checker::Counts counts_;
+};
+
+}  // namespace cartwheel::sim

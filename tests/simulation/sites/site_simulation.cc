@@ -1,0 +1,297 @@
+#include "tests/simulation/sites/site_simulation.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/simulation/faults/faults.h"
+#include "tests/simulation/sites/site_clients.h"
+#include "tests/simulation/sites/site_worlds.h"
+
+namespace cartwheel::sim {
+namespace {
+
+// What happens to the last site.
+enum class SitePlot : uint8_t { kStays, kJoinsLate, kIsCutOff, kGoesAway, kLeaves, kIsLost };
+
+class SiteRun : public WorldObserver {
+ public:
+  explicit SiteRun(const SimulationOptions& options) : options_(options), random_(options.seed) {}
+
+  SimulationResult Play();
+
+ private:
+  using Order = decltype(ClientOp::operation);
+  static constexpr uint64_t kFirstOrder = uint64_t{1} << 40;
+
+  void OnAnswer(int /*node*/, const Answer& answer) override {
+    if (!clients_.OnAnswer(answer))
+      orders_[answer.id] = std::holds_alternative<Done>(answer.result);
+  }
+  void OnNodeDown(int node) override {
+    clients_.OnNodeDown(node);
+    nemesis_.OnNodeDown(node);
+  }
+  void OnPut(int /*node*/, const Position& /*place*/, std::string_view /*image*/) override {}
+  void OnDrop(int /*node*/, const Position& /*place*/, std::string_view /*image*/) override {}
+  void OnStep(int /*node*/, const CausalContext* /*given*/) override {}
+
+  WorldOptions DrawWorld();
+  FaultSet DrawFaults();
+  SiteClients::Promises DrawPromises() const;
+  bool IsWell() const { return !world_.broken() && !clients_.failure() && !failure_; }
+  void StartSite(int site);
+  void StopFaults() {
+    if (std::exchange(has_faults_, false)) nemesis_.Stop();
+  }
+  // The clients go on meanwhile.
+  void Work(int64_t us);
+  void WorkUntil(const std::string& what, const std::function<bool()>& holds);
+  // Repeats the order at the first node of the first site until it is done.
+  void Insist(const std::string& what, const Order& operation) {
+    InsistOn(what, [&operation] { return operation; });
+  }
+  void InsistOn(const std::string& what, const std::function<Order()>& next);
+  void MoveHome(int site);
+  void ForceHome();
+  void SetStrict(bool on);
+  void GoAway();
+  void Leave();
+  void GetLost();
+  void PlayPlot();
+  void Settle();
+
+  const SimulationOptions& options_;
+  Random random_;
+  const int sites_ = random_.Chance(1, 3) ? 3 : 2;
+  const int last_ = sites_ - 1;
+  const SitePlot plot_ = static_cast<SitePlot>(random_.Below(6));
+  const bool is_calm_ = random_.Chance(1, 2);
+  const bool is_strict_ = random_.Chance(1, 2);  // database 1
+  WorldOptions shape_ = DrawWorld();
+  World world_{shape_, this};
+  SiteClients clients_{&world_, random_.Next(), DrawPromises()};
+  Nemesis nemesis_{&world_, DrawFaults(), shape_, random_.Next()};
+  std::map<uint64_t, bool> orders_;
+  uint64_t last_order_ = kFirstOrder;
+  int home_ = -1;  // no client works without one
+  bool has_faults_ = true;
+  std::optional<std::string> failure_;
+};
+
+WorldOptions SiteRun::DrawWorld() {
+  WorldOptions world;
+  const bool is_tiny = plot_ != SitePlot::kGoesAway && random_.Chance(1, 8);
+  if (is_tiny) world.settings.n = world.settings.r = world.settings.w = 1;
+  ShapeSites(sites_, is_tiny ? 1 : random_.Chance(1, 3) ? 4 : 3, &world);
+  world.seed = random_.Next();
+  world.site_distance_us = static_cast<int64_t>(1 + random_.Below(60)) * kMs;
+  if (random_.Chance(2, 3)) world.tombstone_min_age_ms = 1500;
+  if (!is_calm_ && random_.Chance(1, 3)) world.site_buffer_bytes = 2000;
+  if (random_.Chance(1, 3)) world.max_read_us = 2 * kMs;
+  world.mutant = options_.mutant;
+  if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
+  return world;
+}
+
+FaultSet SiteRun::DrawFaults() {
+  FaultSet faults;
+  for (const FaultKind kind :
+       {FaultKind::kDelay, FaultKind::kLoss, FaultKind::kDuplicate, FaultKind::kReorder,
+        FaultKind::kOneWayCut, FaultKind::kTwoWayCut, FaultKind::kClog, FaultKind::kHalfOpen,
+        FaultKind::kPause, FaultKind::kCrash, FaultKind::kRestart, FaultKind::kCommitCrash}) {
+    if (!is_calm_ && random_.Chance(1, 3)) faults.Add(kind);
+  }
+  return faults;
+}
+
+SiteClients::Promises SiteRun::DrawPromises() const {
+  const bool forces = plot_ == SitePlot::kGoesAway || plot_ == SitePlot::kIsLost;
+  return {.pairs_are_whole = is_calm_ && plot_ == SitePlot::kStays && sites_ == 2,
+          .numbers_rise = (is_calm_ || is_strict_) && !forces,
+          // A strict home puts back the last pop of a node that is cut off.
+          .pops_once = is_calm_ && !forces && !(is_strict_ && plot_ == SitePlot::kIsCutOff),
+          .never_refuses = is_calm_ && (plot_ == SitePlot::kStays || plot_ == SitePlot::kIsCutOff),
+          .lost_site = plot_ == SitePlot::kIsLost ? last_ : -1,
+          .may_lose_home = plot_ == SitePlot::kIsLost || (forces && is_strict_)};
+}
+
+void SiteRun::StartSite(int site) {
+  for (int node = site * shape_.nodes; node < (site + 1) * shape_.nodes; ++node) world_.Start(node);
+}
+
+void SiteRun::Work(int64_t us) {
+  const uint64_t gap_us = 2 * kSecond / options_.ops_per_second;
+  for (const int64_t end_us = world_.now_us() + us; world_.now_us() < end_us && IsWell();) {
+    const auto node = static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size())));
+    if (world_.IsUp(node) && home_ >= 0) clients_.Act(node);
+    world_.RunUntil(world_.now_us() + 1 + static_cast<int64_t>(random_.Below(gap_us)));
+  }
+}
+
+// Faults may hold a step up for any time. So they end if it takes long.
+void SiteRun::WorkUntil(const std::string& what, const std::function<bool()>& holds) {
+  const int64_t began_us = world_.now_us();
+  for (; IsWell() && !holds(); Work(100 * kMs)) {
+    const int64_t waited_us = world_.now_us() - began_us;
+    if (waited_us > 30 * kSecond) StopFaults();
+    if (waited_us > 90 * kSecond) failure_ = "in vain: " + what;
+  }
+}
+
+void SiteRun::InsistOn(const std::string& what, const std::function<Order()>& next) {
+  const uint64_t first = last_order_ + 1;
+  int64_t next_us = 0;
+  WorkUntil(what, [&] {
+    if (world_.now_us() >= next_us) {
+      world_.Trace("the operator orders " + what);
+      next_us = world_.now_us() + 2 * kSecond;
+      world_.Submit(0, {++last_order_, next()});
+    }
+    return std::any_of(orders_.lower_bound(first), orders_.end(),
+                       [](const auto& order) { return order.second; });
+  });
+}
+
+void SiteRun::MoveHome(int site) {
+  Insist("HOME " + World::SiteName(site),
+         SitesOperation{
+             SitesOperation::Change::kHome, World::SiteName(site), {}, SiteClients::kHomedDb});
+  home_ = site;
+}
+
+// A strict database takes only the site with the best copy.
+void SiteRun::ForceHome() {
+  InsistOn("HOME with FORCE", [this] {
+    home_ = (home_ + 1) % sites_ % last_;
+    return SitesOperation{
+        SitesOperation::Change::kHome, World::SiteName(home_), {}, SiteClients::kHomedDb, true};
+  });
+}
+
+void SiteRun::SetStrict(bool on) {
+  Insist(on ? "STRICT ON" : "STRICT OFF", StrictOperation{SiteClients::kHomedDb, on, true});
+}
+
+// The first site replaces a node meanwhile.
+void SiteRun::GoAway() {
+  SetCutOff(&world_, last_, true);
+  Insist("AWAY", SitesOperation{.change = SitesOperation::Change::kAway,
+                                .site = World::SiteName(last_),
+                                .force = true});
+  if (home_ == last_) ForceHome();
+  world_.GoForGood(1);
+  if (world_.IsUp(1)) world_.Crash(1, Loss::kNothing);
+  const int spare = world_.size() - 1;
+  world_.StartInPlaceOf(spare, 1);
+  WorkUntil("the replacement", [&] {
+    return world_.IsUp(spare) && world_.node(spare).ready() &&
+           !world_.node(spare).ring().in_motion();
+  });
+  Work(options_.seconds * kSecond / 2);
+  SetCutOff(&world_, last_, false);
+}
+
+void SiteRun::Leave() {
+  if (home_ == last_) MoveHome(0);
+  Insist("REMOVE", SitesOperation{SitesOperation::Change::kRemove, World::SiteName(last_)});
+  WorkUntil("the departure", [this] { return NodesOfSite(world_, last_).empty(); });
+}
+
+void SiteRun::GetLost() {
+  for (const int node : NodesOfSite(world_, last_)) {
+    world_.GoForGood(node);
+    if (world_.IsUp(node)) world_.Crash(node, Loss::kNothing);
+  }
+  // FORCE must not go beyond the lost site.
+  StopFaults();
+  Work(5 * kSecond);
+  SitesOperation order{SitesOperation::Change::kAway, World::SiteName(last_), {}, 0, true};
+  if (home_ == last_) {
+    Insist("AWAY", order);
+    ForceHome();
+  }
+  order.change = SitesOperation::Change::kRemove;
+  Insist("REMOVE", order);
+}
+
+void SiteRun::PlayPlot() {
+  const int64_t quarter_us = options_.seconds * kSecond / 4;
+  Work(quarter_us);
+  switch (plot_) {
+    case SitePlot::kStays:
+      MoveHome((home_ + 1) % sites_);
+      if (!is_calm_) break;
+      SetStrict(!is_strict_);
+      Work(quarter_us);
+      SetStrict(is_strict_);
+      break;
+    case SitePlot::kJoinsLate:
+      StartSite(last_);
+      MoveHome(last_);
+      break;
+    case SitePlot::kIsCutOff:
+      SetCutOff(&world_, last_, true);
+      Work(static_cast<int64_t>(random_.Below(static_cast<uint64_t>(4 * quarter_us))));
+      SetCutOff(&world_, last_, false);
+      break;
+    case SitePlot::kGoesAway:
+      // The lost node must not have the only copy of a write, and FORCE must meet one ring.
+      StopFaults();
+      Work(5 * kSecond);
+      GoAway();
+      break;
+    case SitePlot::kLeaves: Leave(); break;
+    case SitePlot::kIsLost: GetLost(); break;
+  }
+  Work(2 * quarter_us);
+}
+
+void SiteRun::Settle() {
+  StopFaults();
+  home_ = -1;
+  std::optional<std::string> why;
+  const int64_t until_us = world_.now_us() + 90 * kSecond;
+  do {
+    Work(500 * kMs);
+    why = clients_.IsIdle() ? WhySitesDiffer(world_) : "a client has no answer";
+  } while (why && IsWell() && world_.now_us() < until_us);
+  if (why && IsWell()) failure_ = why;
+  for (int site = 0; site < sites_ && IsWell(); ++site) {
+    const std::vector<int> nodes = NodesOfSite(world_, site);
+    if (!nodes.empty()) clients_.ReadAll(nodes.back());
+    WorkUntil("the last reads", [this] { return clients_.IsIdle(); });
+  }
+}
+
+SimulationResult SiteRun::Play() {
+  if (options_.trace) {
+    world_.set_trace([this](const std::string& line) {
+      options_.trace(std::to_string(world_.now_us()) + " " + line);
+    });
+  }
+  world_.Trace("plot " + std::to_string(static_cast<int>(plot_)) + (is_calm_ ? ", calm" : "") +
+               (is_strict_ ? ", strict" : ""));
+  const int first_sites = plot_ == SitePlot::kJoinsLate ? last_ : sites_;
+  for (int site = 0; site < first_sites; ++site) {
+    StartSite(site);
+    WorkUntil("a site's join", [this] { return !WhySitesDiffer(world_); });
+  }
+  MoveHome(static_cast<int>(random_.Below(static_cast<uint64_t>(first_sites))));
+  if (is_strict_) SetStrict(true);
+  nemesis_.Begin();
+  PlayPlot();
+  if (IsWell()) Settle();
+  if (!failure_) failure_ = world_.broken() ? world_.broken() : clients_.failure();
+  return {failure_,        world_.trace_hash(), world_.now_us(),
+          world_.events(), world_.hits(),       clients_.counts()};
+}
+
+}  // namespace
+
+SimulationResult SimulateSites(const SimulationOptions& options) { return SiteRun(options).Play(); }
+
+}  // namespace cartwheel::sim
