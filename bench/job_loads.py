@@ -19,7 +19,9 @@ from run_applications import HERE, PACKAGES  # noqa: E402
 def seconds_of(*command: object, env: dict[str, str]) -> float:
     out = subprocess.check_output([str(word) for word in command], timeout=300, cwd=HERE,
                                   stderr=subprocess.DEVNULL, env=env)
-    return float(json.loads(out.splitlines()[-1])["seconds"])
+    report = json.loads(out.splitlines()[-1])
+    assert not report.get("twice"), f"{report['twice']} jobs have run twice"
+    return float(report["seconds"])
 
 
 def bullmq(ports: list[int], jobs: int, db: int = 1) -> float:

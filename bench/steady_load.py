@@ -31,8 +31,8 @@ def refusals(answers: list[Answer]) -> collections.Counter[str]:
 
 
 @contextlib.contextmanager
-def steady_load(nodes: list[Node], rate: int,
-                request: Callable[[], Command]) -> Iterator[list[Answer]]:
+def steady_load(nodes: list[Node], rate: int, request: Callable[[], Command],
+                db: int = 0) -> Iterator[list[Answer]]:
     """Asks the nodes in turn. After the block, the list has the answer to every request."""
     answers: list[Answer] = []
     owed: dict[Connection, queue.SimpleQueue[float | None]] = {}
@@ -57,7 +57,9 @@ def steady_load(nodes: list[Node], rate: int,
 
     with contextlib.ExitStack() as stack:
         for node in nodes:
-            owed[stack.enter_context(node.connect(PATIENT_SECONDS))] = queue.SimpleQueue()
+            client = stack.enter_context(node.connect(PATIENT_SECONDS))
+            client.call("SELECT", db)
+            owed[client] = queue.SimpleQueue()
         pool = stack.enter_context(ThreadPoolExecutor(1 + len(nodes)))
         stack.callback(is_over.set)
         threads = [pool.submit(send), *(pool.submit(receive, client) for client in owed)]
