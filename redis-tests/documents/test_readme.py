@@ -38,8 +38,8 @@ class OneMachine(PageTest):
         self.make_run()
         self.rewrite_configs()
         self.follow(self.checkout.read("README.md"), least=2)
-        # test_five_nodes.py runs the last section.
-        tutorial = self.checkout.read("docs/tutorial.md").partition("## The paper's ring")[0]
+        # test_sites_page.py and test_five_nodes.py run the last two sections.
+        tutorial = self.checkout.read("docs/tutorial.md").partition("## Two sites")[0]
         self.follow(tutorial, least=20)
 
     def test_strict_databases(self):
