@@ -65,7 +65,7 @@ void Receiver::OnWrites(const NodeStep& step, NodeId from, const SiteWrites& mes
     storing.until_us += IsOffer(write.encoded) ? 2 * TransferUs(Pulls::SizeOf(write.encoded)) : 0;
   });
   std::ranges::sort(storing.slots);
-  storing.slots.erase(std::ranges::unique(storing.slots).begin(), storing.slots.end());
+  storing.slots.erase(std::unique(storing.slots.begin(), storing.slots.end()), storing.slots.end());
 
   // Handoff and anti-entropy take all answers with higher ids.
   request.request = 1 + context_->random.Below((uint64_t{1} << 62) - 1);
