@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/ring/site_changes.h"
+#include "cluster/ring/sites.h"
 #include "cluster/sites/home/operations.h"
 
 namespace cartwheel::sites {
@@ -79,8 +80,11 @@ void HeldAnswers::Hold(const NodeStep& step, Held held) {
   if (held.kind == Held::Kind::kRepair) {
     std::vector<uint32_t> all(context_->ring->partition_count());
     std::iota(all.begin(), all.end(), 0U);
+    // A new site has no writes of its own, and compares with nobody.
+    const Site* const own = SiteNumbered(context_->whole(), context_->site);
+    const bool compares = own != nullptr && own->status != SiteStatus::kJoining;
     for (auto& [number, link] : *links_) {
-      if (link.site.takes_writes() && !link.site.IsSilent()) {
+      if (compares && link.site.takes_writes() && !link.site.IsSilent()) {
         held.demands[number] = link.comparer.Demand(all);
       }
     }

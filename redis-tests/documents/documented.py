@@ -228,7 +228,7 @@ class PageTest(unittest.TestCase):
         # until the new node listens.
         deadline = time.monotonic() + PATIENCE
         status, said = self.shell.run(text)
-        too_early = "is still heard|still runs: use|start the new node"
+        too_early = "is still heard|is not silent|still runs: use|start the new node"
         while re.search(too_early, said) and time.monotonic() < deadline:
             time.sleep(0.1)
             status, said = self.shell.run(text)

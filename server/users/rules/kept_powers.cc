@@ -35,6 +35,7 @@ constexpr SamePower kSamePowers[] = {
     {"dyn.restore-siblings", "-restore"},
     {"dyn.settings", "-config -config|set"},
     {"dyn.siblings", "-get"},
+    {"dyn.sites", "-cluster -cluster|forget -config -config|set"},
     {"dyn.strict", "-config -config|set"},
     {"dyn.upgrade", "-config -config|set"},
 };

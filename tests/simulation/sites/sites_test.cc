@@ -305,8 +305,15 @@ TEST_F(TwoSites, ALeavingSiteHandsOverWhatItsQueueHasDropped) {
   Cut();
   ASSERT_TRUE(ring_.Set(kA, "k", "v"));
   ring_.Run(2 * kAgeMs);
+  world_.set_tamper([](Delivery* delivery) {
+    char& type = delivery->frame[delivery->frame.find('\n', delivery->frame.find('$')) + 1];
+    if (static_cast<uint8_t>(type) == SiteWrites::kType) type = '\xff';
+  });
   SetCutOff(&world_, 1, false);
   ASSERT_TRUE(RunUntil([this] { return Order(kA, {SiteChange::kRemove, "a"}) == "done"; }));
+  ring_.Run(10'000);
+  world_.set_tamper(nullptr);
+  ASSERT_EQ(NodesOfSite(world_, 0).size(), 3U) << "it waits while its writes do not arrive";
   EXPECT_TRUE(Ask(kA, {"incr", "n"}).starts_with("this node's site is leaving"));
   EXPECT_EQ(ring_.Get(kA, "k"), "v");
   ASSERT_TRUE(RunUntil([this] { return NodesOfSite(world_, 0).empty(); }));
