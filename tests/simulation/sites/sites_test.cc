@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/messages/site_messages.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/simulation/world/small_world.h"
