@@ -129,7 +129,7 @@ class Console(unittest.TestCase):
         self.await_text("#verdict", "Site b: silent")
         self.await_text("#site-advice", "mend the link")
         self.picture("sites")
-        self.client.call("DYN.SITES", "REMOVE", "b", "FORCE")
+        wait_until(lambda: self.client.ask("DYN.SITES", "REMOVE", "b", "FORCE") == "OK")
         self.await_text("#verdict", "All is well")
         self.assertNotIn("site", self.text("#page-ring th, #wheel-caption").lower())
 

@@ -141,7 +141,9 @@ class TwoSites(unittest.TestCase):
         file = os.path.join(self.ring.directory, "backup.rdb")
         self.assertEqual(ctl_json(*self.at, "backup", file)["keys"], 100)
         self.assertEqual(ctl_json(*self.at, "restore", file, "--replace")["keys"], 100)
-        run_ctl(*self.at, "sites", "away", "b", "--force", "--yes")
+        # As a removal does, it waits for a longer silence than `status`.
+        away = [CTL, *map(str, self.at), "sites", "away", "b", "--force", "--yes"]
+        wait_until(lambda: subprocess.run(away, capture_output=True).returncode == 0, "AWAY")
         self.assertNotIn("sites away", run_ctl(*self.at, "sites", status=1).stdout)
         run_ctl(*self.at, "join", name(self.fresh_node("a")), "--yes")
         run_ctl(*self.at, "sites", "remove", "b", "--force", "--yes")

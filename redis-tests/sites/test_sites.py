@@ -102,7 +102,7 @@ class TwoSites(unittest.TestCase):
             client.pipeline([("SET", f"{name}:{i}", "v" * 100) for i in range(2000)])
         self.assertGreater(self.ring.nodes[1].status("site-bytes-dropped"), 0)
         self.refuses(self.a, "DYN.SITES AWAY", "DYN.SETTINGS", "R", 3)
-        self.a.call("DYN.SITES", "AWAY", "b", "FORCE")
+        wait_until(lambda: self.a.ask("DYN.SITES", "AWAY", "b", "FORCE") == "OK", "a long silence")
         self.a.call("DYN.SETTINGS", "R", 3)
         self.meet()
         self.shows(b"200", "GET", "count")
@@ -138,7 +138,7 @@ class TwoSites(unittest.TestCase):
 
     def test_a_strict_database_serves_both_sites_and_moves(self):
         self.a.call("DYN.SITES", "HOME", 1, "a")
-        self.b.call("DYN.STRICT", 1, "ON")
+        self.a.call("DYN.STRICT", 1, "ON")
         for client in (self.a, self.b):
             client.call("SELECT", 1)
         large = os.urandom(3 << 20)
@@ -150,7 +150,7 @@ class TwoSites(unittest.TestCase):
         self.a.call("DYN.QUORUM", "SITES", 2)
         self.a.call("RPUSH", "jobs", "job")
         self.assertEqual(self.b.read()[1], [b"jobs", b"job"])
-        self.b.call("DYN.SITES", "REMOVE", "a")
+        self.a.call("DYN.SITES", "REMOVE", "a")
         self.assertEqual([node.wait_end() for node in self.ring.nodes[:3]], [0, 0, 0])
         self.assertEqual(self.b.call("MGET", "n", "large"), [b"50", large])
 
