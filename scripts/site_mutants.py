@@ -17,7 +17,7 @@ SITE_MUTANTS = [
     mutant("only the proposer checks its fences", REAPER,
            "!context || !NeedsNoneOf(request.absent, *context)", "!context",
            "ATombstoneWaitsIfOneNodeHadALinkForLonger"),
-    mutant("each node checks only its own births", "cluster/sites/fences.cc",
+    mutant("a fence checks the births of one member only", "cluster/sites/fences.cc",
            "return fence != births.end() && dots.actor.birth > fence->second;",
            "return fence != births.begin() || dots.actor.birth > fence->second;",
            "ATombstoneWaitsIfOneNodeHadALinkForLonger"),
