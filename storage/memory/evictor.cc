@@ -88,7 +88,7 @@ bool Evictor::HasCandidates() const {
   return settings_.policy.evicts != Evicts::kNothing && census().all > 0;
 }
 
-uint64_t Evictor::ScoreOf(const HeldRecord& record) {
+uint64_t Evictor::ScoreOf(const Position& position, const HeldRecord& record) {
   const uint32_t idle = tick_ - record.use().tick;
   if (record.Is(HeldRecord::kDead) && idle >= kDeadTicks) return UINT64_MAX - UINT32_MAX + idle;
   if (settings_.policy.order == EvictionOrder::kLeastFrequent) {
@@ -98,7 +98,7 @@ uint64_t Evictor::ScoreOf(const HeldRecord& record) {
   }
   if (settings_.policy.order != EvictionOrder::kSoonestExpiry) return idle;
   if (const OpenRecord* const open = record.open()) return ScoreByExpiry(open->object);
-  const auto parsed = ParseRecord(packer_->ImageOf(record, &image_));
+  const auto parsed = ParseRecord(packer_->ImageOf(position, record, &image_));
   Object object;
   return parsed && DecodeOutline(parsed->outline, &object) ? ScoreByExpiry(object) : UINT64_MAX;
 }
@@ -123,7 +123,7 @@ Evictor::Candidate Evictor::Draw() {
     if (!cursor.valid()) cursor = records_->Seek({slot, 0, 0}, slot);
     const HeldRecord& record = cursor.value();
     if (has_others && !MayEvict(record)) continue;
-    if (rank-- == 0) return {cursor.position(), record.use(), ScoreOf(record)};
+    if (rank-- == 0) return {cursor.position(), record.use(), ScoreOf(cursor.position(), record)};
   }
 }
 

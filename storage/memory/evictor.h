@@ -61,7 +61,7 @@ class Evictor {
     return settings_.policy.evicts == Evicts::kAll ? of_clients_ : expiring_;
   }
   uint8_t FrequencyOf(UseNote use) const;
-  uint64_t ScoreOf(const HeldRecord& record);
+  uint64_t ScoreOf(const Position& position, const HeldRecord& record);
   Candidate Draw();
 
   const SlotMap<HeldRecord>* records_;

@@ -6,6 +6,8 @@
 
 #include "base/allocated.h"
 #include "base/coding.h"
+#include "storage/cell.h"
+#include "storage/memory/packed_elements.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -19,6 +21,29 @@ constexpr int kRecordFlagBits = 2;
 constexpr size_t kMostNodes = 64;
 // Between the actor and the sibling's counter: no cloud, one sibling, of the first actor.
 constexpr std::string_view kOneSibling{"\0\1\0", 3};
+// The same before the elements of a collection: no cloud, and no sibling.
+constexpr std::string_view kNoSibling{"\0\0", 2};
+constexpr int kDistanceBits = 48;  // 24 days each way
+
+uint64_t HashOfLone(const Position& position, const Dot& dot) {
+  Cell cell;
+  cell.Replace(dot, 0, 0, nullptr);
+  return cell.VersionHash(position);
+}
+
+// Extends the sign of the lowest kDistanceBits.
+uint64_t Widened(uint64_t distance) {
+  constexpr int kSpare = 64 - kDistanceBits;
+  return static_cast<uint64_t>(static_cast<int64_t>(distance << kSpare) >> kSpare);
+}
+
+// The object up to its first entry's counter.
+void WriteLoneActor(const Dot& dot, Writer* out) {
+  out->Byte(1);
+  out->Fixed64(dot.actor.node);
+  out->Fixed64(dot.actor.birth);
+  out->Varint(dot.counter);
+}
 
 std::string_view PayloadOf(const char* block) {
   const char* at = block + kLengthAt;
@@ -112,38 +137,120 @@ void HeldRecord::set_use(UseNote use) {
   block_.get()[kFrequencyAt] = static_cast<char>(use.frequency);
 }
 
-HeldRecord RecordPacker::Pack(std::string_view image) {
-  return TryPack(image) ? HeldRecord(packed_, HeldRecord::kPacked) : HeldRecord(image);
+HeldRecord RecordPacker::Pack(const Position& position, std::string_view image) {
+  const uint8_t form = TryPack(position, image);
+  return form != 0 ? HeldRecord(packed_, form) : HeldRecord(image);
 }
 
-bool RecordPacker::TryPack(std::string_view image) {
-  if (image.size() > kMostBytes) return false;
+uint8_t RecordPacker::TryPack(const Position& position, std::string_view image) {
+  if (image.size() > kMostBytes) return 0;
   const auto record = ReadIntact(image);
-  if (!record) return false;
+  if (!record) return 0;
   Reader object(record->object);
-  if (object.Byte() != 1) return false;
+  if (object.Byte() != 1) return 0;
   const uint64_t node = object.Fixed64();
   const uint64_t birth = object.Fixed64();
   const uint64_t counter = object.Varint();
-  if (object.Raw(kOneSibling.size()) != kOneSibling || object.Varint() != counter) return false;
-  if (!object.ok() || (record->mark != 0 && record->mark != birth)) return false;
+  const bool has_elements = object.rest().starts_with(kNoSibling);
+  if (has_elements) {
+    object.Raw(kNoSibling.size());
+  } else if (object.Raw(kOneSibling.size()) != kOneSibling || object.Varint() != counter) {
+    return 0;
+  }
+  if (!object.ok() || (record->mark != 0 && record->mark != birth)) return 0;
   const auto index = static_cast<size_t>(std::ranges::find(nodes_, node) - nodes_.begin());
-  if (index == kMostNodes) return false;
+  if (index == kMostNodes) return 0;
   if (index == nodes_.size()) nodes_.push_back(node);
 
   packed_.clear();
+  if (!has_elements &&
+      TryPackLone(position, *record, {{node, birth}, counter}, index, object.rest())) {
+    return HeldRecord::kPacked | HeldRecord::kLone;
+  }
   PutFixed64(&packed_, record->version_hash);
   packed_.push_back(static_cast<char>(index << kRecordFlagBits | record->flags()));
   PutFixed64(&packed_, birth);
   PutVarint(&packed_, counter);
   PutVarint(&packed_, record->db);
   PutBytes(&packed_, record->key);
-  packed_.append(object.rest());
+  if (!has_elements) {
+    packed_.append(object.rest());
+    return HeldRecord::kPacked;
+  }
+  const bool fits = PackElements(object.rest(), {node, birth}, &packed_);
+  return fits ? HeldRecord::kPacked | HeldRecord::kPackedElements : 0;
+}
+
+[[gnu::flatten]] bool RecordPacker::TryPackLone(const Position& position, const RecordView& record,
+                                                const Dot& dot, size_t node,
+                                                std::string_view sibling) {
+  Reader in(sibling);
+  const uint64_t time = in.Fixed64();
+  const uint64_t operation = in.Fixed64();
+  const uint64_t expires_at_ms = in.Varint();
+  if (in.Byte() != static_cast<uint8_t>(Kind::kValue) || !record.has_value) return false;
+  const std::string_view value = in.Bytes();
+  const uint64_t distance = dot.actor.birth - time;
+  if (!in.done() || Widened(distance) != distance) return false;
+  if (record.version_hash != HashOfLone(position, dot)) return false;
+
+  const bool has_bracket = record.db != 0 || expires_at_ms != 0;
+  const uint64_t flags = (record.flags() & kRecordHasMark) | (has_bracket ? kRecordHasValue : 0);
+  Writer out(&packed_);
+  out.Byte(static_cast<uint8_t>(node << kRecordFlagBits | flags));
+  out.Raw({reinterpret_cast<const char*>(&distance), kDistanceBits / 8});
+  out.Varint(dot.counter);
+  if (has_bracket) {
+    out.Varint(record.db);
+    out.Varint(expires_at_ms);
+  }
+  out.Bytes(record.key);
+  out.Fixed64(time);
+  out.Fixed64(operation);
+  out.Raw(value);
   return true;
 }
 
-std::string_view RecordPacker::ImageOf(const HeldRecord& record, std::string* buffer) const {
+[[gnu::flatten]] void RecordPacker::UnpackLone(const Position& position, std::string_view bytes,
+                                               std::string* buffer) const {
+  Reader in(bytes);
+  const uint8_t node = in.Byte();
+  const uint64_t distance = Widened(GetFixed64(in.Raw(kDistanceBits / 8).data()));
+  const uint64_t counter = in.Varint();
+  const bool has_bracket = (node & kRecordHasValue) != 0;
+  RecordView head;
+  head.db = has_bracket ? static_cast<uint32_t>(in.Varint()) : 0;
+  const uint64_t expires_at_ms = has_bracket ? in.Varint() : 0;
+  head.key = in.Bytes();
+  const uint64_t time = in.Fixed64();
+  const Dot dot{{nodes_[node >> kRecordFlagBits], time + distance}, counter};
+  head.version_hash = HashOfLone(position, dot);
+  head.mark = (node & kRecordHasMark) != 0 ? dot.actor.birth : 0;
+  head.has_value = true;
+
+  BeginRecord(head, 0, buffer);
+  {
+    Writer out(buffer);
+    WriteLoneActor(dot, &out);
+    out.Raw(kOneSibling);
+    out.Varint(counter);
+    out.Fixed64(time);
+    out.Fixed64(in.Fixed64());
+    out.Varint(expires_at_ms);
+    out.Byte(static_cast<uint8_t>(Kind::kValue));
+    out.Bytes(in.rest());
+  }
+  EndRecord(0, buffer->size(), head.version_hash, buffer);
+}
+
+std::string_view RecordPacker::ImageOf(const Position& position, const HeldRecord& record,
+                                       std::string* buffer) const {
   if (!record.Is(HeldRecord::kPacked)) return record.bytes();
+  buffer->clear();
+  if (record.Is(HeldRecord::kLone)) {
+    UnpackLone(position, record.bytes(), buffer);
+    return *buffer;
+  }
   Reader packed(record.bytes());
   RecordView head;
   head.version_hash = packed.Fixed64();
@@ -155,15 +262,19 @@ std::string_view RecordPacker::ImageOf(const HeldRecord& record, std::string* bu
   head.db = static_cast<uint32_t>(packed.Varint());
   head.key = packed.Bytes();
 
-  buffer->clear();
   BeginRecord(head, 0, buffer);
-  buffer->push_back(1);
-  PutFixed64(buffer, nodes_[node >> kRecordFlagBits]);
-  PutFixed64(buffer, birth);
-  PutVarint(buffer, counter);
-  buffer->append(kOneSibling);
-  PutVarint(buffer, counter);
-  buffer->append(packed.rest());
+  const Dot dot{{nodes_[node >> kRecordFlagBits], birth}, counter};
+  const bool has_elements = record.Is(HeldRecord::kPackedElements);
+  {
+    Writer out(buffer);
+    WriteLoneActor(dot, &out);
+    out.Raw(has_elements ? kNoSibling : kOneSibling);
+    if (!has_elements) {
+      out.Varint(counter);
+      out.Raw(packed.rest());
+    }
+  }
+  if (has_elements) UnpackElements(packed.rest(), dot.actor, buffer);
   EndRecord(0, buffer->size(), head.version_hash, buffer);
   return *buffer;
 }

@@ -1,12 +1,20 @@
 // HeldRecord: one record in the memory engine, with a note of its use, in one heap block. Most
-// records have one sibling of one actor. RecordPacker leaves out their repeated fields. One thread.
+// records have one actor, and one sibling or some elements. RecordPacker leaves out their repeated
+// fields. One thread.
 //
-//   block  := used:fixed32 frequency:byte flags:byte length:varint (record | packed | pointer)
+//   block  := used:fixed32 frequency:byte flags:byte length:varint
+//             (record | packed | lone | pointer)
 //   packed := version_hash:fixed64 node:byte birth:fixed64 counter:varint db:varint key:bytes rest
+//   lone   := node:byte birth:6 counter:varint [db:varint expires_at_ms:varint] key:bytes
+//             time:fixed64 operation:fixed64 value
 //
 // `node` is an index into the packer's list (six bits), and the record's flags (two bits). `rest`
-// is the object from the sibling's time on. `pointer` owns the Bytes of a large record, or the
-// OpenRecord of a large collection.
+// is the object from the sibling's time on, or its elements (storage/memory/packed_elements.h).
+// `pointer` owns the Bytes of a large record, or the OpenRecord of a large collection.
+//
+// `lone` is a value that is no counter and no copy. Its version hash follows from its position and
+// its dot. Its birth is a signed distance from its time. In `node`, the flag of a value says
+// whether the bracket is there.
 #pragma once
 
 #include <cstdint>
@@ -34,8 +42,10 @@ class HeldRecord {
     kAdopted = 2,   // the block holds a pointer to Bytes
     kOfClient = 4,  // neither a hint nor a script
     kExpires = 8,
-    kDead = 16,  // it holds no value
-    kOpen = 32,  // the block holds a pointer to an OpenRecord
+    kDead = 16,            // it holds no value
+    kOpen = 32,            // the block holds a pointer to an OpenRecord
+    kPackedElements = 64,  // beside kPacked
+    kLone = 128,           // beside kPacked
   };
 
   explicit HeldRecord(std::string_view bytes, uint8_t flags = 0);
@@ -71,14 +81,19 @@ class RecordPacker {
   // Each read unpacks a copy, so larger records stay as they are.
   static constexpr size_t kMostBytes = 1024;
 
-  HeldRecord Pack(std::string_view image);
+  HeldRecord Pack(const Position& position, std::string_view image);
   // Returns the image that Pack was given. A packed record is unpacked into `buffer`. An open
   // record has no image, and gives an empty view.
-  std::string_view ImageOf(const HeldRecord& record, std::string* buffer) const;
+  std::string_view ImageOf(const Position& position, const HeldRecord& record,
+                           std::string* buffer) const;
 
  private:
-  // Fills packed_. Returns false if the record has another shape.
-  bool TryPack(std::string_view image);
+  // Fills packed_, and returns the flags of its form. Returns 0 if the record has another shape.
+  uint8_t TryPack(const Position& position, std::string_view image);
+  // `sibling` is its encoding from the time on, and `node` the index of the dot's node.
+  bool TryPackLone(const Position& position, const RecordView& record, const Dot& dot, size_t node,
+                   std::string_view sibling);
+  void UnpackLone(const Position& position, std::string_view bytes, std::string* buffer) const;
 
   std::vector<uint64_t> nodes_;
   std::string packed_;

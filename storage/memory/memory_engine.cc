@@ -36,7 +36,7 @@ Result<std::optional<Found>> MemoryEngine::Get(const Position& position) {
   if (!record->Is(HeldRecord::kPacked)) return Found{.image = record->bytes(), .sequence = 0};
   if (memo_->image.empty()) {
     if (unpacked_used_ == unpacked_.size()) unpacked_.emplace_back();
-    memo_->image = packer_.ImageOf(*record, &unpacked_[unpacked_used_++]);
+    memo_->image = packer_.ImageOf(position, *record, &unpacked_[unpacked_used_++]);
   }
   return Found{.image = memo_->image, .sequence = 0};
 }
@@ -119,7 +119,7 @@ DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record
   if (open != nullptr) encoded_.erase(position);
   std::string buffer;
   const std::string_view known = std::exchange(memo_->image, {});
-  const std::string_view image = known.empty() ? packer_.ImageOf(record, &buffer) : known;
+  const std::string_view image = known.empty() ? packer_.ImageOf(position, record, &buffer) : known;
   const RecordHead old = open != nullptr ? open->head() : HeadOf(image);
   leaves_.Replace(position, old, next);
   const size_t held = record.held();
@@ -184,7 +184,7 @@ Result<void> MemoryEngine::Scan(const Position& first, const Position& last,
   for (auto cursor = records_.Seek(first, last.slot); cursor.valid(); cursor.Next()) {
     const Position position = cursor.position();
     if (position > last) break;
-    ScannedRecord met(packer_.ImageOf(cursor.value(), &buffer), cursor.value().open());
+    ScannedRecord met(packer_.ImageOf(position, cursor.value(), &buffer), cursor.value().open());
     if (!visit(position, met)) break;
   }
   return {};

@@ -41,7 +41,7 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   }
   uint64_t PutWithDue(const Position& position, std::string_view image,
                       const DueTimes& due) override {
-    return Store(position, HeadOf(image), due, packer_.Pack(image));
+    return Store(position, HeadOf(image), due, packer_.Pack(position, image));
   }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override {
     const Bytes& image = draft.Finish();

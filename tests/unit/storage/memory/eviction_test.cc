@@ -20,18 +20,23 @@ TEST(RecordPacker, GivesBackEveryImageAsItCame) {
   RecordPacker packer;
   std::string buffer;
   for (uint64_t node = 1; node < 100; ++node) {
-    Object object = ValueOfNode(node, node * 3);
+    Object object = ValueOfNode(node, node * 3, node % 3 == 0 ? 12345 : 0);
+    // The birth is 7, so some times are too far from it for the shortest form.
+    object.siblings[0].time = uint64_t{1} << node % 60;
     if (node % 7 == 0) MergeInto(&object, ValueOfNode(node + 1, 1));
+    const Position position{1, node, 2};
     for (const uint64_t mark : {0, 7, 8}) {
-      const std::string image = EncodeRecord({}, 300, "key", object, mark);
-      EXPECT_EQ(packer.ImageOf(packer.Pack(image), &buffer), image);
+      const std::string image = EncodeRecord(position, node % 2 * 300, "key", object, mark);
+      for (const Position& place : {position, HintPosition(1, position)}) {
+        EXPECT_EQ(packer.ImageOf(place, packer.Pack(place, image), &buffer), image);
+      }
     }
   }
 }
 
-TEST(RecordPacker, NeedsFortyBytesBesideAShortKeyAndValue) {
+TEST(RecordPacker, NeedsTwentyFiveBytesBesideAShortKeyAndValue) {
   const std::string image = EncodeRecord({}, 0, std::string(16, 'k'), ValueOfNode(1, 16), 7);
-  EXPECT_LE(RecordPacker().Pack(image).bytes().size(), 16U + 16 + 40);
+  EXPECT_LE(RecordPacker().Pack({}, image).bytes().size(), 16U + 16 + 25);
 }
 
 class Eviction : public testing::Test {
