@@ -13,6 +13,9 @@ namespace cartwheel {
 
 class Compressor {
  public:
+  // Whether the bytes begin as those of Compress do.
+  static bool IsFrame(std::string_view bytes) { return bytes.starts_with("\x28\xb5\x2f\xfd"); }
+
   // The view lasts until the next call.
   std::string_view Compress(std::string_view bytes);
   // Returns false if the bytes are malformed, or stand for more than `most_bytes`.

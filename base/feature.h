@@ -41,6 +41,7 @@ enum class Feature : uint32_t {
   kOrigins = 2,             // copies of a value name their origin, and resets cut increments
   kSites = 2,               // a ring may have several sites
   kForkedStreams = 2,       // a stream's head notes that two sides have written it
+  kCompression = 2,         // the tree has layout 4, and may hold compressed records and pages
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

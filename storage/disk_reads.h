@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -55,6 +56,8 @@ class DiskReads {
 
   // Reads these bytes of an image now. Returns false if the disk cannot give them.
   virtual bool Fetch(std::string_view bytes) const = 0;
+  // For a compressed record that a scan has shown. Returns false if it is damaged.
+  virtual bool Expand(std::string_view /*stored*/, std::string* /*image*/) const { return false; }
   // Does a few milliseconds of the work that Get would do for a large value. Returns true when none
   // is left.
   virtual bool Prepare(const Position& position) = 0;

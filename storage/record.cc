@@ -13,7 +13,7 @@ constexpr size_t kChecksumAt = 1 + 8;
 constexpr size_t kHeadBytes = kRecordFlagsAt;
 constexpr size_t kPieceBytes = 1 << 20;
 constexpr uint8_t kKnownFlags =
-    kRecordHasMark | kRecordHasValue | kRecordHasOutline | kRecordIsPaged;
+    kRecordHasMark | kRecordHasValue | kRecordHasOutline | kRecordIsPaged | kRecordIsCompressed;
 
 uint32_t ChecksumOf(std::string_view bytes, uint64_t seed) {
   return static_cast<uint32_t>(Hash64(bytes, seed));
@@ -30,6 +30,8 @@ size_t StringBytes(const Object& object) {
   return bytes;
 }
 
+}  // namespace
+
 std::string OutlineOf(const Object& object) {
   Object outline = WithoutBytes(object);
   for (size_t i = 0; i < object.siblings.size(); ++i) {
@@ -39,8 +41,6 @@ std::string OutlineOf(const Object& object) {
   EncodeObject(outline, &bytes);
   return bytes;
 }
-
-}  // namespace
 
 // The last piece takes all that is left.
 std::string_view RecordView::Piece(size_t index) const {
@@ -71,6 +71,19 @@ void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, cons
     image->append(encoded);
   }
   EndRecord(begin, image->size(), version_hash, image);
+}
+
+void AppendRecordOfBytes(const RecordView& head, uint8_t form, std::string_view outline,
+                         std::string_view object, std::string* image) {
+  const size_t begin = image->size();
+  BeginRecord(head, outline.empty() ? form : form | kRecordHasOutline, image);
+  if (!outline.empty()) {
+    PutBytes(image, outline);
+    PutVarint(image, sizeof(uint32_t));
+    PutFixed32(image, ChecksumOf(object, head.version_hash));
+  }
+  image->append(object);
+  EndRecord(begin, image->size() - (outline.empty() ? 0 : object.size()), head.version_hash, image);
 }
 
 bool NeedsPieces(const Object& object) {
@@ -159,6 +172,11 @@ Result<RecordView> ParseRecord(std::string_view image) {
 
 bool HasOutline(std::string_view image) {
   return image.size() > kHeadBytes && (image[kHeadBytes] & kRecordHasOutline) != 0;
+}
+
+size_t PlainBytesOf(std::string_view compressed) {
+  const auto record = ParseRecord(compressed);
+  return record ? std::min<uint64_t>(Reader(record->object).Varint(), kLargeObjectBytes) : 0;
 }
 
 std::optional<RecordView> ReadOutline(std::string_view image) {

@@ -32,7 +32,8 @@ inline constexpr size_t kRecordFlagsAt = 13;
 inline constexpr uint8_t kRecordHasMark = 1;
 inline constexpr uint8_t kRecordHasValue = 2;
 inline constexpr uint8_t kRecordHasOutline = 4;
-inline constexpr uint8_t kRecordIsPaged = 8;  // storage/collection/paged_record.h
+inline constexpr uint8_t kRecordIsPaged = 8;        // storage/collection/paged_record.h
+inline constexpr uint8_t kRecordIsCompressed = 16;  // storage/lmdb/tree/tree_compression.h
 // A key's strings count as large from this total size on.
 inline constexpr size_t kLargeObjectBytes = 64 << 10;
 
@@ -72,6 +73,12 @@ void BeginRecord(const RecordView& head, uint8_t form, std::string* image);
 // The record starts at `begin`, and its checksum covers it up to `end`.
 void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* image);
 
+// A record of any bytes, as one piece. It has an outline unless `outline` is empty.
+void AppendRecordOfBytes(const RecordView& head, uint8_t form, std::string_view outline,
+                         std::string_view object, std::string* image);
+
+// Encodes the object without its strings.
+std::string OutlineOf(const Object& object);
 // Whether the object's record has an outline and pieces.
 bool NeedsPieces(const Object& object);
 
@@ -109,11 +116,16 @@ class RecordDraft {
 // checksum.
 Result<RecordView> ParseRecord(std::string_view image);
 
-// These two look only at the flags.
+// These three look only at the flags.
 bool HasOutline(std::string_view image);
 inline bool IsPaged(std::string_view image) {
   return image.size() > kRecordFlagsAt && (image[kRecordFlagsAt] & kRecordIsPaged) != 0;
 }
+inline bool IsCompressed(std::string_view image) {
+  return image.size() > kRecordFlagsAt && (image[kRecordFlagsAt] & kRecordIsCompressed) != 0;
+}
+// The length that a compressed record claims to have when it is expanded.
+size_t PlainBytesOf(std::string_view compressed);
 // Returns the record if it is intact apart from its pieces. The caller may use `outline`, but not
 // `object`.
 std::optional<RecordView> ReadOutline(std::string_view image);

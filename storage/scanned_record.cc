@@ -30,8 +30,13 @@ Result<std::string_view> ScannedRecord::Image() {
     return encoded_;
   }
   if (!Fetch(image_)) return Error(ErrorCode::kIo, "the disk cannot give the record");
-  if (!RecordIntact(image_)) return Error(ErrorCode::kDamaged, "the record is damaged");
-  return image_;
+  if (!IsCompressed(image_)) {
+    if (RecordIntact(image_)) return image_;
+  } else if (!encoded_.empty() || (disk_ != nullptr && disk_->Expand(image_, &encoded_))) {
+    return encoded_;
+  }
+  encoded_.clear();
+  return Error(ErrorCode::kDamaged, "the record is damaged");
 }
 
 }  // namespace cartwheel

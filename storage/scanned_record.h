@@ -18,7 +18,8 @@ namespace cartwheel {
 class ScannedRecord {
  public:
   // `open` is the same record, or nullptr. If the engine holds only that form, `image` is empty.
-  // With `disk`, the pieces of a large image may not be in memory yet.
+  // With `disk`, the pieces of a large image may not be in memory yet, and an image with an
+  // outline may be compressed.
   explicit ScannedRecord(std::string_view image, const OpenRecord* open = nullptr,
                          const DiskReads* disk = nullptr)
       : image_(image), open_(open), disk_(disk) {}
@@ -35,6 +36,7 @@ class ScannedRecord {
   // --- these check nothing, and cost little
   // About the size of the image.
   size_t ByteSize() const {
+    if (IsCompressed(image_)) return PlainBytesOf(image_);
     return has_image() ? image_.size() : cartwheel::ByteSize(open_->object);
   }
   // The record's share of the leaf sums.

@@ -27,12 +27,14 @@ Result<void> Node::CheckControl(std::string_view control) {
   return DecodeMembershipImage(image->membership).map([](const MembershipImage&) {});
 }
 
+Result<ClusterState> Node::StoredState(std::string_view control) {
+  return DecodeControlImage(control, kThisRelease)
+      .and_then([](const ControlImage& image) { return DecodeMembershipImage(image.membership); })
+      .and_then([](const MembershipImage& image) { return DecodeState(image.state); });
+}
+
 std::string Node::StoredHost(std::string_view control, NodeId id) {
-  const Result<ClusterState> state =
-      DecodeControlImage(control, kThisRelease)
-          .and_then(
-              [](const ControlImage& image) { return DecodeMembershipImage(image.membership); })
-          .and_then([](const MembershipImage& image) { return DecodeState(image.state); });
+  const Result<ClusterState> state = StoredState(control);
   const Member* const member = state ? state->Find(id) : nullptr;
   return member != nullptr ? member->host : "";
 }

@@ -65,6 +65,8 @@ class Node {
   static Result<void> CheckControl(std::string_view control);
   // The host of that member in the image. Empty if it has none.
   static std::string StoredHost(std::string_view control, NodeId id);
+  // An error if the image has no cluster state.
+  static Result<ClusterState> StoredState(std::string_view control);
 
   // One input each: a client's operation, a peer's message, the time, news of a link.
   void Step(const Now& now, ClientOp&& op, Effects* effects);

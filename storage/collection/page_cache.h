@@ -33,7 +33,7 @@ namespace cartwheel {
 // The engine's side of the cache.
 class PageSource {
  public:
-  // Nothing if the page is damaged or missing. Valid until the turn ends.
+  // Nothing if the page is damaged or missing. Valid until the next call of this source.
   virtual std::optional<std::string_view> ReadPage(const Position& position, uint64_t page) = 0;
   virtual bool IsPageCold(const Position& position, uint64_t page) = 0;
   // Checks about a megabyte of the pages from *page to before `end`, and moves *page past them.

@@ -7,6 +7,7 @@
 
 #include "base/prefetch.h"
 #include "storage/collection/paged_record.h"
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -81,6 +82,12 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
     memo_ = Memo{position, HeadOf(image), image, damaged, true};
     return Found{image, 0, damaged, true};
   }
+  if (IsCompressed(image)) {
+    const std::optional<std::string_view> plain = Expand(position, image);
+    memo_ = Memo{position, HeadOf(image), plain.value_or(image), !plain};
+    if (!plain) damaged_at_ = position;
+    return Found{memo_->image, 0, !plain};
+  }
   // The tree does not change within a turn, so a record's checksum is verified only once.
   const bool known = memo_.has_value() && memo_->position == position && !memo_->unread;
   const bool damaged = known ? memo_->damaged : stored->has_value() && !RecordIntact(image);
@@ -89,6 +96,18 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
   if (!stored->has_value()) return std::nullopt;
   if (!damaged) recent_.Add(position, image);
   return Found{image, 0, damaged};
+}
+
+std::optional<std::string_view> Layers::Expand(const Position& position, std::string_view stored) {
+  static_assert(kMostCompressedBytes <= RecentReads::kMostExpandedBytes);
+  // A step reads its key several times.
+  if (!expanded_.empty() && expanded_.back().first == position) return expanded_.back().second;
+  std::string image;
+  if (!ExpandRecord(stored, &image)) return std::nullopt;
+  recent_.Add(position, image, RecentReads::kMostExpandedBytes);
+  const std::string_view copy = recent_.Find(position);
+  if (!copy.empty()) return copy;
+  return expanded_.emplace_back(position, std::move(image)).second;
 }
 
 Result<std::optional<Found>> Layers::ShowOpen(const Position& position, bool peek) {
@@ -218,6 +237,8 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, const
     active_->Set(position, std::move(adopted), sequence);
   }
   memo_.reset();
+  // A replay writes all its records in one turn.
+  if (!expanded_.empty() && expanded_.back().first == position) expanded_.pop_back();
   return damaged;
 }
 
@@ -250,6 +271,7 @@ void Layers::EndTurn() {
   memo_.reset();
   tree_->EndTurn();
   recent_.EndTurn();
+  if (!expanded_.empty()) expanded_.clear();
   if (!reads_.empty()) reads_.Trim();
 }
 
@@ -318,7 +340,9 @@ Result<void> Layers::ScanImages(const Position& first, const Position& last,
 
 Result<void> Layers::Scan(const Position& first, const Position& last,
                           const StorageEngine::Visitor& visit, const DiskReads* disk) const {
-  return ScanImages(first, last, [&](const Position& position, std::string_view image) {
+  std::string room;
+  return ScanImages(first, last, [&](const Position& position, std::string_view stored) {
+    const std::string_view image = WithOutline(stored, &room);
     const bool is_only_open =
         FindAhead(position) != nullptr ||
         (IsPaged(image) && OpenPagedImage(position, image, SequenceOf(position)));

@@ -5,9 +5,11 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -134,6 +136,8 @@ class Layers {
   // peek at a large image in the tree, memo_ stays empty unless the image has an outline.
   Result<std::optional<Found>> Locate(const Position& position, Source source, bool peek = false);
   [[gnu::noinline]] Result<std::optional<Found>> LocateStored(const Position& position, bool peek);
+  // Returns nothing if the record is damaged.
+  std::optional<std::string_view> Expand(const Position& position, std::string_view stored);
   [[gnu::noinline]] Result<std::optional<Found>> FindPaged(const Position& position, bool peek);
   [[gnu::noinline]] Result<std::optional<Found>> ShowOpen(const Position& position, bool peek);
   // Opens the paged record, unless it is open. Returns false if the image is damaged.
@@ -152,6 +156,8 @@ class Layers {
   DueTimes new_due_;
   RecentReads recent_;
   LargeReads reads_;
+  // The records of the tree that this turn has expanded, and for which recent_ had no room.
+  std::deque<std::pair<Position, std::string>> expanded_;
   LeafTable leaves_;
   ExpiryCounts expiring_;
   bool began_indexed_ = false;  // so expiring_ has always covered all records

@@ -10,6 +10,7 @@
 #include "storage/collection/paged_record.h"
 #include "storage/lmdb/log/logged_changes.h"
 #include "storage/lmdb/tree/paced_writes.h"
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -35,6 +36,11 @@ std::chrono::microseconds DelayFor(double done, double used,
   const auto remaining = std::chrono::duration<double>(now - checkpoint_began) * (1 - done) / done;
   const auto delay = remaining * used - (now - turn_began);
   return std::min(std::chrono::duration_cast<std::chrono::microseconds>(delay), kLongestDelay);
+}
+
+uint64_t LayoutOfLevel(uint32_t level) {
+  if (Has(level, Feature::kCompression)) return kTreeLayout;
+  return Has(level, Feature::kPages) ? kLevel1TreeLayout : kLevel0TreeLayout;
 }
 
 }  // namespace
@@ -72,6 +78,10 @@ Result<std::optional<Found>> LmdbEngine::Peek(const Position& position) {
 bool LmdbEngine::Fetch(std::string_view bytes) const {
   if (RecordDraft* const draft = DraftOf(bytes)) draft->FillThrough(bytes);
   return Tree::Fetch(bytes);
+}
+
+bool LmdbEngine::Expand(std::string_view stored, std::string* image) const {
+  return ExpandRecord(stored, image);
 }
 
 bool LmdbEngine::Prepare(const Position& position) {
@@ -192,10 +202,10 @@ Result<void> LmdbEngine::Flush() {
 }
 
 Result<void> LmdbEngine::SetLevel(uint32_t level) {
-  const uint64_t layout = Has(level, Feature::kPages) ? kTreeLayout : kLevel0TreeLayout;
-  if (layout == layout_) return {};
+  const uint64_t layout = LayoutOfLevel(level);
+  if (layout == tree_->layout()) return {};
   layers_.EndTurn();
-  if (layout < layout_ && layers_.records() == 0) {
+  if (layout < tree_->layout() && layers_.records() == 0) {
     if (auto done = CheckpointNow(); !done) return done;
   }
   checkpointer_->StartLayout(layout);
@@ -203,7 +213,6 @@ Result<void> LmdbEngine::SetLevel(uint32_t level) {
     if (auto done = Failure(); !done) return done;
     if (auto done = ServeCheckpointer(); !done) return done;
   }
-  layout_ = layout;
   return {};
 }
 

@@ -37,6 +37,7 @@ struct LmdbOptions {
   std::string dir;  // made when missing (its parent must exist); locked while the engine lives
   FsyncPolicy fsync = FsyncPolicy::kEverySecond;
   bool recover = false;                    // skip damaged records instead of refusing
+  bool compression = false;                // by checkpoints, if the layout allows it
   std::function<void()> wake = [] {};      // from helper threads
   uint64_t buffer_bytes = 32 << 20;        // really held, each of two buffers
   uint64_t buffer_growth = 2;              // on a roomy disk a buffer takes so many times that size
@@ -76,6 +77,8 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
 
   // Replaces options.max_cache_bytes. The caches begin to shrink at the next Flush.
   void BoundCaches(uint64_t max_bytes);
+  // Replaces options.compression.
+  void SetCompression(bool compresses) { tree_->SetCompression(compresses); }
 
   // Gives the tree the layout of the control image's level, durably. Between turns only. The
   // release of level 0 replays the log before it reads that image, and would drop the changes that
@@ -157,6 +160,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   uint64_t ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose) override;
   bool HasRead(uint64_t ticket) override { return readers_->HasRead(ticket); }
   bool Fetch(std::string_view bytes) const override;
+  bool Expand(std::string_view stored, std::string* image) const override;
   bool Prepare(const Position& position) override;
   std::vector<uint64_t> TakeEndedReads() override { return readers_->TakeEnded(); }
 
@@ -252,7 +256,6 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   uint64_t written_ = 0;          // in the log file
   uint64_t checkpointed_ = 0;     // in the tree
   uint64_t frozen_last_ = 0;      // the frozen buffer's last sequence
-  uint64_t layout_ = 0;           // on the disk
   uint64_t swept_flushes_ = 0;
   uint64_t frozen_flushes_ = 0;    // swept_flushes_ at the last checkpoint
   std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark

@@ -62,7 +62,7 @@ Result<void> LmdbEngine::Start() {
   auto tree = Tree::Open(options_.dir + "/" + kTreeName, options_.map_bytes);
   if (!tree) return tl::unexpected(tree.error());
   tree_ = std::move(*tree);
-  layout_ = tree_->layout();
+  tree_->SetCompression(options_.compression);
   swept_flushes_ = tree_->swept_flushes();
   if (auto done = layers_.Load(tree_.get()); !done) return done;
   const auto mark = tree_->LoadMark();

@@ -42,12 +42,12 @@ std::string_view RecentReads::Find(const Position& position) const {
   return {copy + kCopyHeadBytes, length};
 }
 
-void RecentReads::Add(const Position& position, std::string_view image) {
+void RecentReads::Add(const Position& position, std::string_view image, size_t most) {
   const size_t bytes = kCopyHeadBytes + image.size();
-  if (image.size() > kMostImageBytes || head_ + bytes > turn_head_ + TurnBytes()) return;
+  if (image.size() > most || head_ + bytes > turn_head_ + TurnBytes()) return;
   if (ring_ == nullptr) {
     // A copy at the ring's end runs on behind it. calloc's pages take memory once they are written.
-    const size_t room = ring_bytes_ + kCopyHeadBytes + kMostImageBytes;
+    const size_t room = ring_bytes_ + kCopyHeadBytes + kMostExpandedBytes;
     ring_.reset(static_cast<char*>(std::malloc(room)));
     buckets_.reset(static_cast<Bucket*>(std::calloc(CountBuckets(), sizeof(Bucket))));
     CHECK(ring_ != nullptr && buckets_ != nullptr);
@@ -68,7 +68,7 @@ bool RecentReads::Renew(const Position& position) {
   const std::string_view image = Find(position);
   if (image.empty()) return false;
   const auto offset = static_cast<uint64_t>(image.data() - kCopyHeadBytes - ring_.get());
-  if (((head_ - offset) & (ring_bytes_ - 1)) > ring_bytes_ / 2) Add(position, image);
+  if (((head_ - offset) & (ring_bytes_ - 1)) > ring_bytes_ / 2) Add(position, image, image.size());
   return true;
 }
 

@@ -22,7 +22,9 @@ namespace cartwheel {
 
 class RecentReads {
  public:
+  // The tree gives a larger image nearly as fast, unless it has to expand it.
   static constexpr size_t kMostImageBytes = 2048;
+  static constexpr size_t kMostExpandedBytes = UINT16_MAX;
 
   // `bytes` is a power of two, and at least 256 KiB. The index takes an eighth more. Both take
   // their memory as they fill.
@@ -35,7 +37,7 @@ class RecentReads {
   // Empty if there is no copy. The view lasts until the turn ends, or the position is written.
   std::string_view Find(const Position& position) const;
   // The position has no copy yet. Ignores a large image.
-  void Add(const Position& position, std::string_view image);
+  void Add(const Position& position, std::string_view image, size_t most = kMostImageBytes);
   // Returns whether there is a copy. An old one moves to the front. So the reads of cold keys,
   // which pass through the ring, do not push out the hot ones.
   bool Renew(const Position& position);

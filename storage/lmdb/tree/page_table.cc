@@ -6,6 +6,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "storage/collection/paged_record.h"
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 
 namespace cartwheel {
@@ -45,8 +46,10 @@ int PageTable::Cursor::Move(MDB_cursor_op move, MDB_val key) {
   return 0;
 }
 
-bool PageTable::Cursor::IsIntact() const {
-  return ChecksumOfPage(number_, bytes_) == GetFixed32(&key_[kNameBytes]);
+std::optional<std::string_view> PageTable::Cursor::Read(std::string* room) const {
+  const uint32_t checksum = GetFixed32(&key_[kNameBytes]);
+  if (ExpandPage(bytes_, room) && ChecksumOfPage(number_, *room) == checksum) return *room;
+  return ChecksumOfPage(number_, bytes_) == checksum ? std::optional(bytes_) : std::nullopt;
 }
 
 int PageTable::Open(MDB_txn* txn, MDB_dbi meta, uint64_t* next_page, bool* has_loose) {
@@ -64,11 +67,13 @@ int PageTable::Open(MDB_txn* txn, MDB_dbi meta, uint64_t* next_page, bool* has_l
   return error == MDB_NOTFOUND ? 0 : error;
 }
 
-int PageTable::Put(MDB_txn* txn, const Position& position, const PageChanges::Page& page) const {
+int PageTable::Put(MDB_txn* txn, const Position& position, const PageChanges::Page& page,
+                   bool compresses) const {
   std::string made;
   if (page.additions != nullptr) {
     const int error = WithBase(txn, position, *page.additions, [&](const Cursor& base) {
-      if (base.IsIntact()) made = page.additions->AppliedTo(base.bytes());
+      const auto bytes = base.Read(&made);
+      made = bytes ? page.additions->AppliedTo(*bytes) : "";
     });
     if (error != 0) return error;
   }
@@ -76,7 +81,7 @@ int PageTable::Put(MDB_txn* txn, const Position& position, const PageChanges::Pa
   // The damage of a base passes to the new page, where a read or the scrub finds it.
   const uint32_t checksum = ChecksumOfPage(page.number, bytes) + (bytes.empty() ? 1 : 0);
   const Key key = KeyOf(position, page.number, checksum);
-  return PutRow(txn, pages_, {key.data(), key.size()}, bytes);
+  return PutRow(txn, pages_, {key.data(), key.size()}, compresses ? CompressPage(bytes) : bytes);
 }
 
 template <typename Use>
@@ -95,7 +100,7 @@ int PageTable::ReadAhead(MDB_txn* txn, const Position& position,
                          const PageChanges::Page& page) const {
   if (page.additions == nullptr) return 0;
   return WithBase(txn, position, *page.additions,
-                  [](const Cursor& base) { PageGuard::AskFor(base.bytes()); });
+                  [](const Cursor& base) { PageGuard::AskFor(base.stored()); });
 }
 
 int PageTable::PutNextPage(MDB_txn* txn, uint64_t next_page) const {

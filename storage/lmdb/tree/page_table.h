@@ -1,11 +1,12 @@
 // PageTable: the tree's pages of large collections (storage/collection/page_cache.h).
 //
-//   pages: position:18 bytes number:8 bytes, big-endian checksum:fixed32 -> the page
+//   pages: position:18 bytes number:8 bytes, big-endian checksum:fixed32 -> the page, perhaps
+//          compressed (storage/lmdb/tree/tree_compression.h)
 //   loose: position:18 bytes -> nothing
 //   meta:  "next_page" -> fixed64
 //
 // A full block fills one page of LMDB exactly, so the checksum stands in the key. It is the low
-// half of XXH3, seeded with the number.
+// half of XXH3 of the plain page, seeded with the number.
 //
 // A checkpoint writes all new pages first, and then the records that name them. The transaction of
 // a record deletes its dead pages. A position is *loose* while it may have pages outside its
@@ -20,6 +21,8 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "storage/collection/page_cache.h"
@@ -44,8 +47,9 @@ class PageTable {
     int Next() { return Move(MDB_NEXT, {}); }
     std::string_view key() const { return key_; }
     uint64_t number() const { return number_; }
-    std::string_view bytes() const { return bytes_; }
-    bool IsIntact() const;
+    std::string_view stored() const { return bytes_; }
+    // The plain page, which may lie in `room`. Nothing if it is damaged.
+    std::optional<std::string_view> Read(std::string* room) const;
 
    private:
     int Move(MDB_cursor_op move, MDB_val key);
@@ -63,7 +67,8 @@ class PageTable {
 
   // Has the disk begin to read what Put will need.
   int ReadAhead(MDB_txn* txn, const Position& position, const PageChanges::Page& page) const;
-  int Put(MDB_txn* txn, const Position& position, const PageChanges::Page& page) const;
+  int Put(MDB_txn* txn, const Position& position, const PageChanges::Page& page,
+          bool compresses) const;
   int PutNextPage(MDB_txn* txn, uint64_t next_page) const;
   int SetLoose(MDB_txn* txn, const Position& position, bool is_loose) const;
   // Deletes the pages in [first, end), and counts *budget down. Stops if that reaches 0.

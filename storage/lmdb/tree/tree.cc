@@ -261,6 +261,8 @@ bool Tree::made_new() const { return handles_->made_new; }
 
 uint64_t Tree::layout() const { return handles_->layout; }
 
+void Tree::SetCompression(bool compresses) { handles_->wants_compression = compresses; }
+
 Result<void> Tree::BeginRead() {
   if (handles_->reading) return {};
   const int error = handles_->read == nullptr

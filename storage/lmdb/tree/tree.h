@@ -6,7 +6,7 @@
 // ends with EndTurn. An older transaction would keep LMDB from reusing pages. The checkpoint thread
 // writes (tree_writer.cc). Other threads read ahead.
 //
-//   data:   position:18 bytes -> record (storage/record.h)
+//   data:   position:18 bytes -> record (storage/record.h), perhaps compressed
 //   hints:  the same, of positions behind the ring's slots
 //   leaves: storage/lmdb/tree/leaf_row.h
 //   meta:   "format" -> fixed64; "mark" -> sequence:fixed64 segment:fixed64
@@ -42,15 +42,17 @@ inline constexpr char kTreeName[] = "tree.mdb";  // in the store's directory
 // The versions of the tree's own layout, and of the records in it. Every layout keeps this number
 // under this key in its table "meta", so that any release can tell which one it has met.
 // Layout 3 has the same tables as 2. It says that the tree and the log may hold forms of level 1.
+// With layout 4, the tree may hold those of storage/lmdb/tree/tree_compression.h.
 inline constexpr uint64_t kLevel0TreeLayout = 2;  // of a new tree
-inline constexpr uint64_t kTreeLayout = 3;
+inline constexpr uint64_t kLevel1TreeLayout = 3;
+inline constexpr uint64_t kTreeLayout = 4;
 inline constexpr std::string_view kTreeFormatKey = "format";
 
 constexpr uint64_t TreeFormat(uint64_t layout) { return layout | uint64_t{kRecordVersion} << 8; }
 constexpr uint64_t LayoutOfFormat(uint64_t format) { return format & 0xff; }
 // Whether Tree opens it.
 constexpr bool IsTreeFormat(uint64_t format) {
-  return format == TreeFormat(kLevel0TreeLayout) || format == TreeFormat(kTreeLayout);
+  return format >= TreeFormat(kLevel0TreeLayout) && format <= TreeFormat(kTreeLayout);
 }
 
 // Refuses the format of a later release.
@@ -67,8 +69,9 @@ class Tree {
 
   // There was no data file.
   bool made_new() const;
-  // As the file had it when it was opened.
   uint64_t layout() const;
+  // Whether later writes compress, if the layout allows it. Any thread.
+  void SetCompression(bool compresses);
 
   // The loop's thread.
   // Valid until EndTurn. If the image is longer than `wanted`, only its outline is sure to be

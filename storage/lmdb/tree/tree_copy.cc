@@ -101,6 +101,7 @@ int TreeCopy::CopyFurther(MDB_txn* from, MDB_txn* to, Table* table, size_t* byte
     TouchAll(ViewOf(value));
     table->last = ViewOf(key);
     *bytes -= std::min(*bytes, kRowHeadBytes + value.mv_size);
+    if (table->compress != nullptr) value = ValueOf(table->compress(ViewOf(value)));
     error = mdb_put(to, table->handle, &key, &value, MDB_APPEND);
     if (error == 0) error = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
   }

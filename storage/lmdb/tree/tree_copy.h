@@ -31,6 +31,8 @@ class TreeCopy {
     const char* name = nullptr;
     MDB_dbi handle = 0;  // the same in both files
     MDB_cmp_func* compare = nullptr;
+    // If set, gives the form in which the copy stores a value.
+    std::string_view (*compress)(std::string_view value) = nullptr;
     std::string last = {};  // the last key that the copy has passed
     bool is_done = false;
   };

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 
 namespace cartwheel {
@@ -23,6 +24,7 @@ std::optional<Position> CollectDue(MDB_cursor* cursor, Position first,
   PositionKey encoded(first);
   MDB_val key = encoded.value();
   MDB_val value = {};
+  std::string room;
   for (MDB_cursor_op move = MDB_SET_RANGE;; move = MDB_NEXT) {
     DueTimes times;
     RecordHead head;
@@ -30,7 +32,7 @@ std::optional<Position> CollectDue(MDB_cursor* cursor, Position first,
       const int moved = mdb_cursor_get(cursor, &key, &value, move);
       if (moved != 0 || key.mv_size != kPositionBytes) return moved != 0 ? moved : kBadPage;
       first = DecodePosition(static_cast<const char*>(key.mv_data));
-      times = DueOf(ViewOf(value));
+      times = DueOf(WithOutline(ViewOf(value), &room));
       head = HeadOf(ViewOf(value));
       return 0;
     });

@@ -3,6 +3,7 @@
 
 #include <lmdb.h>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -127,13 +128,16 @@ struct Tree::Handles {
   MDB_txn* read = nullptr;
   bool reading = false;
   bool made_new = false;
-  uint64_t layout = kLevel0TreeLayout;  // when the file was opened
+  std::atomic<uint64_t> layout = kLevel0TreeLayout;  // on the disk
+  std::atomic<bool> wants_compression = false;
+  std::string page_room;  // for the loop's reads of compressed pages
 
   ~Handles() {
     copy.reset();
     if (read != nullptr) mdb_txn_abort(read);
     if (env != nullptr) mdb_env_close(env);
   }
+  bool compresses() const { return wants_compression && layout >= kTreeLayout; }
   MDB_dbi DatabaseOf(const Position& position) const { return IsHint(position) ? hints : data; }
   tl::unexpected<Status> Fail(const char* action, int error) const;
   // Calls `use` in a read transaction of its own. Returns 0, or LMDB's error.

@@ -44,8 +44,8 @@ size_t ReadPagesAhead(MDB_cursor* opened, const Position& position, uint64_t fir
   PageTable::Cursor cursor(opened, position);
   size_t bytes = 0;
   for (int error = cursor.Seek(first); error == 0; error = cursor.Next()) {
-    TouchAll(cursor.bytes());
-    bytes += cursor.bytes().size();
+    TouchAll(cursor.stored());
+    bytes += cursor.stored().size();
     if (bytes >= most_bytes) break;
   }
   return bytes;
@@ -66,23 +66,24 @@ bool Tree::WithPages(const Position& position, const Use& use) {
 }
 
 std::optional<std::string_view> Tree::ReadPage(const Position& position, uint64_t page) {
-  std::string_view bytes;
-  const bool is_intact = WithPages(position, [&](PageTable::Cursor& cursor) {
+  std::optional<std::string_view> bytes;
+  const bool is_whole = WithPages(position, [&](PageTable::Cursor& cursor) {
     if (cursor.Seek(page) != 0 || cursor.number() != page) return false;
-    bytes = cursor.bytes();
-    TouchAll(bytes);
-    return cursor.IsIntact();
+    TouchAll(cursor.stored());
+    bytes = cursor.Read(&handles_->page_room);
+    return true;
   });
-  return is_intact ? std::optional(bytes) : std::nullopt;
+  return is_whole ? bytes : std::nullopt;
 }
 
 bool Tree::CheckPages(const Position& position, uint64_t* page, uint64_t end) {
   return WithPages(position, [&](PageTable::Cursor& cursor) {
     int error = cursor.Seek(*page);
     for (size_t bytes = 0; error == 0 && cursor.number() < end; error = cursor.Next()) {
-      if (!cursor.IsIntact()) return false;
+      const auto plain = cursor.Read(&handles_->page_room);
+      if (!plain) return false;
       *page = cursor.number() + 1;
-      bytes += cursor.bytes().size();
+      bytes += plain->size();
       if (bytes >= kCheckedPageBytes) return true;
     }
     *page = end;
@@ -107,7 +108,7 @@ Result<Tree::BatchOutcome> Tree::WritePages(std::span<const NewPage> pages, uint
       if (i == 0 || pages[i - 1].position != position) {
         error = tree.pages.SetLoose(txn, position, true);
       }
-      if (error == 0) error = tree.pages.Put(txn, position, *pages[i].page);
+      if (error == 0) error = tree.pages.Put(txn, position, *pages[i].page, tree.compresses());
     }
     if (error == 0 && before_commit) before_commit();
     return error;

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 
 namespace cartwheel {
@@ -43,12 +44,14 @@ uint64_t SampleRowBytes(MDB_cursor* cursor, uint64_t page_bytes, Random* random)
 }  // namespace
 
 std::vector<TreeCopy::Table> Tree::Handles::AllTables() const {
-  std::vector<TreeCopy::Table> tables = {{"data", data, ComparePositions},
+  const auto of_records = compresses() ? CompressRecord : nullptr;
+  const auto of_pages = compresses() ? CompressPage : nullptr;
+  std::vector<TreeCopy::Table> tables = {{"data", data, ComparePositions, of_records},
                                          {"hints", hints, ComparePositions},
                                          {"leaves", leaves},
                                          {"meta", meta},
                                          {"due", due.table()},
-                                         {PageTable::kName, pages.pages()},
+                                         {PageTable::kName, pages.pages(), nullptr, of_pages},
                                          {PageTable::kLooseName, pages.loose()}};
   std::ranges::sort(tables, {}, &TreeCopy::Table::handle);
   return tables;

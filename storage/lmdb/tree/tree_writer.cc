@@ -14,6 +14,7 @@
 #include "storage/lmdb/tree/leaf_writer.h"
 #include "storage/lmdb/tree/paced_writes.h"
 #include "storage/lmdb/tree/page_guard.h"
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 #include "storage/record.h"
 
@@ -62,6 +63,7 @@ class BatchWriter {
     const PageTable* pages;
     const DueTable* due;  // nullptr: it is not kept
     std::optional<Position> unindexed;
+    bool compresses;
   };
   BatchWriter(MDB_env* env, const Databases& databases) : env_(env), databases_(databases) {}
   BatchWriter(const BatchWriter&) = delete;
@@ -110,6 +112,7 @@ class BatchWriter {
   std::vector<DueTable::Change> due_changes_;
   ExpiryChanges expiries_;
   ExpiryChanges unindexed_expiries_;
+  std::string old_room_;
 };
 
 int BatchWriter::Write(const Position& position, const Image& image) {
@@ -126,7 +129,7 @@ int BatchWriter::Write(const Position& position, const Image& image) {
     const RecordHead after = HeadOf(image.view());
     error = leaves_->Replace(position, before, after);
     if (error == 0 && databases_.due != nullptr) {
-      const DueTimes was_due = existed ? DueOf(ViewOf(old)) : DueTimes();
+      const DueTimes was_due = existed ? DueOf(WithOutline(ViewOf(old), &old_room_)) : DueTimes();
       const DueTimes due = DueOf(image.view());
       DueTable::NoteChanges(position, was_due, due, &due_changes_);
       const bool is_indexed = !databases_.unindexed || position < *databases_.unindexed;
@@ -144,7 +147,9 @@ int BatchWriter::Write(const Position& position, const Image& image) {
     if (error != 0) return error;
   }
   if (image.empty()) return existed ? EraseRowAt(cursor, encoded.view()) : 0;
-  return PutRowAt(cursor, encoded.view(), image.view());
+  // A hint is soon gone.
+  const bool compresses = databases_.compresses && !hint;
+  return PutRowAt(cursor, encoded.view(), compresses ? CompressRecord(image.view()) : image.view());
 }
 
 int BatchWriter::WriteMark(const LogMark& mark) {
@@ -164,9 +169,11 @@ Result<Tree::BatchOutcome> Tree::WriteBatch(const Batch& batch,
 Result<Tree::BatchOutcome> Tree::WriteLayout(uint64_t layout) {
   std::string format;
   PutFixed64(&format, TreeFormat(layout));
-  return handles_->WriteBeside(handles_->due_state, [&](MDB_txn* txn) {
+  auto outcome = handles_->WriteBeside(handles_->due_state, [&](MDB_txn* txn) {
     return PutRow(txn, handles_->meta, kTreeFormatKey, format);
   });
+  if (outcome == BatchOutcome::kDone) handles_->layout = layout;
+  return outcome;
 }
 
 Result<Tree::BatchOutcome> Tree::Handles::TryWriting(
@@ -186,7 +193,7 @@ Result<Tree::BatchOutcome> Tree::Handles::TryWriting(
 int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
   const PacedWrites paced;
   BatchWriter writer(env, {data, hints, leaves, meta, &pages, batch.indexes ? &due : nullptr,
-                           due_state.unindexed});
+                           due_state.unindexed, compresses()});
   DueTable::State state = due_state;
   if (batch.mark.has_value()) state.swept_flushes = batch.swept_flushes;
   int error = 0;

@@ -15,6 +15,7 @@
 #include "storage/control_file.h"
 #include "storage/lmdb/lmdb_engine.h"
 #include "storage/lmdb/log/logged_changes.h"
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
@@ -171,7 +172,7 @@ TEST(FormatOfTree, StaysAsFrozen) {
 TEST(FormatOfTree, HasAnotherLayoutFromLevel1On) {
   const ScratchDirectory directory;
   const std::string path = directory.path() + "/tree.mdb";
-  ASSERT_TRUE(Tree::Open(path, kMapBytes).value()->WriteLayout(kTreeLayout));
+  ASSERT_TRUE(Tree::Open(path, kMapBytes).value()->WriteLayout(kLevel1TreeLayout));
   const auto reads = [&](const std::string& tables) {
     const std::string other = directory.path() + "/other.mdb";
     RawTree(other).SetTables(tables);
@@ -179,6 +180,24 @@ TEST(FormatOfTree, HasAnotherLayoutFromLevel1On) {
     return tree && (*tree)->layout() == 3;
   };
   Samples(1, "layout").Check("empty", RawTree(path).Tables(false), reads);
+}
+
+// Another release of zstd may write other bytes. So only the reading is frozen.
+TEST(FormatOfTree, HasCompressedRecordsAndPagesFromLevel2On) {
+  const std::string text(1000, 't');
+  const std::string records[] = {RecordOf(0, "k", StringOf(text)),
+                                 RecordOf(0, "k", After({{"hset", "k", "f", text}}).object)};
+  Samples samples(2, "compressed");
+  const auto check = [&](const char* name, std::string_view plain, auto compress, auto expand) {
+    if (!samples.Has(name)) samples.Check(name, compress(plain));
+    samples.CheckReads(name, [&](const std::string& frozen) {
+      std::string expanded;
+      return expand(frozen, &expanded) && expanded == plain;
+    });
+  };
+  check("string", records[0], CompressRecord, ExpandRecord);
+  check("hash", records[1], CompressRecord, ExpandRecord);
+  check("page", text, CompressPage, ExpandPage);
 }
 
 // A change needs a new kDueFormat, which makes older tables begin anew. So none has to read.

@@ -36,6 +36,8 @@ TEST_F(LayoutTest, APledgeStoresItAndAWithdrawnOneTakesItBack) {
   engine = Open(Options());
   AwaitCheckpoint(engine.get());
   EXPECT_EQ(StoredLayout(), 3U);
+  ASSERT_TRUE(engine->SetLevel(2));
+  EXPECT_EQ(StoredLayout(), 4U);
   ASSERT_TRUE(engine->SetLevel(0));
   EXPECT_EQ(StoredLayout(), 2U);
   EXPECT_EQ(AllRecords(*engine).size(), 1U);
