@@ -130,12 +130,13 @@ asan:
 	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=address,undefined > /dev/null
 	@exec scripts/run-tests build-asan -LE 'soak|rules'
 
-# Tests only the code with threads: the engine with its log and checkpoints, and the processes.
+# Tests only the code with threads: the engine with its log and checkpoints, and the processes,
+# which get I/O threads.
 tsan:
 	@scripts/install-deps
 	@$(CONFIGURE_STRICT) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
 	@TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan_suppressions.txt $$TSAN_OPTIONS" \
-	  exec scripts/run-tests build-tsan -L threads -LE soak
+	  CARTWHEEL_IO_THREADS=4 exec scripts/run-tests build-tsan -L threads -LE soak
 
 # Compiles each file by itself, so that it must include the headers that it needs.
 clang:

@@ -41,6 +41,7 @@ foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py
   if(SANITIZE AND name MATCHES "process_(overload|procedures|recovery|redis_suite|stalls)")
     continue()  # they measure memory, or take such a build very long
   endif()
+  set(script_of_${name} ${script})
   add_test(NAME ${name} COMMAND /usr/bin/python3 ${script})
   set_tests_properties(${name} PROPERTIES
     LABELS "process;threads"
@@ -51,6 +52,14 @@ foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py
     # Its nodes compute all the time. Beside three other tests they would miss their deadlines.
     set_tests_properties(${name} PROPERTIES PROCESSORS 2)
   endif()
+endforeach()
+# These lean on sockets, so they run once more with I/O threads. `make soak` does that with all.
+foreach(name late_readers strangers queues tls)
+  add_test(NAME process_${name}_with_threads COMMAND /usr/bin/python3 ${script_of_process_${name}})
+  get_test_property(process_${name} ENVIRONMENT environment)
+  set_tests_properties(process_${name}_with_threads PROPERTIES
+    LABELS process TIMEOUT 600 SKIP_RETURN_CODE 77
+    ENVIRONMENT "${environment};CARTWHEEL_IO_THREADS=4")
 endforeach()
 set_tests_properties(soak_bounds soak_cuts PROPERTIES LABELS soak TIMEOUT 3600)
 if(TEST process_procedures)

@@ -4,7 +4,8 @@ This module starts nodes on free ports and waits until they serve. Afterwards it
 and removes their directories. It also has a bare RESP connection. That connection keeps the bytes
 of each reply, so that tests can compare them exactly.
 
-CARTWHEEL names the binary (default: build/cartwheel of this checkout)."""
+CARTWHEEL names the binary (default: build/cartwheel of this checkout). With
+CARTWHEEL_IO_THREADS, its nodes have so many threads, unless a test chooses the number."""
 
 import contextlib
 import errno
@@ -23,6 +24,7 @@ import speed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BINARY = os.environ.get("CARTWHEEL", os.path.join(ROOT, "build", "cartwheel"))
+IO_THREADS = os.environ.get("CARTWHEEL_IO_THREADS")
 # A wait for something that must happen fails after this time. It only ends a test that hangs.
 PATIENT_SECONDS = 60
 START_SECONDS = PATIENT_SECONDS
@@ -261,6 +263,8 @@ class Node:
                    "--dir", self.directory]
         if self.seeds:
             command += ["--seeds", self.seeds]
+        if IO_THREADS and self.binary == BINARY:
+            command += ["--io-threads", IO_THREADS]
         for name, value in self.options.items():
             command += ["--" + name.replace("_", "-"), str(value)]
         return command

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-from cluster import BINARY
+from cluster import BINARY, IO_THREADS
 
 
 def announce(port: int, server: int) -> None:
@@ -42,7 +42,7 @@ def main() -> None:
         if os.fork() == 0:
             announce(port, server)
             return
-    os.execv(BINARY, [BINARY, *arguments])
+    os.execv(BINARY, [BINARY, *arguments, *(["--io-threads", IO_THREADS] if IO_THREADS else [])])
 
 
 if __name__ == "__main__":

@@ -1,9 +1,11 @@
 #include "io/network/listener.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <grp.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -11,6 +13,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "base/check.h"
 
@@ -131,6 +134,24 @@ int AcceptWithin(uv_stream_t* listener, uv_stream_t* connection, FileUse use) {
   return MayKeep(descriptor, use) ? 0 : UV_EMFILE;
 }
 
+// libuv gives a connection only to a handle of the listener's loop, and closes it with that handle.
+int AcceptDescriptor(uv_stream_t* listener, FileUse use) {
+  auto* const any = new uv_any_handle;
+  const bool is_tcp = listener->type == UV_TCP;
+  uv_loop_t* const loop = listener->loop;
+  CHECK((is_tcp ? uv_tcp_init(loop, &any->tcp) : uv_pipe_init(loop, &any->pipe, 0)) == 0);
+  int result = uv_accept(listener, &any->stream);
+  if (result == 0) {
+    uv_os_fd_t accepted = -1;
+    uv_fileno(&any->handle, &accepted);
+    result = fcntl(accepted, F_DUPFD_CLOEXEC, 0);
+    if (result >= 0 && !MayKeep(result, use)) close(std::exchange(result, -1));
+    if (result < 0) result = UV_EMFILE;
+  }
+  uv_close(&any->handle, [](uv_handle_t* done) { delete reinterpret_cast<uv_any_handle*>(done); });
+  return result;
+}
+
 void Listener::Listen(int backlog) {
   handle_.any.data = this;
   const int error = uv_listen(stream(), backlog, [](uv_stream_t* listening, int status) {
@@ -167,23 +188,36 @@ void Listener::Discard(std::unique_ptr<Listener> listener) {
            [](uv_handle_t* closed) { delete static_cast<Listener*>(closed->data); });
 }
 
-std::string PeerAddress(const uv_tcp_t* tcp) {
+std::string PeerAddress(int socket) {
   sockaddr_storage address{};
-  int length = sizeof(address);
-  uv_tcp_getpeername(tcp, reinterpret_cast<sockaddr*>(&address), &length);
+  socklen_t length = sizeof(address);
+  getpeername(socket, reinterpret_cast<sockaddr*>(&address), &length);
   return Format(address);
 }
 
-std::string LocalAddress(const uv_tcp_t* tcp) {
+std::string LocalAddress(int socket) {
   sockaddr_storage address{};
-  int length = sizeof(address);
-  uv_tcp_getsockname(tcp, reinterpret_cast<sockaddr*>(&address), &length);
+  socklen_t length = sizeof(address);
+  getsockname(socket, reinterpret_cast<sockaddr*>(&address), &length);
   return Format(address);
 }
 
-bool PeerIsLoopback(const uv_tcp_t* tcp) {
-  const std::string address = PeerAddress(tcp);
+bool PeerIsLoopback(int socket) {
+  const std::string address = PeerAddress(socket);
   return address.starts_with("127.") || address.starts_with("[::1]");
+}
+
+void TuneClientSocket(int socket, int keepalive_s) {
+  constexpr int kProbes = 10;  // one a second
+  const auto set = [socket](int level, int name, int value) {
+    setsockopt(socket, level, name, &value, sizeof(value));
+  };
+  set(IPPROTO_TCP, TCP_NODELAY, 1);
+  if (keepalive_s == 0) return;
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, keepalive_s);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 1);
+  set(IPPROTO_TCP, TCP_KEEPCNT, kProbes);
 }
 
 }  // namespace cartwheel

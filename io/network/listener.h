@@ -25,6 +25,9 @@ Result<int> BindPath(const std::string& path, uint32_t mode, const std::string& 
 
 // Calls uv_accept. Returns UV_EMFILE if the connection would use a reserved descriptor.
 int AcceptWithin(uv_stream_t* listener, uv_stream_t* connection, FileUse use);
+// The same for a connection that no handle of this loop will own. Returns its descriptor, or an
+// error.
+int AcceptDescriptor(uv_stream_t* listener, FileUse use);
 
 // One listening socket on the loop. It calls `accept` for each waiting connection. That function
 // takes the connection with AcceptWithin.
@@ -57,8 +60,11 @@ class Listener {
 };
 
 // "127.0.0.1:50000", "[::1]:50000", of the far or the near end of a TCP connection.
-std::string PeerAddress(const uv_tcp_t* tcp);
-std::string LocalAddress(const uv_tcp_t* tcp);
-bool PeerIsLoopback(const uv_tcp_t* tcp);
+std::string PeerAddress(int socket);
+std::string LocalAddress(int socket);
+bool PeerIsLoopback(int socket);
+
+// Small replies leave at once. With `keepalive_s`, the kernel probes a peer that is silent so long.
+void TuneClientSocket(int socket, int keepalive_s);
 
 }  // namespace cartwheel

@@ -45,4 +45,9 @@ SentBytes CheckSentBytes(int fd) {
   return is_broken ? SentBytes::kRefused : SentBytes::kUnderWay;
 }
 
+bool HasHungUp(int fd) {
+  pollfd state{.fd = fd, .events = POLLRDHUP, .revents = 0};
+  return poll(&state, 1, 0) == 1;
+}
+
 }  // namespace cartwheel

@@ -13,5 +13,7 @@ void FreeSocketBuffers(int fd);
 // only closed its side takes them.
 enum class SentBytes { kTaken, kUnderWay, kRefused };
 SentBytes CheckSentBytes(int fd);
+// Whether the peer has closed at least its side, although no read may have shown that yet.
+bool HasHungUp(int fd);
 
 }  // namespace cartwheel

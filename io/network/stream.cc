@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "io/network/listener.h"
 
 namespace cartwheel {
 namespace {
@@ -35,6 +36,18 @@ NetStream::NetStream(uv_loop_t* loop, Owner* owner, bool unix_socket) : loop_(lo
 void NetStream::Reopen() {
   CHECK(tls_ == nullptr && uv_tcp_init(loop_, tcp()) == 0);
   handle_.any.data = this;
+  closing_ = false;
+}
+
+int NetStream::Accept(uv_stream_t* listener, std::unique_ptr<TlsSession> tls) {
+  const int error = AcceptWithin(listener, handle(), FileUse::kClient);
+  if (error == 0 && tls != nullptr) Secure(std::move(tls));
+  return error;
+}
+
+void NetStream::Adopt(int socket) {
+  const bool is_tcp = handle_.any.type == UV_TCP;
+  CHECK((is_tcp ? uv_tcp_open(tcp(), socket) : uv_pipe_open(&handle_.pipe, socket)) == 0);
 }
 
 int NetStream::Connect(const sockaddr* address) {
@@ -193,6 +206,7 @@ size_t NetStream::UnsentBytes() const {
 }
 
 void NetStream::Close(bool resets) {
+  closing_ = true;
   if (tls_ != nullptr && !writing_) {
     tls_->End();
     if (!tls_->output()->empty()) SendNow(*tls_->output());

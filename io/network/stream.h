@@ -1,6 +1,6 @@
 // NetStream: one connection that reads, writes and closes, plain or through TLS. Clients, bus links
 // and MIGRATE use it. It writes at once, and keeps the bytes that the socket does not take yet. A
-// write usually costs one system call. The loop's thread only.
+// write usually costs one system call. Only the thread of its loop.
 #pragma once
 
 #include <uv.h>
@@ -13,70 +13,46 @@
 #include <vector>
 
 #include "base/rope.h"
+#include "io/network/byte_stream.h"
 #include "io/network/tls_session.h"
 
 namespace cartwheel {
 
-class NetStream {
+class NetStream final : public ByteStream {
  public:
-  // Errors are libuv's. Explain turns them into text.
-  class Owner {
-   public:
-    // Returns room for the next bytes.
-    virtual std::span<char> Room() = 0;
-    // These bytes have come into the room.
-    virtual void OnRead(std::string_view bytes) = 0;
-    // No more bytes come. The error is UV_EOF if the peer has only closed its side.
-    virtual void OnReadEnd(int error) = 0;
-    // The stream is no longer busy.
-    virtual void OnWritten(int error) = 0;
-    // The loop has let go of the stream. The owner may destroy or reopen it.
-    virtual void OnClosed() = 0;
-    virtual void OnConnected(int /*error*/) {}
-    // The TLS handshake is done, so the owner may write.
-    virtual void OnSecured() {}
-
-   protected:
-    ~Owner() = default;
-  };
-
   NetStream(uv_loop_t* loop, Owner* owner, bool unix_socket = false);
-  NetStream(const NetStream&) = delete;
-  NetStream& operator=(const NetStream&) = delete;
-  ~NetStream() = default;
 
   int Connect(const sockaddr* address);
+  int Accept(uv_stream_t* listener, std::unique_ptr<TlsSession> tls) override;
+  // Takes an open socket.
+  void Adopt(int socket);
   // After OnClosed: makes a new TCP socket.
   void Reopen();
   // All later bytes go through TLS. `first` are those of its bytes that the owner has read.
   void Secure(std::unique_ptr<TlsSession> session, std::string_view first = {});
 
-  int StartReading();
+  int StartReading() override;
   // With TLS, the owner still gets the bytes that have left the socket.
-  void StopReading() { uv_read_stop(handle()); }
+  void StopReading() override { uv_read_stop(handle()); }
 
-  // While true, the owner must not begin another write.
-  bool busy() const { return writing_; }
-  // Returns how many bytes the stream took, or an error. The owner passes the rest to Keep.
-  ssize_t TryWrite(std::string_view bytes);
-  // Keeps `bytes` from `offset` on until they are written. Returns 0 or an error.
-  int Keep(std::string bytes, size_t offset);
+  ssize_t TryWrite(std::string_view bytes) override;
+  int Keep(std::string bytes, size_t offset) override;
   int Keep(Rope bytes);
-  // The memory of the kept bytes, plain and encrypted. With 0, the kernel has all that was written.
-  size_t kept_bytes() const { return kept_.size() + cipher_.size(); }
-  // Falls whenever the socket takes bytes.
-  size_t UnsentBytes() const;
+  // Plain and encrypted. With 0, the kernel has all that was written.
+  size_t kept_bytes() const override { return kept_.size() + cipher_.size(); }
+  size_t UnsentBytes() const override;
+  bool Drain() override { return !writing_; }
 
+  void Close() override { Close(false); }
   // With `resets`, the port is free at once, and the peer may lose unread bytes.
-  void Close(bool resets = false);
-  bool closing() const { return uv_is_closing(&handle_.any) != 0; }
-  std::string Explain(int error) const;
+  void Close(bool resets);
+  std::string Explain(int error) const override;
 
   const TlsSession* tls() const { return tls_.get(); }
-  bool securing() const { return tls_ != nullptr && !tls_->established(); }
+  bool securing() const override { return tls_ != nullptr && !tls_->established(); }
   uv_stream_t* handle() { return &handle_.stream; }
   uv_tcp_t* tcp() { return &handle_.tcp; }
-  int fd() const;
+  int fd() const override;
 
  private:
   void OnCipher(std::string_view bytes);
@@ -97,7 +73,6 @@ class NetStream {
   } handle_{};
   uv_connect_t connect_{};
   uv_write_t write_{};
-  bool writing_ = false;
   Rope kept_;
 
   std::unique_ptr<TlsSession> tls_;

@@ -9,6 +9,9 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include <functional>
+#include <utility>
+
 #include "base/check.h"
 
 namespace cartwheel {
@@ -20,11 +23,15 @@ class LoopWaker {
   LoopWaker(const LoopWaker&) = delete;
   LoopWaker& operator=(const LoopWaker&) = delete;
 
-  void Start(uv_loop_t* loop) {
+  // The loop calls `woken`, if given, while it polls.
+  void Start(uv_loop_t* loop, std::function<void()> woken = {}) {
+    woken_ = std::move(woken);
     CHECK(uv_poll_init(loop, &poll_, event_) == 0);
     poll_.data = this;
     CHECK(uv_poll_start(&poll_, UV_READABLE, OnWoken) == 0);
   }
+
+  void Close() { uv_close(reinterpret_cast<uv_handle_t*>(&poll_), nullptr); }
 
   // Any thread may call it.
   void Wake() const { eventfd_write(event_, 1); }
@@ -32,11 +39,14 @@ class LoopWaker {
  private:
   static void OnWoken(uv_poll_t* poll, int /*status*/, int /*events*/) {
     eventfd_t count = 0;
-    eventfd_read(static_cast<LoopWaker*>(poll->data)->event_, &count);
+    const auto* const self = static_cast<LoopWaker*>(poll->data);
+    eventfd_read(self->event_, &count);
+    if (self->woken_) self->woken_();
   }
 
   const int event_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   uv_poll_t poll_{};
+  std::function<void()> woken_;
 };
 
 }  // namespace cartwheel

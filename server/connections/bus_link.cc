@@ -52,7 +52,7 @@ BusLink::BusLink(uv_loop_t* loop, const BusLinkEvents* events, HelloRole role,
 int BusLink::Accept(uv_stream_t* listener) {
   const int error = AcceptWithin(listener, stream_.handle(), FileUse::kPeer);
   if (error != 0) return error;
-  address_.host = PeerAddress(stream_.tcp());
+  address_.host = PeerAddress(stream_.fd());
   address_.host.resize(address_.host.rfind(':'));
   greeting_ = handshake_.Open(events_->hello());
   Begin();
@@ -101,8 +101,8 @@ void BusLink::Begin() {
   const auto host_of = [](const std::string& address) {
     return address.substr(0, address.rfind(':'));
   };
-  is_local_ = PeerIsLoopback(stream_.tcp()) ||
-              host_of(PeerAddress(stream_.tcp())) == host_of(LocalAddress(stream_.tcp()));
+  is_local_ = PeerIsLoopback(stream_.fd()) ||
+              host_of(PeerAddress(stream_.fd())) == host_of(LocalAddress(stream_.fd()));
   if (const std::string own = events_->hello().address.host;
       role_ == HelloRole::kDialler && !is_local_ && IsLoopback(own)) {
     return Close("this node announces " + own +

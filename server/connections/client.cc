@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "io/network/listener.h"
 #include "io/network/socket_buffers.h"
+#include "io/network/stream.h"
 
 namespace cartwheel {
 namespace {
@@ -13,47 +13,56 @@ namespace {
 // The most that a turn reads from one client: a few thousand small commands.
 constexpr size_t kTurnBytes = 256 << 10;
 constexpr size_t kLittleTurnBytes = 16 << 10;  // before AUTH, too
+constexpr size_t kStrangerWindowBytes = 2 << 10;
 
 }  // namespace
 
-Client::Client(uv_loop_t* loop, Server* server, const ClientEvents* events, ClientPort port)
+Client::Client(uv_loop_t* loop, Server* server, const ClientEvents* events, ClientPort port,
+               IoThreads* threads)
     : server_(server),
       events_(events),
       port_(port),
-      stream_(loop, this, port == ClientPort::kUnixSocket),
       pipeline_(server, [this] { events_->woken(this); }),
-      warm_up_(loop) {}
-
-int Client::Accept(uv_stream_t* listener) {
-  const int error = AcceptWithin(listener, stream_.handle(), FileUse::kClient);
-  session().connected_at_us = session().last_command_at_us = server_->now.mono_us;
-  session().sentinel = port_ == ClientPort::kSentinel;
-  session().tls = port_ == ClientPort::kTls || (session().sentinel && server_->options.port == 0);
-  if (error == 0 && session().tls) stream_.Secure(TlsSession::Accept(server_->tls.clients));
-  return error;
+      warm_up_(loop) {
+  Owner* const owner = this;
+  if (threads == nullptr) {
+    stream_ = std::make_unique<NetStream>(loop, owner, port == ClientPort::kUnixSocket);
+    return;
+  }
+  stream_ = threads->NewStream(owner);
+  // One thread may report a push before another reports that the waiting client has left.
+  pipeline_.pops().DoubtClientIf([this] { return HasHungUp(fd()); });
 }
 
-void Client::Adopt(int socket) {
-  CHECK(uv_pipe_open(reinterpret_cast<uv_pipe_t*>(stream_.handle()), socket) == 0);
+Client::Client(uv_loop_t* loop, Server* server, const ClientEvents* events, int socket)
+    : Client(loop, server, events, ClientPort::kUnixSocket, nullptr) {
+  static_cast<NetStream&>(*stream_).Adopt(socket);
+}
+
+int Client::Accept(uv_stream_t* listener) {
+  Session& own = session();
+  own.connected_at_us = own.last_command_at_us = server_->now.mono_us;
+  own.sentinel = port_ == ClientPort::kSentinel;
+  own.tls = port_ == ClientPort::kTls || (own.sentinel && server_->options.port == 0);
+  return stream_->Accept(listener, own.tls ? TlsSession::Accept(server_->tls.clients) : nullptr);
 }
 
 void Client::Start(uint64_t id) {
   Session& own = session();
   own.id = id;
-  own.fd = stream_.fd();
+  own.fd = stream_->fd();
   own.unix_socket = port_ == ClientPort::kUnixSocket;
   if (own.unix_socket) {
     own.local = true;
     own.address = own.local_address = server_->options.unixsocket + ":0";
   } else {
-    own.local = PeerIsLoopback(tcp());
-    own.address = PeerAddress(tcp());
-    own.local_address = LocalAddress(tcp());
-    uv_tcp_nodelay(tcp(), 1);
-    const int64_t delay = server_->options.tcp_keepalive_s;
-    if (delay > 0) uv_tcp_keepalive(tcp(), 1, static_cast<unsigned>(delay));
+    own.local = PeerIsLoopback(own.fd);
+    own.address = PeerAddress(own.fd);
+    own.local_address = LocalAddress(own.fd);
+    TuneClientSocket(own.fd, static_cast<int>(server_->options.tcp_keepalive_s));
   }
   NoteStranger();
+  FollowWindow();
   StartReading();
 }
 
@@ -75,17 +84,27 @@ void Client::Refuse(std::string_view line) {
 
 void Client::OnSecured() {
   if (refusal_.empty()) return;
-  if (!stream_.busy()) stream_.TryWrite(std::string(refusal_) + "\r\n");
+  if (!stream_->busy()) stream_->TryWrite(std::string(refusal_) + "\r\n");
   Close();
 }
 
+size_t Client::TurnBytes() const {
+  const bool reads_little = reading == Reading::kLittle || reading == Reading::kWaits;
+  return stranger_since_us_ != 0 || reads_little ? kLittleTurnBytes : kTurnBytes;
+}
+
+void Client::FollowWindow() {
+  const size_t window = stranger_since_us_ != 0 ? kStrangerWindowBytes : TurnBytes();
+  if (std::exchange(window_, window) != window) stream_->SetWindow(window);
+}
+
 void Client::StartReading() {
-  if (stream_.StartReading() != 0) return Close();
+  if (stream_->StartReading() != 0) return Close();
   reading_ = true;
 }
 
 void Client::StopReading() {
-  if (reading_) stream_.StopReading();
+  if (reading_) stream_->StopReading();
   reading_ = false;
 }
 
@@ -95,7 +114,7 @@ void Client::OnWritten(int error) {
 }
 
 void Client::OnReadEnd(int error) {
-  if (error == UV_EPROTO) events_->tls_failed(this, stream_.Explain(error));
+  if (error == UV_EPROTO) events_->tls_failed(this, stream_->Explain(error));
   if (securing()) return Close();
   end_of_input_ = true;
   pipeline_.pops().DoubtClient();
@@ -113,8 +132,7 @@ void Client::OnRead(std::string_view bytes) {
   server_->counters.input_bytes += bytes.size();
   spools_ ? spool_.Commit(bytes.size()) : pipeline_.Commit(bytes.size());
   read_bytes_ += bytes.size();
-  const bool reads_little = stranger_since_us_ != 0 || reading == Reading::kLittle;
-  if (read_bytes_ >= (reads_little ? kLittleTurnBytes : kTurnBytes)) {
+  if (read_bytes_ >= TurnBytes()) {
     StopReading();  // until this turn's end
     if (reading == Reading::kLittle) reading = Reading::kFreely;
   }
@@ -145,18 +163,19 @@ void Client::FeedFromSpool() {
 
 // Also decides where that input goes.
 bool Client::WantsSocketInput() {
-  spools_ = stream_.busy() && pipeline_.AwaitsReader();
+  spools_ = stream_->busy() && pipeline_.AwaitsReader();
   if (spools_) return spool_.size() < server_->options.MostSpooledBytes();
   return spool_.empty() && PipelineTakesInput();
 }
 
 void Client::FollowInputWish() {
+  FollowWindow();
   if (end_of_input_ || !WantsSocketInput()) return StopReading();
   if (!reading_) StartReading();
 }
 
 int64_t Client::StuckForUs() {
-  const uint64_t taken = written_bytes_ - stream_.UnsentBytes();
+  const uint64_t taken = written_bytes_ - stream_->UnsentBytes();
   const bool is_full = spools_ && spool_.size() >= server_->options.MostSpooledBytes();
   if (std::exchange(taken_bytes_, taken) != taken || !is_full) taken_at_us_ = server_->now.mono_us;
   return server_->now.mono_us - taken_at_us_;
@@ -185,13 +204,14 @@ void Client::WarmUpForLarge() {
 
 bool Client::Flush(uint64_t stored) {
   if (closing()) return true;
-  if (!stream_.busy() && (end_of_input_ || gone_) && pipeline_.HeldUp()) {
+  if (!stream_->busy() && (end_of_input_ || gone_) && pipeline_.HeldUp()) {
     Close();  // a blocked client has disconnected
     return true;
   }
-  const bool is_done = stream_.busy() || Write(stored);
+  const bool is_done = stream_->busy() || Write(stored);
   if (CanFeed()) events_->woken(this);
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
+    if (!gone_ && !stream_->Drain()) return true;
     // The next sweep looks again.
     if (gone_ || !HasUnconfirmedPops() || CheckSentBytes(session().fd) != SentBytes::kUnderWay)
       Close();
@@ -205,14 +225,14 @@ bool Client::Write(uint64_t stored) {
   const std::string_view ready = pipeline_.Writable(stored);
   const bool all = ready.size() == pipeline_.output_bytes();
   if (ready.empty()) return all;
-  const ssize_t written = gone_ ? 0 : stream_.TryWrite(ready);
+  const ssize_t written = gone_ ? 0 : stream_->TryWrite(ready);
   if (written < 0) NoteGone();
   if (!gone_) server_->counters.output_bytes += ready.size();
   written_bytes_ += ready.size();
   const auto count = static_cast<size_t>(written);
   if (gone_ || count == ready.size()) {
     pipeline_.Consume(ready.size());
-    session().kept_bytes = stream_.kept_bytes();
+    session().kept_bytes = stream_->kept_bytes();
     return all;
   }
   std::string rest;
@@ -222,32 +242,32 @@ bool Client::Write(uint64_t stored) {
     rest = ready.substr(count);
     pipeline_.Consume(ready.size());
   }
-  if (stream_.Keep(std::move(rest), all ? count : 0) != 0) NoteGone();
-  session().kept_bytes = stream_.kept_bytes();
+  if (stream_->Keep(std::move(rest), all ? count : 0) != 0) NoteGone();
+  session().kept_bytes = stream_->kept_bytes();
   return true;
 }
 
 bool Client::Quiet() const {
   return (spool_.empty() || pipeline_.closing()) && pipeline_.Idle() &&
-         pipeline_.output_bytes() == 0 && !stream_.busy();
+         pipeline_.output_bytes() == 0 && !stream_->busy();
 }
 
 void Client::Finish() {
   if (closing()) return;
   StopReading();
   end_of_input_ = true;
-  if (Quiet()) Close();
+  if (Quiet() && stream_->Drain()) Close();
 }
 
 void Client::Close() {
   if (closing()) return;
-  if (HasUnconfirmedPops() && !gone_ && output_bytes() == 0 &&
+  if (HasUnconfirmedPops() && !gone_ && output_bytes() == 0 && stream_->Drain() &&
       CheckSentBytes(session().fd) != SentBytes::kRefused) {
     pipeline_.pops().Confirm();
   }
   pipeline_.pops().DoubtClient();
   reading_ = false;
-  stream_.Close();
+  stream_->Close();
 }
 
 }  // namespace cartwheel

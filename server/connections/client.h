@@ -10,7 +10,8 @@
 #include <memory>
 #include <string>
 
-#include "io/network/stream.h"
+#include "io/network/byte_stream.h"
+#include "io/threads/io_threads.h"
 #include "server/connections/input_spool.h"
 #include "server/memory/warm_up.h"
 #include "server/pipeline/pipeline.h"
@@ -28,14 +29,16 @@ struct ClientEvents {
 
 enum class ClientPort : uint8_t { kPlain, kTls, kUnixSocket, kSentinel };
 
-class Client final : NetStream::Owner {
+class Client final : ByteStream::Owner {
  public:
-  Client(uv_loop_t* loop, Server* server, const ClientEvents* events, ClientPort port);
+  // For Accept. Without `threads`, the socket stays on the loop.
+  Client(uv_loop_t* loop, Server* server, const ClientEvents* events, ClientPort port,
+         IoThreads* threads);
+  // For an open Unix socket.
+  Client(uv_loop_t* loop, Server* server, const ClientEvents* events, int socket);
 
   // Accepts the waiting connection. Returns 0 or a libuv error.
   int Accept(uv_stream_t* listener);
-  // Takes an open Unix socket instead.
-  void Adopt(int socket);
   // Begins to serve it.
   void Start(uint64_t id);
   // Answers with one line and closes. The line must outlive the client.
@@ -45,9 +48,9 @@ class Client final : NetStream::Owner {
   // Writes the output that is ready. Returns false if some must wait for the engine.
   bool Flush(uint64_t stored);
   void Close();
-  bool closing() const { return stream_.closing(); }
+  bool closing() const { return stream_->closing(); }
   // Whether its TLS handshake is under way.
-  bool securing() const { return stream_.securing(); }
+  bool securing() const { return stream_->securing(); }
   // An EXEC is still running. Keep calling Process, even if the socket is gone.
   bool Replaying() const { return pipeline_.Replaying(); }
   void RunOut() {
@@ -56,9 +59,9 @@ class Client final : NetStream::Owner {
   }
   bool running_out() const { return running_out_; }
 
-  uv_tcp_t* tcp() { return stream_.tcp(); }
+  int fd() const { return stream_->fd(); }
   Session& session() { return pipeline_.session(); }
-  size_t output_bytes() const { return pipeline_.output_bytes() + stream_.kept_bytes(); }
+  size_t output_bytes() const { return pipeline_.output_bytes() + stream_->kept_bytes(); }
   // A turn's share of commands.
   void Grant(size_t commands);
   bool Spent() const { return pipeline_.Spent(); }
@@ -106,6 +109,9 @@ class Client final : NetStream::Owner {
   void OnClosed() override { events_->closed(this); }
   void OnSecured() override;
 
+  // The most that a turn reads.
+  size_t TurnBytes() const;
+  void FollowWindow();
   void StartReading();
   void StopReading();
   bool PipelineTakesInput() const {
@@ -123,7 +129,8 @@ class Client final : NetStream::Owner {
   Server* server_;
   const ClientEvents* events_;
   const ClientPort port_;
-  NetStream stream_;
+  std::unique_ptr<ByteStream> stream_;
+  size_t window_ = 0;
   std::string_view refusal_;  // waits for the TLS handshake
   bool has_spoken_ = false;
   bool reading_ = false;

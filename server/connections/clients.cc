@@ -45,12 +45,15 @@ Clients::Clients(uv_loop_t* loop, Server* server) : loop_(loop), server_(server)
   events_.woken = [this](Client* client) { Wake(client); };
   events_.closed = [this](Client* client) { Closed(client); };
   events_.tls_failed = std::bind_front(&Clients::LogTlsFailure, this);
+  // As in Redis, the loop counts as one.
+  const auto others = static_cast<size_t>(server->options.io_threads - 1);
+  if (others > 0) threads_ = std::make_unique<IoThreads>(loop, others);
 }
 
 Clients::~Clients() = default;
 
 void Clients::Accept(uv_stream_t* listener, ClientPort port) {
-  auto client = std::make_unique<Client>(loop_, server_, &events_, port);
+  auto client = std::make_unique<Client>(loop_, server_, &events_, port, threads_.get());
   Client* const raw = client.get();
   clients_.push_back(std::move(client));
   const int error = raw->Accept(listener);
@@ -75,9 +78,8 @@ bool Clients::Serve(Client* client, ClientPort port) {
 
 void Clients::ServeConsole(int socket, std::string address, std::string local_address,
                            bool is_loopback) {
-  Client& client = *clients_.emplace_back(
-      std::make_unique<Client>(loop_, server_, &events_, ClientPort::kUnixSocket));
-  client.Adopt(socket);
+  Client& client =
+      *clients_.emplace_back(std::make_unique<Client>(loop_, server_, &events_, socket));
   Session& session = client.session();
   session.connected_at_us = session.last_command_at_us = server_->now.mono_us;
   if (!Serve(&client, ClientPort::kUnixSocket)) return;
@@ -87,9 +89,8 @@ void Clients::ServeConsole(int socket, std::string address, std::string local_ad
 }
 
 void Clients::ServeLoader(int socket) {
-  Client& client = *clients_.emplace_back(
-      std::make_unique<Client>(loop_, server_, &events_, ClientPort::kUnixSocket));
-  client.Adopt(socket);
+  Client& client =
+      *clients_.emplace_back(std::make_unique<Client>(loop_, server_, &events_, socket));
   server_->users.LogInLoader(&client.session());
   client.Start(next_id_++);
 }
@@ -105,7 +106,7 @@ bool Clients::Admit(Client* client, ClientPort port) {
     return false;
   }
   if (options.protected_mode && !server_->users.AskForPassword() &&
-      port != ClientPort::kUnixSocket && !PeerIsLoopback(client->tcp())) {
+      port != ClientPort::kUnixSocket && !PeerIsLoopback(client->fd())) {
     client->Refuse(kProtected);
     return false;
   }
@@ -130,7 +131,7 @@ void Clients::LogTlsFailure(Client* client, std::string_view reason) {
   if (is_news) next_us = server_->now.mono_us + kTlsLogPauseUs;
   const std::string& known = client->session().address;
   LogEvent(is_news ? LogLevel::kWarning : LogLevel::kVerbose, "client {} closed: {}",
-           known.empty() ? PeerAddress(client->tcp()) : known, reason);
+           known.empty() ? PeerAddress(client->fd()) : known, reason);
 }
 
 void Clients::Wake(Client* client) {
@@ -237,6 +238,7 @@ void Clients::Flush(uint64_t stored) {
     client->flush_due = false;
   }
   working_.clear();
+  if (threads_) threads_->Post();
 }
 
 // client-output-buffer-limit: true when the client has too much unread output.
@@ -333,6 +335,12 @@ void Clients::Finish() {
 
 void Clients::CloseAll() {
   for (const auto& client : clients_) client->Close();
+}
+
+void Clients::StopThreads() {
+  if (!threads_) return;
+  CloseAll();
+  threads_->Stop();
 }
 
 }  // namespace cartwheel

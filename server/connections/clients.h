@@ -34,7 +34,8 @@ class Clients {
   bool ProcessWoken();
   // Writes all output whose sequence the engine has stored.
   void Flush(uint64_t stored);
-  bool AnyWoken() const { return !woken_.empty(); }
+  // Whether ProcessWoken or Flush has something to do.
+  bool HasWork() const { return !woken_.empty() || (threads_ && threads_->has_outgoing()); }
   // Whether some client waits only for its next share.
   bool AnySpent() const { return !spent_.empty(); }
 
@@ -52,6 +53,8 @@ class Clients {
   // Begins no more commands. Each client closes after its last reply.
   void Finish();
   void CloseAll();
+  // Before the loop's last run.
+  void StopThreads();
   bool empty() const { return clients_.empty(); }
 
  private:
@@ -70,6 +73,7 @@ class Clients {
   uv_loop_t* loop_;
   Server* server_;
   ClientEvents events_;
+  std::unique_ptr<IoThreads> threads_;  // null with `io-threads 1`
   LargeInputs large_inputs_{server_};
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<Client*> woken_;

@@ -31,9 +31,9 @@ void HttpClients::Accept(uv_stream_t* listener) {
   NetStream& stream = exchange.stream();
   if (AcceptWithin(listener, stream.handle(), FileUse::kClient) != 0) return exchange.Close();
   HttpRequest& request = exchange.request();
-  request.peer = PeerAddress(stream.tcp());
-  request.local = LocalAddress(stream.tcp());
-  request.is_loopback = PeerIsLoopback(stream.tcp());
+  request.peer = PeerAddress(stream.fd());
+  request.local = LocalAddress(stream.fd());
+  request.is_loopback = PeerIsLoopback(stream.fd());
   if (server_.options.http_tls) stream.Secure(TlsSession::Accept(server_.tls.browsers));
   exchange.Start();
 }

@@ -128,6 +128,7 @@ struct Options : PlainOptions {
   int64_t auth_timeout_s = 60;
   bool protected_mode = true;
   uint32_t maxclients = 10000;
+  int64_t io_threads = 1;  // any number, until LowerOptionsToLimits
   int64_t timeout_s = 0;
   int64_t tcp_keepalive_s = 300;
   std::string unixsocket;
@@ -153,6 +154,7 @@ struct Options : PlainOptions {
   int64_t tombstone_min_age_s = 600;
   int64_t upgrade_delay_s = 3600;
   int64_t max_clock_skew_s = 60;
+  bool compression = true;
   bool recover = false;
   bool reset_users = false;
   uint64_t proto_max_bulk_bytes = 512ULL << 20;

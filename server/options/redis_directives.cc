@@ -64,7 +64,6 @@ constexpr ForeignDirective kForeignDirectives[] = {
      "Cartwheel marks no sockets: filter by port or by user, and remove the line", "0"},
     {"rdma-port", kRefuse, "Cartwheel has no RDMA: use `port`, and remove the line", "0"},
 
-    {"io-threads", kIgnore, "one thread serves a node's clients; more nodes use more cores"},
     {"masterauth masteruser primaryauth primaryuser", kIgnore,
      "a node follows no primary; `cluster-secret` protects the links between nodes"},
     {"locale-collate", kIgnore, "SORT and scripts compare strings byte by byte"},

@@ -9,6 +9,7 @@
 namespace cartwheel {
 
 void UnconfirmedPops::Note(std::string_view call, std::string_view reply) {
+  doubts_client_ = doubts_client_ || (has_hung_up_ && has_hung_up_());
   if (!doubts_client_) return;
   std::string put_back = CallThatPutsBack(call, reply);
   if (!put_back.empty()) put_backs_.push_back(std::move(put_back));

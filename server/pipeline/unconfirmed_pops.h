@@ -2,8 +2,10 @@
 // If their replies never reach the client, the elements go back. The loop's thread only.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/execution/server.h"
@@ -14,6 +16,8 @@ class UnconfirmedPops {
  public:
   // The client has closed its side, or the connection closes. Replies may not reach it any more.
   void DoubtClient() { doubts_client_ = true; }
+  // For a connection whose end the loop may learn late. Each pop asks first.
+  void DoubtClientIf(std::function<bool()> has_hung_up) { has_hung_up_ = std::move(has_hung_up); }
   // A blocking call has this reply. It counts only while the client is in doubt.
   void Note(std::string_view call, std::string_view reply);
   bool empty() const { return put_backs_.empty(); }
@@ -24,6 +28,7 @@ class UnconfirmedPops {
 
  private:
   bool doubts_client_ = false;
+  std::function<bool()> has_hung_up_;
   std::vector<std::string> put_backs_;  // encoded calls that undo the pops
 };
 

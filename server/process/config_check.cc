@@ -6,6 +6,7 @@
 #include <grp.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -16,6 +17,7 @@
 #include "io/log/log.h"
 #include "io/network/hosts.h"
 #include "io/process/file_limit.h"
+#include "io/threads/io_threads.h"
 #include "server/connections/http_clients.h"
 #include "server/options/acl_file.h"
 #include "server/options/node_setup.h"
@@ -118,16 +120,39 @@ void CheckUsersOf(const Options& options, StartObstacles* found) {
   if (!users->empty()) WarnOfOpenBus(options);
 }
 
+void FitThreads(Options* options) {
+  constexpr int64_t kMostThreads = 128;
+  const auto limit = [options](int64_t most, std::string_view why) {
+    const int64_t count = std::clamp<int64_t>(options->io_threads, 1, most);
+    if (count == options->io_threads) return;
+    LogEvent(LogLevel::kWarning, "io-threads {} from {} to {}: {}",
+             count < options->io_threads ? "lowered" : "raised", options->io_threads, count, why);
+    options->io_threads = count;
+  };
+  limit(kMostThreads, fmt::format("it must be between 1 and {}", kMostThreads));
+  // The threads leave at least half of the clients' descriptors.
+  const auto wanted = static_cast<uint32_t>(options->io_threads - 1) * 2 * IoThreads::kFilesEach;
+  if (wanted == 0) return;
+  limit(1 + RaiseFileLimit(wanted) / (2 * IoThreads::kFilesEach), "the limit of open files");
+}
+
 }  // namespace
 
+uint32_t RaiseFileLimitFor(const Options& options) {
+  const auto of_threads = static_cast<uint32_t>(options.io_threads - 1) * IoThreads::kFilesEach;
+  const uint32_t files = RaiseFileLimit(options.maxclients + of_threads);
+  if (options.http_port != 0) RaiseFileLimit(files + HttpClients::kMostFiles);
+  return files > of_threads ? files - of_threads : 1;
+}
+
 void LowerOptionsToLimits(Options* options) {
-  const uint32_t served = RaiseFileLimit(options->maxclients);
+  FitThreads(options);
+  const uint32_t served = RaiseFileLimitFor(*options);
   if (served < options->maxclients) {
     LogEvent(LogLevel::kWarning, "maxclients lowered from {} to {}: the limit of open files",
              options->maxclients, served);
     options->maxclients = served;
   }
-  if (options->http_port != 0) RaiseFileLimit(options->maxclients + HttpClients::kMostFiles);
   if (options->databases > kSelectableDatabases) {
     LogEvent(LogLevel::kWarning,
              "databases lowered from {} to {}: the rest holds the ring's scripts",

@@ -7,6 +7,9 @@
 
 namespace cartwheel {
 
+// Raises the limit of open files as far as the options need. Returns how many clients fit.
+uint32_t RaiseFileLimitFor(const Options& options);
+
 // Lowers the options that ask for more than this process can have, and logs a warning for each.
 void LowerOptionsToLimits(Options* options);
 

@@ -75,7 +75,7 @@ void Driver::TellSubscribers() {
 }
 
 bool Driver::HasWork() const {
-  return clients_->AnyWoken() || effects_.control || HasAnswers() ||
+  return clients_->HasWork() || effects_.control || HasAnswers() ||
          !effects_.outbox.sends.empty() || !effects_.sends_to_address.empty() ||
          !effects_.silent_links.empty() || !effects_.log.empty() ||
          !effects_.memory_wanted.empty() || !effects_.published.empty() ||
@@ -165,6 +165,7 @@ void Driver::CarryOut() {
     const ControlFacts facts{
         .has_peers = !node_->ready() || node_->whole_state().members.size() > 1,
         .has_users = !node_->users()->table().empty()};
+    ReconfigureEngine(engine_.get(), server_.options, node_->state().level);
     Result<void> written = directory_->WriteControlWith(*effects_.control, facts);
     if (written) written = FollowLevel(engine_.get(), *effects_.control);
     if (!written) Fatal(written.error());

@@ -18,6 +18,7 @@
 #include "io/network/resolver.h"
 #include "io/process/loop_waker.h"
 #include "io/process/signals.h"
+#include "io/process/wake_policy.h"
 #include "io/time/deadline_timer.h"
 #include "server/backup/saver.h"
 #include "server/connections/bus.h"
@@ -40,7 +41,6 @@
 #include "server/process/seed_watch.h"
 #include "server/process/service.h"
 #include "server/process/stop_request.h"
-#include "server/process/wake_policy.h"
 #include "storage/engine.h"
 #include "storage/memory/memory_engine.h"
 

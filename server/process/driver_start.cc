@@ -10,7 +10,6 @@
 #include "cluster/api/release.h"
 #include "commands/scripting/script_engine.h"
 #include "io/log/log.h"
-#include "io/process/file_limit.h"
 #include "io/process/random_bytes.h"
 #include "server/execution/ring_scripts.h"
 #include "server/memory/process_memory.h"
@@ -48,6 +47,7 @@ Driver::~Driver() {
   node_.reset();
   engine_.reset();  // its threads end before the loop that they wake
   ports_.Unbind();
+  if (clients_ != nullptr) clients_->StopThreads();
   CloseLoop();
 }
 
@@ -108,7 +108,7 @@ Result<void> Driver::StartNode() {
   if (Result<void> chosen = ChooseHost(); !chosen) return chosen;
 
   Result<OpenedEngine> opened =
-      OpenEngine(server_.options, !directory_->control().empty(), [this] { waker_.Wake(); });
+      OpenEngine(server_.options, directory_->control(), [this] { waker_.Wake(); });
   if (!opened) return tl::unexpected(std::move(opened.error()));
   engine_ = std::move(opened->engine);
   memory_engine_ = opened->memory;
@@ -389,7 +389,7 @@ Result<void> Driver::OpenOrCloseBus(const Options& changed) {
 }
 
 Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
-  const uint32_t served = RaiseFileLimit(changed.maxclients);
+  const uint32_t served = RaiseFileLimitFor(changed);
   if (served < changed.maxclients) {
     *name = "maxclients";
     return Error(ErrorCode::kInvalid,
@@ -416,9 +416,8 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
     *name = "requirepass";
     return done;
   }
-  if (changed.http_port != 0) RaiseFileLimit(changed.maxclients + HttpClients::kMostFiles);
   if (memory_bound_) memory_bound_->Configure(changed);
-  BoundCaches(engine_.get(), changed);
+  ReconfigureEngine(engine_.get(), changed, node_->state().level);
   if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);
   server_.options = std::move(changed);
   server_.pubsub.set_most_bytes(server_.options.MostSubscriptionBytes());

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "cluster/node/control_image.h"
+#include "cluster/node/node.h"
 #include "io/log/log.h"
 #include "server/memory/large_blocks.h"
 #include "server/process/memory_warning.h"
@@ -34,12 +35,19 @@ void LogReplay(const ReplayReport& replay) {
   }
 }
 
-Result<OpenedEngine> OpenDurable(const Options& options, bool is_known,
+bool Compresses(const Options& options, uint32_t ring_level) {
+  return options.compression && Has(ring_level, Feature::kCompression);
+}
+
+Result<OpenedEngine> OpenDurable(const Options& options, std::string_view control,
                                  std::function<void()> wake) {
   SetUpHugeHeap();  // not for the memory engine, which must hold maxmemory
+  const bool is_known = !control.empty();
+  const Result<ClusterState> state = Node::StoredState(control);
   LmdbOptions lmdb;
   lmdb.dir = options.dir + "/store";
   lmdb.fsync = options.fsync;
+  lmdb.compression = state && Compresses(options, state->level);
   lmdb.recover = options.recover;
   lmdb.max_cache_bytes = options.maxmemory.bytes;
   lmdb.wake = std::move(wake);
@@ -61,10 +69,11 @@ Result<OpenedEngine> OpenDurable(const Options& options, bool is_known,
 
 }  // namespace
 
-Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake) {
+Result<OpenedEngine> OpenEngine(const Options& options, std::string_view control,
+                                std::function<void()> wake) {
   Result<OpenedEngine> opened = options.engine == EngineKind::kMemory
-                                    ? OpenInMemory(is_known)
-                                    : OpenDurable(options, is_known, std::move(wake));
+                                    ? OpenInMemory(!control.empty())
+                                    : OpenDurable(options, control, std::move(wake));
   if (opened && !opened->may_have_lost.empty()) {
     LogEvent(LogLevel::kNotice, "acknowledged writes may be missing here: {}",
              opened->may_have_lost);
@@ -81,9 +90,11 @@ Result<void> FollowLevel(StorageEngine* engine, std::string_view control) {
   });
 }
 
-void BoundCaches(StorageEngine* engine, const Options& options) {
+void ReconfigureEngine(StorageEngine* engine, const Options& options, uint32_t ring_level) {
   auto* durable = dynamic_cast<LmdbEngine*>(engine);
-  if (durable != nullptr) durable->BoundCaches(options.maxmemory.bytes);
+  if (durable == nullptr) return;
+  durable->BoundCaches(options.maxmemory.bytes);
+  durable->SetCompression(Compresses(options, ring_level));
 }
 
 void LogMaxMemory(const Options& options) {

@@ -20,15 +20,17 @@ struct OpenedEngine {
   std::string may_have_lost;       // why acknowledged writes may be missing; empty: none are
 };
 
-// `is_known`: the node has run in this directory before. The engine's threads call `wake` when they
-// have news for the loop. The error is one line for the user.
-Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake);
+// `control` is the directory's control image, if the node has run there before. The engine's
+// threads call `wake` when they have news for the loop. The error is one line for the user.
+Result<OpenedEngine> OpenEngine(const Options& options, std::string_view control,
+                                std::function<void()> wake);
 
 // Tells the lmdb engine the level of the control image that is on the disk. Between turns only.
 Result<void> FollowLevel(StorageEngine* engine, std::string_view control);
 
-// Gives a changed `maxmemory` to the lmdb engine. MemoryBound does that for the memory engine.
-void BoundCaches(StorageEngine* engine, const Options& options);
+// Gives changed options to the lmdb engine. MemoryBound does that for the memory engine. The level
+// is the ring's: that of the control image may be a pledge, which the node can take back.
+void ReconfigureEngine(StorageEngine* engine, const Options& options, uint32_t ring_level);
 // Logs what `maxmemory` bounds, if that is not the whole process, and warns if it is too high.
 void LogMaxMemory(const Options& options);
 

@@ -81,7 +81,7 @@ void ServerSection(const Server& server, std::string* out) {
   Field(out, "configured_hz", 10);
   Field(out, "executable", WithoutControls(Executable()));
   Field(out, "config_file", WithoutControls(server.config_file));
-  Field(out, "io_threads_active", 0);
+  Field(out, "io_threads_active", server.options.io_threads > 1 ? 1 : 0);
 }
 
 void ClientsSection(const Server& server, std::string* out) {

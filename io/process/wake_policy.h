@@ -1,8 +1,8 @@
-// WakePolicy: decides whether the loop's thread takes a processor from another process when input
+// WakePolicy: decides whether a loop's thread takes a processor from another process when input
 // arrives. A quiet node does, and answers at once. A busy node would interrupt its clients and
 // peers on the same machine after each message that they write. So it waits until the processor is
 // free, and then serves many messages together (docs/internals/server.md).
-// The loop's thread only.
+// Each thread has its own.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "server/process/wake_policy.h"
+#include "io/process/wake_policy.h"
 
 #include <sched.h>
 

@@ -1,0 +1,49 @@
+#include "io/threads/io_threads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "io/threads/io_thread.h"
+#include "io/threads/thread_stream.h"
+
+namespace cartwheel {
+
+IoThreads::IoThreads(uv_loop_t* loop, size_t count) {
+  waker_.Start(loop, [this] { Deliver(); });
+  for (size_t number = 1; number <= count; ++number) {
+    threads_.push_back(std::make_unique<IoThread>(number, &waker_));
+  }
+}
+
+IoThreads::~IoThreads() = default;
+
+std::unique_ptr<ByteStream> IoThreads::NewStream(ByteStream::Owner* owner) {
+  const auto streams = [](const auto& thread) { return thread->streams; };
+  IoThread* const thread = std::ranges::min_element(threads_, {}, streams)->get();
+  return std::make_unique<ThreadStream>(this, thread, owner);
+}
+
+bool IoThreads::has_outgoing() const {
+  return std::ranges::any_of(threads_, [](const auto& thread) { return thread->has_outgoing(); });
+}
+
+void IoThreads::Post() {
+  for (const auto& thread : threads_) thread->Post();
+}
+
+void IoThreads::Stop() {
+  for (const auto& thread : threads_) thread->Stop();
+  Deliver();
+}
+
+void IoThreads::ResumeSoon(ThreadStream* stream) {
+  if (resuming_.empty()) waker_.Wake();
+  resuming_.push_back(stream);
+}
+
+void IoThreads::Deliver() {
+  for (ThreadStream* const stream : std::exchange(resuming_, {})) stream->Resume();
+  for (const auto& thread : threads_) thread->Deliver();
+}
+
+}  // namespace cartwheel

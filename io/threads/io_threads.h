@@ -1,0 +1,53 @@
+// IoThreads: the threads that own the sockets and TLS sessions of clients (the option io-threads).
+// The loop calls the owners of their streams while it polls, as it does for its own sockets. It
+// must outlive the loop's last run. The loop's thread only.
+#pragma once
+
+#include <uv.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "io/network/byte_stream.h"
+#include "io/process/loop_waker.h"
+
+namespace cartwheel {
+
+class IoThread;
+class ThreadStream;
+
+class IoThreads {
+ public:
+  // The descriptors that each thread takes: libuv's five, and its waker.
+  static constexpr uint32_t kFilesEach = 6;
+
+  IoThreads(uv_loop_t* loop, size_t count);
+  ~IoThreads();
+  IoThreads(const IoThreads&) = delete;
+  IoThreads& operator=(const IoThreads&) = delete;
+
+  // On the thread with the fewest streams.
+  std::unique_ptr<ByteStream> NewStream(ByteStream::Owner* owner);
+  // Whether the loop must call Post before it sleeps.
+  bool has_outgoing() const;
+  // Sends what the streams were told to do. Wakes each thread once at most.
+  void Post();
+  // All streams must be closing. Ends the threads, and calls OnClosed of all owners.
+  void Stop();
+
+  // --- for streams
+  // Calls Resume in the next turn.
+  void ResumeSoon(ThreadStream* stream);
+  void Forget(ThreadStream* stream) { std::erase(resuming_, stream); }
+
+ private:
+  void Deliver();
+
+  LoopWaker waker_;
+  std::vector<std::unique_ptr<IoThread>> threads_;
+  std::vector<ThreadStream*> resuming_;
+};
+
+}  // namespace cartwheel
