@@ -1,7 +1,8 @@
 // HttpExchange: one connection of the HTTP port, which carries one request and its response. The
 // response is either whole at once, or relayed. A relay passes the request's body into another
-// socket, and returns all that comes from there until that closes. It reads from one side only
-// while the other takes the bytes, so it holds little memory. The loop's thread only.
+// socket, and returns all that comes from there until that closes. It may also dial a server, and
+// send it given bytes. It reads from one side only while the other takes the bytes, so it holds
+// little memory. The loop's thread only.
 #pragma once
 
 #include <uv.h>
@@ -11,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <variant>
 
 #include "io/network/stream.h"
@@ -18,10 +20,18 @@
 
 namespace cartwheel {
 
-// The exchange owns the socket.
+// The server gets `bytes`, and nothing of the request. If it sends nothing, the response is a 502.
+struct HttpDial {
+  std::string ip;
+  uint16_t port = 0;
+  TlsContext tls;  // null: plain text
+  std::string bytes;
+};
+// It has a socket, which the exchange then owns, or a dial.
 struct HttpRelay {
   int socket = -1;
   std::string_view type;
+  std::optional<HttpDial> dial = std::nullopt;
 };
 using HttpAnswer = std::variant<HttpResponse, HttpRelay>;
 using HttpHandler = std::function<HttpAnswer(const HttpRequest&)>;
@@ -48,7 +58,7 @@ class HttpExchange {
   // One of the two sockets.
   class Side final : NetStream::Owner {
    public:
-    Side(HttpExchange* exchange, bool is_inner);
+    Side(HttpExchange* exchange, bool is_inner, bool is_unix_socket);
     // Queues the bytes behind those that wait.
     void Write(std::string bytes);
     bool is_drained() const { return waiting_.empty() && !stream.busy(); }
@@ -62,6 +72,8 @@ class HttpExchange {
     void OnReadEnd(int error) override;
     void OnWritten(int error) override;
     void OnClosed() override;
+    void OnConnected(int error) override;
+    void OnSecured() override;
     void Flush();
 
     HttpExchange& exchange_;
@@ -70,12 +82,14 @@ class HttpExchange {
     bool is_broken_ = false;
     std::array<char, 8 << 10> room_;
   };
-  enum class Phase : uint8_t { kHead, kRelay, kAnswered };
+  enum class Phase : uint8_t { kHead, kDial, kRelay, kAnswered };
 
   void OnBrowserBytes(std::string_view bytes);
   void Answer();
   void Respond(HttpResponse response);
-  void OnInnerEnd();
+  void Dial();
+  void OnInnerBytes(std::string_view bytes);
+  void OnInnerEnd(int error);
   // Closes when all is written, and otherwise reads as far as there is room.
   void GoOn();
 
@@ -87,6 +101,7 @@ class HttpExchange {
   HttpReader reader_;
   uint64_t body_left_ = 0;
   bool input_ended_ = false;
+  HttpRelay relay_;
   Side browser_;
   std::optional<Side> inner_;
 };

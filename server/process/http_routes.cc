@@ -8,12 +8,14 @@
 
 #include "server/http/console_files.h"
 #include "server/http/console_guard.h"
+#include "server/process/member_trouble.h"
 #include "server/statistics/prometheus.h"
 #include "server/statistics/readings.h"
 
 namespace cartwheel {
 namespace {
 
+constexpr std::string_view kTroublePath = "/trouble/";
 constexpr std::string_view kConsolePolicy =
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
@@ -68,10 +70,11 @@ HttpAnswer RelayCommands(const HttpRequest& request, Clients* clients) {
 
 }  // namespace
 
-HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* clients,
-                     StopRequest* stop) {
+HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* clients,
+                     StopRequest* stop, Resolver* resolver) {
   if (!request.path.starts_with('/')) return HttpLine(400, "the target must be a path");
-  const bool runs_commands = request.path == "/commands";
+  const bool asks_member = request.path.starts_with(kTroublePath);
+  const bool runs_commands = asks_member || request.path == "/commands";
   const bool reads = request.method == "GET" || request.method == "HEAD";
   if (reads && request.path == "/safe-to-stop" && request.Header("stopping") == "yes") {
     // It needs no password, yet it holds up other nodes. A foreign page cannot send the header.
@@ -80,14 +83,17 @@ HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* 
   }
   // HAProxy's check asks for OPTIONS by default.
   if (reads || request.method == "OPTIONS") {
-    if (auto response = OpenPath(request.path, server)) return *std::move(response);
+    if (auto response = OpenPath(request.path, *server)) return *std::move(response);
   }
   if (runs_commands ? request.method != "POST" : !reads) {
     HttpResponse refusal = HttpLine(405, "this path does not take that method");
     refusal.more_headers = runs_commands ? "Allow: POST\r\n" : "Allow: GET, HEAD\r\n";
     return refusal;
   }
-  if (auto refusal = GuardConsole(request, RulesOfConsole(server))) return *std::move(refusal);
+  if (auto refusal = GuardConsole(request, RulesOfConsole(*server))) return *std::move(refusal);
+  if (asks_member) {
+    return AskMemberForTrouble(request.path.substr(kTroublePath.size()), request, server, resolver);
+  }
   return runs_commands ? RelayCommands(request, clients) : FileOfConsole(request.path);
 }
 

@@ -3,6 +3,7 @@
 // passwords and every limit of clients hold for it. The loop's thread only.
 #pragma once
 
+#include "io/network/resolver.h"
 #include "server/connections/clients.h"
 #include "server/execution/server.h"
 #include "server/http/http_exchange.h"
@@ -10,7 +11,7 @@
 
 namespace cartwheel {
 
-HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* clients,
-                     StopRequest* stop);
+HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* clients,
+                     StopRequest* stop, Resolver* resolver);
 
 }  // namespace cartwheel

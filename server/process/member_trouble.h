@@ -1,0 +1,19 @@
+// Fetches another member's slow log and clients for the console, which reaches only one node. This
+// node checks the browser's login, and then logs in at the member's port for clients as that user.
+// It sends only its own commands, so a browser gains no tunnel. The loop's thread only.
+#pragma once
+
+#include <string_view>
+
+#include "io/network/resolver.h"
+#include "server/execution/server.h"
+#include "server/http/http_exchange.h"
+
+namespace cartwheel {
+
+// The header `Login` has the user and the password in Base64, with a colon between them. The relay
+// carries the replies to HELLO 3, SLOWLOG GET, CLIENT LIST and QUIT. A refusal is one sentence.
+HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, Server* server,
+                               Resolver* resolver);
+
+}  // namespace cartwheel
