@@ -88,6 +88,7 @@ check:
 	@scripts/format --check
 	@$(CONFIGURE_STRICT) -B $(BUILD) -DTESTS=ON > /dev/null
 	@scripts/lint-python $(BUILD)
+	@scripts/lint-javascript
 	@tests/lint_test.py
 	@scripts/run-tests $(BUILD) -L 'unit|script|rules' $(if $(JOBS),-j $(JOBS))
 	@scripts/simulate $(BUILD) --seconds 60 --first-seed 1001  # `make test` plays the first 200
