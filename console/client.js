@@ -1,12 +1,13 @@
 // Talks to the node. Each call posts RESP to `commands`, and is a connection of its own there. The
 // password stays in this module's memory: there is no cookie, and no session.
-import { joinBytes, shown, toBytes } from "./text.js";
+import { joinBytes, shown, toBinary, toBytes } from "./text.js";
 
 const MOST_REPLY_BYTES = 32 << 20;
 const PATIENCE_MS = 15_000;
 
 export class ReplyError extends Error {}
 export class LoginError extends Error {}
+const SILENT = "This node does not answer.";
 // Bulk strings are Uint8Arrays, and simple ones are strings.
 export class ReplyMap {
   constructor(pairs) {
@@ -42,7 +43,7 @@ function readReply(input) {
     if (input.at + count + 2 > bytes.length) throw INCOMPLETE;
     const data = bytes.subarray(input.at, input.at + count);
     input.at += count + 2;
-    return kind === "$" ? data : shown(data.subarray(4).filter((byte) => byte !== 13), { lines: true, most: 1 << 20 });
+    return kind === "$" ? data : shown(data.subarray(4).filter((byte) => byte !== 13), { lines: true, most: Infinity });
   }
   if ("*~>".includes(kind)) return several(() => readReply(input));
   if (kind === "%") return new ReplyMap(several(() => [readReply(input), readReply(input)]));
@@ -52,10 +53,12 @@ function readReply(input) {
   return line;
 }
 
-async function post(commands, signal) {
+const isSilence = (problem) => problem instanceof TypeError || problem.name === "TimeoutError";
+
+async function post(commands, signal, path = "commands", moreHeaders = {}) {
   const body = joinBytes(commands.map(encoded));
-  const headers = { "Content-Type": "application/x-resp" };
-  const response = await fetch("commands", { method: "POST", headers, body, signal });
+  const headers = { "Content-Type": "application/x-resp", ...moreHeaders };
+  const response = await fetch(path, { method: "POST", headers, body, signal });
   if (!response.ok) throw new Error((await response.text()).trim());
   return response.body.getReader();
 }
@@ -99,8 +102,7 @@ export async function* stream(commands, { db = 0, listens = false, signal } = {}
     }
   } catch (problem) {
     if (problem instanceof LoginError) dispatchEvent(new CustomEvent("loginneeded", { detail: problem.message }));
-    const isSilent = problem instanceof TypeError || problem.name === "TimeoutError";
-    throw isSilent ? new Error("This node does not answer.") : problem;
+    throw isSilence(problem) ? new Error(SILENT) : problem;
   }
 }
 
@@ -111,6 +113,21 @@ export async function call(commands, options = {}) {
   for await (const reply of stream(commands, { ...options, signal })) replies.push(reply);
   if (replies.length < commands.length) throw new Error("The node has closed the connection.");
   return replies.slice(0, commands.length);
+}
+
+// Returns another member's replies to SLOWLOG GET and CLIENT LIST. This node fetches them.
+export async function troubleOf(id) {
+  const Login = (login ?? ["default", ""]).map((word) => btoa(toBinary(toBytes(word)))).join(":");
+  const replies = [];
+  try {
+    const reader = await post([], AbortSignal.timeout(PATIENCE_MS), `trouble/${id}`, { Login });
+    for await (const reply of repliesOf(reader, false)) replies.push(reply);
+  } catch (problem) {
+    throw isSilence(problem) ? new Error(SILENT) : problem;
+  }
+  good(replies[0]);
+  if (replies.length < 3) throw new Error("The node has closed the connection.");
+  return replies.slice(1, 3);
 }
 
 // Throws an error reply.

@@ -1,131 +1,99 @@
-// The page of keys: the search, and one key with its replicas side by side.
-import { call, good, plain, ReplyError } from "./client.js";
-import { withNames } from "./members.js";
-import { byId, counted, duration, html, joinBytes, moment, shown, size, toBytes } from "./text.js";
-import { valueView } from "./values.js";
+// The page of keys: the search, which fills the tree.
+import { call, good } from "./client.js";
+import { forgetKey } from "./key_view.js";
+import { sentenceOf } from "./problems.js";
+import { byId, counted, escaped, fromBinary, joinBytes, shown, toBinary, toBytes, unescaped } from "./text.js";
+import { TreeView } from "./tree_view.js";
 
-const WANTED_KEYS = 100;
-// A rare pattern could scan a large ring for hours. The user decides whether to go on.
-const MOST_SCANS = 20;
+const SCAN_COUNT = 1000;
+// A large ring takes long to scan. After either bound, the user decides whether to go on.
+const FIRST_KEYS = 10_000;
+const FIRST_SCANS = 100;
 
-// These tell a late reply that the user has moved on.
+// It tells a late reply that the user has moved on.
 let search = null;
-let opened = null;
 
-function replicaBox(id, copy) {
-  const name = html("strong", {}, withNames(id));
-  if (!copy) return html("div", { class: "box replica" }, name, html("p", { class: "bad" }, "no answer"));
-  const different = copy.get("different-elements");
-  const state = copy.get("same") ? "current" : different ? `differs in ${counted(different, "element")}` : "differs";
-  const written = copy.get("last-write") ? `written ${moment(copy.get("last-write"))}` : "never written";
-  return html("div", { class: "box replica" }, name,
-    html("p", { class: copy.get("same") ? "good" : "busy" }, state),
-    copy.get("values").map(([length, start]) =>
-      html("p", { class: "data" }, shown(start) + (length > start.length ? `… (${size(length)})` : ""))),
-    html("p", { class: "hint" }, `${plain(copy.get("role"))}, ${written}, answered in ${duration(copy.get("answered-in"))}`));
+function showProgress({ view, cursor, runs, total, problem }) {
+  const keys = counted(view.tree.root.count, "key");
+  const among = total ? `, among ${total.toLocaleString("en")} in the database` : "";
+  byId("search-note").className = problem ? "error" : "";
+  byId("search-note").textContent =
+    problem ?? (cursor === null ? keys : `${runs ? "Searching: " : ""}${keys} so far${among}`);
+  Object.assign(byId("more-keys"), { hidden: cursor === null, textContent: runs ? "Stop" : "Search the rest" });
 }
 
-function replicasView(explained) {
-  if (explained instanceof ReplyError) return html("p", { class: "error" }, explained.message);
-  const copies = new Map(explained.get("replicas").map((copy) => [plain(copy.get("node")), copy]));
-  const ids = new Set([...plain(explained.get("preference-list")), ...copies.keys()]);
-  return html("div", {},
-    html("h3", {}, `Replicas of slot ${explained.get("slot")}, in partition ${explained.get("partition")}`),
-    html("div", { class: "beside" }, [...ids].map((id) => replicaBox(id, copies.get(id)))));
-}
-
-async function openKey(key, db) {
-  const own = (opened = {});
-  const error = html("p", { class: "error", role: "alert" });
-  const attempt = (action) => async (event) => {
-    event.preventDefault();
-    const button = event.submitter ?? event.currentTarget;
-    button.disabled = true;
-    await action().then(() => (error.textContent = ""), (problem) => (error.textContent = problem.message));
-    button.disabled = false;
-  };
-  const facts = html("p", { class: "hint" });
-  const parts = [html("div", {}, html("h2", { class: "data" }, shown(key, { most: 1000 })), facts), error];
-  try {
-    // DYN.EXPLAIN comes first, because any other read repairs what it would show.
-    const [explained, type, ttl] = await call([["DYN.EXPLAIN", key], ["TYPE", key], ["PTTL", key]], { db });
-    parts.push(replicasView(explained));
-    const expiry = ttl >= 0 ? `, expires in ${counted(Math.ceil(ttl / 1000), "second")}` : "";
-    facts.textContent = good(type) === "none" ? "This key does not exist." : `${type} in database ${db}${expiry}`;
-    if (type !== "none") parts.splice(2, 0, await valueView(key, db, type, attempt, () => openKey(key, db)));
-  } catch (problem) {
-    error.textContent = problem.message;
-  }
-  if (opened !== own) return;
-  byId("key").replaceChildren(...parts);
-  byId("key").focus();
-}
-
-function keyItem(key, type, db) {
-  function click({ currentTarget }) {
-    byId("found").querySelector("[aria-current]")?.removeAttribute("aria-current");
-    currentTarget.setAttribute("aria-current", "true");
-    openKey(key, db);
-  }
-  return html("li", {}, html("button", { click },
-    html("span", { class: "data" }, shown(key, { most: 200 })),
-    html("span", { class: "hint" }, typeof type === "string" ? type : "")));
-}
-
-async function scanOn(own) {
-  const { db, pattern, seen } = own;
-  const keys = [];
-  for (let scans = 0; own.cursor !== null && keys.length < WANTED_KEYS && scans < MOST_SCANS && search === own; scans++) {
-    const count = scans === 0 ? WANTED_KEYS : 10 * WANTED_KEYS;
-    const [, reply] = await call([["DYN.SCOPE", "RING"], ["SCAN", own.cursor, "MATCH", pattern, "COUNT", count]], { db });
-    const [cursor, found] = good(reply);
-    own.cursor = shown(cursor) === "0" ? null : cursor;
-    keys.push(...found.filter((key) => !seen.has(key.join()) && seen.add(key.join())));
-  }
-  keys.sort((a, b) => shown(a).localeCompare(shown(b), "en", { numeric: true }));
-  const types = await call(keys.map((key) => ["TYPE", key]), { db });
-  return keys.map((key, index) => keyItem(key, types[index], db));
-}
-
-async function searchOn() {
-  const own = search;
-  const note = byId("search-note");
-  note.className = "";
-  note.textContent = "Searching…";
-  byId("more-keys").disabled = true;
-  const items = await scanOn(own).catch((problem) => problem);
+function draw(own) {
   if (search !== own) return;
-  const hasFailed = items instanceof Error;
-  if (!hasFailed) byId("found").append(...items);
-  note.className = hasFailed ? "error" : "";
-  note.textContent = hasFailed ? items.message : `${counted(own.seen.size, "key")}${own.cursor === null ? "" : " so far"}`;
-  Object.assign(byId("more-keys"), { hidden: hasFailed || own.cursor === null, disabled: false });
+  own.view.isWhole = own.cursor === null;
+  own.view.draw();
+  showProgress(own);
+}
+
+async function scanOnce(own) {
+  const scan = ["SCAN", own.cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT];
+  const [, reply, total] = await call([["DYN.SCOPE", "RING"], scan, ...(own.cursor === 0 ? [["DBSIZE"]] : [])], {
+    db: own.view.db,
+  });
+  const [cursor, found] = good(reply);
+  if (typeof total === "number") own.total = total;
+  own.cursor = shown(cursor) === "0" ? null : cursor;
+  found.forEach((key) => own.view.tree.add(toBinary(key)));
+}
+
+async function scanOn(own, isFirst) {
+  const { root } = own.view.tree;
+  Object.assign(own, { runs: true, stops: false, problem: null });
+  try {
+    for (let scans = 0, drawn = 0; own.cursor !== null && !own.stops && search === own; scans++) {
+      if (isFirst && (root.count >= FIRST_KEYS || scans >= FIRST_SCANS)) break;
+      showProgress(own);
+      await scanOnce(own);
+      // Rows that move are hard to hit. So the tree is drawn only when its keys have doubled.
+      if (root.count <= 2 * drawn) continue;
+      drawn = root.count;
+      draw(own);
+    }
+  } catch (problem) {
+    own.problem = sentenceOf(problem);
+  }
+  own.runs = false;
+  draw(own);
 }
 
 // Other backslashes belong to the pattern.
 function patternBytes(text) {
   const pieces = text.split(/\\x([0-9a-fA-F]{2})/);
-  return joinBytes(pieces.map((piece, index) => (index % 2 ? Uint8Array.of(0x5c, parseInt(piece, 16)) : toBytes(piece))));
+  return joinBytes(
+    pieces.map((piece, index) => (index % 2 ? Uint8Array.of(0x5c, parseInt(piece, 16)) : toBytes(piece))),
+  );
 }
 
-function beginSearch() {
-  const pattern = patternBytes(byId("pattern").value || "*");
-  search = { pattern, db: Number(byId("database").value), cursor: 0, seen: new Set() };
-  byId("found").replaceChildren();
-  searchOn();
+function narrow(prefix) {
+  byId("pattern").value = escaped(fromBinary(prefix)).replaceAll("*", "\\x2a");
+  beginSearch();
+}
+
+// A text with a star is a pattern. Any other is a key's name, and the beginning of further names.
+async function beginSearch() {
+  const text = byId("pattern").value || "*";
+  const name = text.includes("*") ? null : unescaped(text);
+  const pattern = name ? fromBinary(`${toBinary(name).replace(/[*?[\]\\]/g, "\\$&")}*`) : patternBytes(text);
+  const own = (search = { pattern, cursor: 0, runs: true });
+  own.view = new TreeView(Number(byId("database").value), narrow, () => draw(own));
+  draw(own);
+  if (name) await own.view.open(name, true);
+  await scanOn(own, true);
 }
 
 export function enterKeys() {
   if (search === null) beginSearch();
 }
 
-const NO_KEY = [...byId("key").children];
-
 export function forgetKeys() {
-  search = opened = null;
+  search = null;
   byId("found").replaceChildren();
-  byId("key").replaceChildren(...NO_KEY);
+  forgetKey();
 }
 
 byId("search").addEventListener("submit", (event) => (event.preventDefault(), beginSearch()));
-byId("more-keys").addEventListener("click", searchOn);
+byId("more-keys").addEventListener("click", () => (search.runs ? (search.stops = true) : scanOn(search, false)));

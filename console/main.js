@@ -1,12 +1,14 @@
 // Starts the console: the login, the choice of a page, and the regular look at the ring.
 import { call, isLoggedIn, setLogin } from "./client.js";
 import { forgetCommands } from "./command_page.js";
+import { forgetDialog } from "./dialog.js";
 import { enterKeys, forgetKeys } from "./keys_page.js";
 import { forgetRing, refreshRing } from "./ring_page.js";
 import { byId } from "./text.js";
+import { forgetTrouble, refreshTrouble } from "./trouble_page.js";
 
 const REFRESH_MS = 2000;
-const PAGES = ["ring", "keys", "command"];
+const PAGES = ["ring", "keys", "trouble", "command"];
 
 const asksForLogin = () => !byId("login").hidden;
 let refreshing = null;
@@ -25,6 +27,7 @@ function showPage() {
   byId("account").hidden = asksForLogin();
   if (asksForLogin()) return;
   if (page === "keys") enterKeys();
+  if (page === "trouble") refreshTrouble();
   if (page === "command") byId("line").focus();
   refresh();
 }
@@ -32,7 +35,7 @@ function showPage() {
 // The next user must not see what this one has read.
 function logOut() {
   setLogin(null);
-  [forgetRing, forgetKeys, forgetCommands].forEach((forget) => forget());
+  [forgetRing, forgetKeys, forgetDialog, forgetTrouble, forgetCommands].forEach((forget) => forget());
   byId("account").textContent = "Log in";
 }
 

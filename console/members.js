@@ -1,4 +1,5 @@
 // The ring's members as the console last saw them, with the names and colours that all pages use.
+import { html } from "./text.js";
 
 const COLOURS = ["#4c9ffe", "#2fc9a0", "#f5b23c", "#b18cff", "#f37cc0", "#3cc8e6", "#a3c93a", "#ff9662"];
 
@@ -33,12 +34,18 @@ export function setMembers(nodes, health) {
     .map((node) => ({ ...node, name: `${node.host}:${node.port}` }))
     .sort((a, b) => compare(a.site, b.site) || compare(a.name, b.name))
     .map((node) => {
-      const vitals = health.members[node.id] ?? {};
+      const vitals = health.members?.[node.id] ?? {};
       const [state, tone] = stateOf(node, vitals, inSite(nodes, node.site).filter(({ alive }) => !alive).length);
       const lastPart = /^[\d.]+$/.test(node.host) ? node.host.replace(/.*\./, ".") : node.host.split(".")[0].slice(-8);
       return { ...node, vitals, state, tone, colour: colourOf(node.id), short: hasOneHost ? `:${node.port}` : lastPart };
     });
   return members;
+}
+
+export function dotOf(member) {
+  const dot = html("span", { class: "dot" });
+  dot.style.background = member.colour;
+  return dot;
 }
 
 // Replaces the members' ids in a text by their addresses.

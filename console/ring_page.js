@@ -1,13 +1,18 @@
 // The page of the ring, and the verdict in the header.
+import { hasWrongClock, showAdvice, toneOfFigure } from "./advice.js";
 import { updateCharts } from "./charts.js";
-import { call, LoginError, plain, ReplyError } from "./client.js";
-import { inSite, setMembers, withNames } from "./members.js";
+import { call, LoginError, plain } from "./client.js";
+import { changeInWords } from "./history.js";
+import { dotOf, inSite, setMembers } from "./members.js";
+import { lacksRight, sentenceOf } from "./problems.js";
 import { showSites, sitesOf, sitesVerdict } from "./sites.js";
 import { showStrict, strictVerdict } from "./strict.js";
 import { amount, byId, counted, duration, html, moment, size, tableRow } from "./text.js";
 import { drawWheel } from "./wheel.js";
 
-const WRONG_CLOCK_MS = 1000;
+// The page shows as much as the user may see. It does not ask for these again, or ACL LOG would fill.
+const refused = new Set();
+const EXTRAS = { "DYN.RING": "the partitions", "DYN.HISTORY": "the last changes", "DYN.USAGE": "the charts" };
 // A node without requests has none.
 const latency = (us) => (us ? duration(us) : "–");
 const COLUMNS = [
@@ -36,7 +41,7 @@ function verdictOf(members, health, status) {
   const sites = sitesOf(health, members);
   const isInSilentSite = (member) => sites.some((site) => site.isSilent && site.name === member.site);
   const bad = members.filter((member) => member.tone === "bad" && !isInSilentSite(member));
-  const late = members.find((member) => member.alive && Math.abs(member["clock-skew"]) > WRONG_CLOCK_MS);
+  const late = members.find(hasWrongClock);
   if (health["not-ready"]) return [`Not ready: ${health["not-ready"]}`, "bad"];
   if (bad.length > 0) return [bad.map((member) => `${member.name}: ${member.state}`).join(", "), "bad"];
   const site = sitesVerdict(sites);
@@ -54,16 +59,20 @@ function verdictOf(members, health, status) {
   return busy ? [`${busy.name}: ${busy.state}`, "busy"] : (strict ?? ["All is well", "good"]);
 }
 
+// The mark is a sign as well as a colour.
+const figure = (text, tone) => html("span", tone ? { class: `marked ${tone}` } : {}, text);
+
 function showTotals(members, health) {
   const whole = health.partitions - health["partitions-short"];
+  const up = members.filter((member) => member.alive);
   const totals = [
-    ["Nodes up", `${members.filter((member) => member.alive).length} of ${members.length}`],
-    ["Whole partitions", `${whole} of ${health.partitions}`],
+    ["Nodes up", `${up.length} of ${members.length}`, up.length < members.length && "bad"],
+    ["Whole partitions", `${whole} of ${health.partitions}`, whole < health.partitions && "bad"],
     ["Requests a second", amount(sum(members, "commands-per-second"))],
-    ["Highest p99", latency(Math.max(0, ...members.map((member) => told(member, "p99-us") ?? 0)))],
+    ["Highest p99", latency(Math.max(0, ...members.map((member) => told(member, "p99-us") ?? 0))), up.map((member) => toneOfFigure(member, "p99-us")).find(Boolean)],
   ];
   byId("totals").replaceChildren(
-    ...totals.map(([name, value]) => html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, value))),
+    ...totals.map(([name, value, tone]) => html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, figure(value, tone)))),
   );
 }
 
@@ -74,22 +83,22 @@ function shareOfKeys(member, members) {
 }
 
 function rowOf(member, members, namesSite) {
-  const dot = html("span", { class: "dot" });
-  dot.style.background = member.colour;
   const title = `id ${member.id}, zone ${member.zone}, version ${member.version}, clock ${member["clock-skew"]} ms`;
   const fetches = told(member, "to-fetch") ? `, ${member.vitals["to-fetch"]} to go` : "";
   return tableRow([
-    html("span", { title }, dot, member.name),
+    html("span", { title }, dotOf(member), member.name),
     html("span", { class: member.tone }, member.state + fetches),
     ...(namesSite ? [member.site] : []),
     shareOfKeys(member, members),
-    ...COLUMNS.map(([, field, format]) => (told(member, field) === undefined ? "–" : format(member.vitals[field]))),
+    ...COLUMNS.map(([, field, format]) =>
+      told(member, field) === undefined ? "–" : figure(format(member.vitals[field]), toneOfFigure(member, field))),
   ]);
 }
 
-function showRing(members, health, runs, history) {
+function showRing(members, health, status, runs, history) {
   const sites = sitesOf(health, members);
   const hasSites = sites.length > 0;
+  showAdvice(members, health, status, sites);
   showTotals(members, health);
   showSites(sites);
   showStrict(health.strict ?? []);
@@ -98,41 +107,58 @@ function showRing(members, health, runs, history) {
     tableRow(titles, "th", { scope: "col" }),
     ...members.map((member) => rowOf(member, members, hasSites)),
   );
-  drawWheel(byId("wheel"), inSite(members, ownSite(health)), runs);
+  drawWheel(byId("wheel"), inSite(members, ownSite(health)), runs ?? []);
   const below = health["partitions-below-quorum"];
   byId("wheel-caption").textContent =
     `${counted(health.partitions, "partition")}${hasSites ? ` in site ${ownSite(health)}` : ""}. ` +
-    "The outer band shows each one's first replica, the inner bands its others." +
+    (runs ? "The outer band shows each one's first replica, the inner bands its others." : "") +
     (below ? ` ${below} lack a quorum of replicas.` : "");
+  byId("changes").parentNode.hidden = !history;
   byId("changes").replaceChildren(
-    ...history.slice(0, 4).map(([, time, , what]) => html("li", {}, html("time", {}, moment(time)), withNames(what))),
+    ...(history ?? []).slice(0, 5).map(([, time, , what]) => html("li", {}, html("time", {}, moment(time)), changeInWords(what, history))),
   );
+}
+
+// Returns nothing if the user lacks the right.
+async function ifAllowed(name, ask = async () => plain((await call([[name]]))[0])) {
+  try {
+    return refused.has(name) ? undefined : await ask();
+  } catch (problem) {
+    if (!lacksRight(problem)) throw problem;
+    refused.add(name);
+  }
+}
+
+function showLacks() {
+  const names = Object.keys(EXTRAS).filter((name) => refused.has(name));
+  byId("charts").hidden = refused.has("DYN.USAGE");
+  byId("ring-lacks").textContent = names.map((name) => `With +${name.toLowerCase()}, this user would also see ${EXTRAS[name]}.`).join(" ");
 }
 
 export async function refreshRing() {
   const page = byId("page-ring");
   try {
-    const commands = ["DYN.HEALTH", "DYN.STATUS", "DYN.NODES", ...(page.hidden ? [] : ["DYN.RING", "DYN.HISTORY"])];
-    const replies = await call(commands.map((name) => [name]));
-    const [health, status, nodes, runs, history] = replies.map(plain);
+    const [health, status, nodes] = (await call([["DYN.HEALTH"], ["DYN.STATUS"], ["DYN.NODES"]])).map(plain);
     const members = setMembers(nodes, health);
     showVerdict(...verdictOf(members, health, status));
-    if (runs) {
-      showRing(members, health, runs, history);
+    if (!page.hidden) {
+      showRing(members, health, status, ...(await Promise.all([ifAllowed("DYN.RING"), ifAllowed("DYN.HISTORY")])));
       page.classList.add("has-ring");
-      await updateCharts(inSite(members, ownSite(health)));
+      await ifAllowed("DYN.USAGE", () => updateCharts(inSite(members, ownSite(health))));
+      showLacks();
     }
     byId("ring-error").textContent = "";
   } catch (problem) {
-    const lacksRights = problem instanceof ReplyError && problem.message.startsWith("NOPERM");
+    const lacksRights = lacksRight(problem);
     showVerdict(lacksRights || problem instanceof LoginError ? "" : problem.message, "bad");
     byId("ring-error").textContent = lacksRights
-      ? `${problem.message}. This page needs +dyn.health +dyn.status +dyn.nodes +dyn.ring +dyn.history +dyn.usage.`
+      ? `${sentenceOf(problem)} This page needs +dyn.health +dyn.status +dyn.nodes.`
       : `${problem.message}${page.classList.contains("has-ring") ? " What follows is the last that it has told." : ""}`;
   }
 }
 
 export function forgetRing() {
+  refused.clear();
   byId("page-ring").classList.remove("has-ring");
   byId("ring-error").textContent = "";
   showVerdict("", "");

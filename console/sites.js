@@ -1,4 +1,4 @@
-// The sites of DYN.HEALTH: their table, and their part of the verdict. A ring of one site shows neither.
+// The sites of DYN.HEALTH: their table, their advice and their verdict. A ring of one site shows none.
 import { byId, duration, html, size, tableRow } from "./text.js";
 
 // cartwheelctl and the alert CartwheelSiteLags have the same limit.
@@ -7,16 +7,22 @@ const LARGE_LAG_MS = 60_000;
 const lags = (site) => site.state === "normal" && site["lag-ms"] > LARGE_LAG_MS;
 const time = (ms) => (ms === 0 ? "0 ms" : duration(1000 * ms));
 
-const ADVICE = {
-  joining: "serves once it has N nodes and the ring's data. If its name is misspelt, remove it with cartwheelctl sites.",
-  leaving: "hands its data over, and then exits.",
-  away: "votes again once it has caught up.",
-};
-
 function adviceFor(site) {
-  if (site.isSilent) return "is silent: start its nodes, or mend the link. cartwheelctl status names the other ways out.";
-  return lags(site) ? "lags: check its nodes, and whether the link carries all writes." : ADVICE[site.state];
+  const ctl = (verb, rest = "") => `\`cartwheelctl sites ${verb} ${site.name}${rest}\``;
+  if (site.isSilent) {
+    const away = ["silent", "leaving"].includes(site.state) ? ` To change the ring without it, run ${ctl("away", " --force")}.` : "";
+    const homes = site["home-of"].length > 0 ? " Once it is away, `cartwheelctl sites home DB SITE --force` moves a database." : "";
+    return `is silent: start its nodes, or mend the link.${away}${homes} If it is gone for good, run ${ctl("remove", " --force")}.`;
+  }
+  if (lags(site)) return "lags: check its nodes, and whether the link carries all writes.";
+  return {
+    joining: `serves once it has N nodes and the ring's data. If its name is misspelt, run ${ctl("remove")}.`,
+    leaving: "hands its data over, and then exits.",
+    away: "votes again once it has caught up.",
+  }[site.state];
 }
+
+export const sitesAdvice = (sites) => sites.filter(adviceFor).map((site) => [`Site ${site.name} ${adviceFor(site)}`, toneOf(site)]);
 
 function toneOf(site) {
   if (site.isSilent || lags(site)) return "bad";
@@ -55,8 +61,4 @@ export function showSites(sites) {
     tableRow(["Site", "State", "Nodes", "Lag", "Round trip", "Waiting", "Home of"], "th", { scope: "col" }),
     ...sites.map((site) => tableRow(cellsOf(site))),
   );
-  byId("site-advice").textContent = sites
-    .filter(adviceFor)
-    .map((site) => `Site ${site.name} ${adviceFor(site)}`)
-    .join(" ");
 }

@@ -1,4 +1,4 @@
-// The strict databases of DYN.HEALTH: their table, and their part of the verdict.
+// The strict databases of DYN.HEALTH: their table, their advice and their verdict.
 import { withNames } from "./members.js";
 import { byId, html, tableRow } from "./text.js";
 
@@ -19,11 +19,14 @@ export function strictVerdict(rows) {
   return [`Strict database ${row.db}: ${what}`, toneOf(row)];
 }
 
-function adviceFor(rows) {
-  if (rows.some(lacksMajority)) {
-    return "Start the nodes that are down. If most have lost their data, cartwheelctl status names the way out.";
-  }
-  return rows.some(lags) ? "Stop no other node until each replica has caught up." : "";
+const WAYS_OUT =
+  "A strict database has no majority. Start the nodes that are down, and check their links. If most are gone for good, " +
+  "run `cartwheelctl remove --force`. If they run but have lost their data, run `cartwheelctl strict DB on --force`. " +
+  "Both may lose the last writes.";
+
+export function strictAdvice(rows) {
+  if (rows.some(lacksMajority)) return [[WAYS_OUT, "bad"]];
+  return rows.some(lags) ? [["A replica of a strict database is behind. Stop no other node until it has caught up.", "busy"]] : [];
 }
 
 export function showStrict(rows) {
@@ -45,5 +48,4 @@ export function showStrict(rows) {
     tableRow(["Strict databases", "State", "Home", "Replicas", "Behind"], "th", { scope: "col" }),
     ...[...alike.values()].map((row) => tableRow(cellsOf(row))),
   );
-  byId("strict-advice").textContent = adviceFor(rows);
 }

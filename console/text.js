@@ -48,6 +48,10 @@ export function unescaped(text) {
   return joinBytes(pieces.map((piece, index) => (index % 2 ? Uint8Array.of(byteOf(piece)) : toBytes(piece))));
 }
 
+// One character for each byte: such a string can be sliced, and be a key of a Map.
+export const toBinary = (bytes) => bytes.reduce((text, byte) => text + String.fromCharCode(byte), "");
+export const fromBinary = (text) => Uint8Array.from(text, (character) => character.charCodeAt(0));
+
 // For the page. Long data is cut.
 export function shown(word, { lines = false, most = 20_000 } = {}) {
   const bytes = toBytes(word);
@@ -67,9 +71,30 @@ function scaled(value, units) {
 export const size = (bytes) => scaled(bytes, [" B", " kB", " MB", " GB", " TB", " PB"]);
 export const amount = (count) => scaled(count, ["", " k", " M", " G"]);
 export const duration = (us) => scaled(us, [" µs", " ms", " s"]);
-export const counted = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+export const counted = (count, noun, many = `${noun}s`) => `${count.toLocaleString("en")} ${count === 1 ? noun : many}`;
 export const clock = (ms) => new Date(ms).toLocaleTimeString([], { hourCycle: "h23" });
 export const moment = (ms) => `${new Date(ms).toLocaleDateString()} ${clock(ms)}`;
+
+const SPANS = [["year", 31_536_000], ["day", 86_400], ["hour", 3600], ["minute", 60], ["second", 1]];
+
+// Such as "1 day 43 minutes", or "1d 43m" if `brief`. It has the two largest units that occur.
+export function timeSpan(ms, brief = false) {
+  let left = Math.ceil(Number(ms) / 1000);
+  const parts = SPANS.flatMap(([unit, seconds]) => {
+    const count = Math.floor(left / seconds);
+    left %= seconds;
+    return count === 0 ? [] : [brief ? count + unit[0] : counted(count, unit)];
+  });
+  return parts.slice(0, 2).join(" ") || (brief ? "0s" : "0 seconds");
+}
+
+// Reads such as "90", "15m" or "1 day 12 hours". Returns ms, or NaN.
+export function parseTimeSpan(text) {
+  if (!/^(\s*\d+(\.\d+)?\s*[a-z]+)+$/i.test(text)) return /^\d+$/.test(text) ? 1000 * Number(text) : NaN;
+  const secondsOf = (word) => SPANS.find(([unit]) => `${unit}s`.startsWith(word.toLowerCase()))?.[1];
+  const parts = [...text.matchAll(/([\d.]+)\s*([a-z]+)/gi)];
+  return Math.round(parts.reduce((ms, [, count, word]) => ms + 1000 * count * secondsOf(word), 0));
+}
 
 function filled(node, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
@@ -84,6 +109,14 @@ function filled(node, attributes, children) {
 export const html = (tag, attributes = {}, ...children) => filled(document.createElement(tag), attributes, children);
 export const svg = (tag, attributes = {}, ...children) =>
   filled(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
+
+export const button = (label, click, kind = "quiet") => html("button", { type: "button", class: kind, click }, label);
+
+// On a phone, each row becomes a block in which each cell has its title.
+export function dataTable(titles, rows) {
+  const cells = (row) => row.map((cell, index) => html("td", { "data-title": titles[index] }, cell));
+  return html("table", { class: "stacks" }, tableRow(titles, "th", { scope: "col" }), rows.map((row) => html("tr", {}, cells(row))));
+}
 
 export const tableRow = (cells, tag = "td", attributes = {}) =>
   html("tr", {}, cells.map((cell) => html(tag, attributes, cell)));

@@ -86,10 +86,11 @@ set_tests_properties(process_examples process_node process_secure_clients proces
   process_sessions PROPERTIES
   RESOURCE_LOCK node_packages)
 # These run dozens of nodes, or a browser.
-set_tests_properties(process_alerts process_console PROPERTIES PROCESSORS 2)
+set_tests_properties(process_alerts process_console process_console_keys process_console_trouble
+  PROPERTIES PROCESSORS 2)
 # The longest tests begin first.
 foreach(name redis_suite ring_changes chaos unusual_clients ring_errors cache power_loss
-    dynamo bank one_cut_link links alerts console)
+    dynamo bank one_cut_link links alerts console console_keys)
   if(TEST process_${name})
     set_tests_properties(process_${name} PROPERTIES COST 1000)
   endif()

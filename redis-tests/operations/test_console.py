@@ -1,52 +1,20 @@
-"""Uses the console in Chromium. It leaves pictures in the directory that SCREENSHOTS names."""
+"""Uses the console in Chromium: the ring, siblings, the command line, and who may use it."""
 
 import http.server
-import os
-import shutil
 import tempfile
 import threading
 import time
 import unittest
 
-from selenium import webdriver
-from selenium.common.exceptions import StaleElementReferenceException
-from selenium.webdriver.chrome.service import Service
-from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+from browser import AS_TEXT, DESKTOP, HOSTILE, BrowserTest, resize
 from certificates import Authority
 from cluster import free_ports, wait_until
 from web import http_port, ring_with_http
 
-HOSTILE = b'<img src=x onerror="document.title=1">\'"\x1b[2J\xff\xe2\x80\xae\\'
-AS_TEXT = '<img src=x onerror="document.title=1">\'"\\x1b[2J\\xff\\xe2\\x80\\xae\\\\'
 
-
-def open_chromium(*flags):
-    options = webdriver.ChromeOptions()
-    options.binary_location = shutil.which("chromium")
-    for flag in ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
-                 "--disable-background-networking", "--disable-component-update", "--disable-sync",
-                 "--disable-dev-shm-usage",
-                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                 *flags, *["--no-sandbox"] * (os.geteuid() == 0)):
-        options.add_argument(flag)
-    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    service = Service(shutil.which("chromedriver"), port=free_ports(1)[0])
-    return webdriver.Chrome(options=options, service=service)
-
-
-def resize(browser, width, height):
-    browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
-        "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
-
-
-class Console(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.browser = open_chromium()
-        cls.addClassCleanup(cls.browser.quit)
-
+class Console(BrowserTest):
     def start(self, page="", count=3, **options):
         self.ring = ring_with_http(count, **options).start()
         self.addCleanup(self.ring.stop)
@@ -54,55 +22,18 @@ class Console(unittest.TestCase):
         self.client = self.ring.nodes[0].connect()
         self.addCleanup(self.client.close)
         self.url = f"http://127.0.0.1:{http_port(self.ring.nodes[0])}/"
-        resize(self.browser, 1360, 860)
+        resize(self.browser, *DESKTOP)
         self.browser.get(self.url + page)
 
-    def tearDown(self):
-        faults = [entry["message"] for entry in self.browser.get_log("browser")
-                  if entry["level"] == "SEVERE" and entry["source"] in ("javascript", "security")
-                  and "CORS" not in entry["message"]]
-        self.assertEqual(faults, [])
-
-    def all(self, selector):
-        return self.browser.find_elements(By.CSS_SELECTOR, selector)
-
-    def text(self, selector):
-        try:
-            return "\n".join(element.text for element in self.all(selector))
-        except StaleElementReferenceException:
-            return ""
-
-    def await_text(self, selector, wanted):
-        wait_until(lambda: wanted in self.text(selector),
-                   lambda: f"{wanted!r} in {selector}, which has {self.text(selector)!r}")
-
-    def press(self, *keys):
-        webdriver.ActionChains(self.browser).send_keys(*keys).perform()
-
-    def tab_to(self, wanted):
-        for _ in range(40):
-            focused = self.browser.switch_to.active_element
-            if wanted == focused.get_attribute("id") or (
-                    focused.tag_name in ("a", "button") and focused.text.startswith(wanted)):
-                return
-            self.press(Keys.TAB)
-        self.fail("the keyboard does not reach " + wanted)
-
     def open_key(self, pattern):
-        field = self.all("#pattern")[0]
-        field.clear()
-        field.send_keys(pattern, Keys.ENTER)
-        self.await_text("#search-note", "1 key")
-        self.all("#found button")[0].click()
+        self.search(pattern)
+        wait_until(lambda: self.text("#search-note") == "1 key")
+        self.click("", "#found")
 
     def run_line(self, line, reply):
         self.browser.execute_script("document.getElementById('transcript').replaceChildren()")
         self.all("#line")[0].send_keys(line, Keys.ENTER)
         self.await_text("#transcript > :not(.asked)", reply)
-
-    def picture(self, name):
-        if directory := os.environ.get("SCREENSHOTS"):
-            self.browser.save_screenshot(os.path.join(directory, name + ".png"))
 
     def test_strict_databases_show_who_is_behind_and_a_lost_majority(self):
         self.start(strict="1-15", node_timeout=1500)
@@ -110,11 +41,11 @@ class Console(unittest.TestCase):
         self.await_text("#strict td:nth-child(3)", "127.0.0.1:")
         self.ring.nodes[2].kill()
         self.await_text("#strict td:last-child", f"127.0.0.1:{self.ring.nodes[2].port}")
-        self.await_text("#strict-advice", "Stop no other node")
+        self.await_text("#advice", "Stop no other node")
         self.picture("strict")
         self.ring.nodes[1].kill()
         self.await_text("#strict", "no-majority")
-        self.await_text("#strict-advice", "Start the nodes")
+        self.await_text("#advice", "Start the nodes")
 
     def test_sites_show_their_state_and_the_wheel_has_the_own_one(self):
         self.start(count=2, site=["a", "b"], n=1, r=1, w=1, node_timeout=1500)
@@ -127,7 +58,7 @@ class Console(unittest.TestCase):
         self.assertEqual(len(self.all("#wheel .hub")), 1)
         self.ring.nodes[1].kill()
         self.await_text("#verdict", "Site b: silent")
-        self.await_text("#site-advice", "mend the link")
+        self.await_text("#advice", "mend the link")
         self.picture("sites")
         wait_until(lambda: self.client.ask("DYN.SITES", "REMOVE", "b", "FORCE") == "OK")
         self.await_text("#verdict", "All is well")
@@ -146,6 +77,7 @@ class Console(unittest.TestCase):
         self.await_text("#wheel .hub.down", str(lost.port))
         self.await_text("#totals", "0 of 256")
         self.assertEqual(self.browser.execute_script(lines), [3] * 4, "its past stays")
+        self.await_text("#advice", f"cartwheelctl remove 127.0.0.1:{lost.port}")
         self.picture("killed")
         lost.start()
         self.await_text("#verdict", "All is well")
@@ -153,11 +85,13 @@ class Console(unittest.TestCase):
         self.await_text("#verdict", "Moving data")
         self.await_text("#nodes", f"127.0.0.1:{new.port} joining")
         wait_until(lambda: len(self.all("#wheel .link.flows")) == 3, "data flows to the new node")
+        self.await_text("#changes", f"127.0.0.1:{new.port} began to join the ring.")
         self.picture("joining")
         with new.connect() as client:
             client.call("CONFIG", "SET", "transfer-rate", "64mb")
         self.await_text("#totals", "4 of 4")
         self.await_text("#verdict", "All is well")
+        self.await_text("#changes", "The new replicas finished fetching their data.")
         loaded = self.browser.execute_script("return performance.getEntriesByType('resource')")
         self.assertEqual([one["name"] for one in loaded if not one["name"].startswith(self.url)],
                          [])
@@ -196,11 +130,15 @@ class Console(unittest.TestCase):
         self.picture("siblings")
         # The page has not seen this one, so the merge must keep it.
         self.client.call("DYN.PUT", "cart", "", "1 late", "EX", 5000)
-        self.tab_to("merge")
+        self.tab_to("Merge")
+        self.press(Keys.ENTER)
+        self.tab_to("confirm")
         self.press(Keys.ENTER)
         self.await_text(".sibling", "1 late")
         self.assertEqual(self.client.call("DYN.GET", "cart")[1], [b"1 lamp\n1 book", b"1 late"])
         self.tab_to("Keep only this")
+        self.press(Keys.ENTER)
+        self.tab_to("confirm")
         self.press(Keys.ENTER)
         self.await_text("#value", "13 B")
         self.assertEqual(self.client.call("DYN.GET", "cart")[1], [b"1 lamp\n1 book"])
@@ -224,13 +162,14 @@ class Console(unittest.TestCase):
             self.open_key(pattern)
             self.await_text("#key", kind + " in database 0")
             if kind == "list":
-                self.assertEqual(len(self.all("#value td")), 200)
-                self.all("#value button")[0].click()
+                self.assertEqual(len(self.all("#value td .data")), 200)
+                self.click("Next")
             self.await_text("#value", AS_TEXT)
             self.picture(kind)
         self.open_key("bytes")
         self.await_text("#key", "2 siblings")
-        self.all("#merge")[0].click()
+        self.click("Merge")
+        self.click("Save", "dialog")
         wait_until(lambda: self.client.call("DYN.GET", "bytes")[1] == [b"\x00\n\xff\\x41"])
         self.browser.get(self.url + "#command")
         self.run_line("CLIENT LIST", "name=<script>alert(1)</script>")
@@ -262,12 +201,12 @@ class Console(unittest.TestCase):
         self.client.call("ACL", "SETUSER", "app", "on", ">p", "~app:*", "+@read")
         self.await_text("#login", "Password")
         self.press("app", Keys.TAB, "p", Keys.ENTER)
-        self.await_text("#ring-error", "NOPERM")
+        self.await_text("#ring-error", "This user may not run DYN.HEALTH.")
         self.assertEqual(self.text("#nodes"), "")
         self.picture("no-rights")
         self.browser.get(self.url + "#keys")
         self.open_key("other")
-        self.await_text("#key", "NOPERM")
+        self.await_text("#key", "This user may not do that with this key.")
         self.open_key("app:*")
         self.await_text("#value", "mine")
         self.browser.get(self.url + "#command")

@@ -1,0 +1,65 @@
+// The question before each change of a key. If the change fails, the dialog keeps what was typed.
+import { change, FinalError } from "./changes.js";
+import { sentenceOf } from "./problems.js";
+import { button, byId, html, shown } from "./text.js";
+
+// What was typed for the last change that failed. The same question offers it again.
+let draft = null;
+
+// `opened` is the key (key_view.js). `command` gets what the editors have read, and returns the change.
+export function ask(opened, { question, about = null, verb = "Save", editors = [], command }) {
+  const dialog = byId("dialog");
+  const subject = `${shown(opened.key, { most: 300 })}${about === null ? "" : ` › ${shown(about, { most: 300 })}`}`;
+  const topic = [opened.db, subject, question].join();
+  const error = html("p", { class: "error", role: "alert" });
+  const confirm = html("button", { id: "confirm", class: editors.length > 0 ? "" : "danger" }, verb);
+  const cancel = button("Cancel", () => dialog.close());
+
+  async function submit(event) {
+    event.preventDefault();
+    confirm.disabled = cancel.disabled = true;
+    error.textContent = "";
+    try {
+      await change(opened, await command(...editors.map((editor) => editor.read())));
+      draft = null;
+      if (!form.isConnected) return;
+      dialog.close();
+      opened.reload();
+    } catch (problem) {
+      if (!form.isConnected) return;
+      draft = { topic, texts: editors.map(({ input }) => input.value) };
+      error.textContent = sentenceOf(problem);
+      confirm.disabled = problem instanceof FinalError;
+      cancel.disabled = false;
+      if (confirm.disabled) opened.reload();
+      if (!dialog.open) dialog.showModal();
+    }
+  }
+
+  const texts = draft?.topic === topic ? draft.texts : [];
+  const restore = () => editors.forEach(({ input }, index) => (input.value = texts[index]));
+  const form = html(
+    "form",
+    { submit },
+    html("h2", { id: "question" }, question),
+    html("p", { class: "data" }, subject),
+    editors.map(({ label }) => label),
+    error,
+    html(
+      "div",
+      { class: "actions" },
+      texts.length > 0 ? button("Restore what I typed", restore) : null,
+      cancel,
+      confirm,
+    ),
+  );
+  dialog.oncancel = () => !cancel.disabled;
+  dialog.replaceChildren(form);
+  dialog.showModal();
+}
+
+export function forgetDialog() {
+  draft = null;
+  byId("dialog").close();
+  byId("dialog").replaceChildren();
+}

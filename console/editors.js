@@ -1,0 +1,64 @@
+// Shows stored bytes, and makes the dialog's inputs. An editor has a `label` to show, its `input`,
+// and `read`, which returns what was typed or throws a sentence.
+import { compact, indented, isJson, jsonNodes } from "./json.js";
+import { escaped, html, isPlain, parseTimeSpan, shown, toBytes, unescaped } from "./text.js";
+
+const NO_BYTES = new Uint8Array();
+// A table must not squeeze an id or a short name into several lines.
+const MOST_UNBROKEN_BYTES = 20;
+const LONGEST_EXPIRY_MS = parseTimeSpan("1000 years");
+
+const textOf = (bytes) => (isPlain(bytes, true) ? shown(bytes, { lines: true, most: Infinity }) : null);
+
+export function bytesView(bytes, most) {
+  const text = bytes.length <= most ? shown(bytes, { lines: true, most }) : "";
+  const nodes = isJson(text) && isPlain(bytes, true) ? jsonNodes(text) : [text || shown(bytes, { lines: true, most })];
+  return html("pre", { class: bytes.length <= MOST_UNBROKEN_BYTES ? "data short" : "data" }, nodes);
+}
+
+function editor(title, input, text, read) {
+  input.value = text;
+  Object.assign(input, { spellcheck: false, autocapitalize: "off", autocomplete: "off" });
+  return { label: html("label", {}, title, input), input, read: () => read(input.value) };
+}
+
+function strictlyUnescaped(text) {
+  if (!text.replace(/\\x[0-9a-fA-F]{2}|\\\\/g, "").includes("\\")) return unescaped(text);
+  throw new Error("A backslash must begin a byte such as \\x0a. Write \\\\ for the backslash itself.");
+}
+
+// JSON that was stored without blanks is indented for the edit, and stored without blanks again.
+function jsonReader(isCompact) {
+  let warnedOf = null;
+  return (typed) => {
+    if (isJson(typed)) return toBytes(isCompact ? compact(typed) : typed);
+    if (typed === warnedOf) return toBytes(typed);
+    warnedOf = typed;
+    throw new Error("This is no longer JSON. Correct it, or save again to store it as it is.");
+  };
+}
+
+export function bytesEditor(title, bytes = NO_BYTES) {
+  const area = (text) => html("textarea", { rows: Math.min(14, text.split("\n").length + 1 + (text.length >> 8)) });
+  const make = (note, text, read) => editor(title + note, area(text), text, read);
+  const text = textOf(bytes);
+  if (text === null) return make(" (\\xNN is a byte)", escaped(bytes, true), strictlyUnescaped);
+  if (!isJson(text)) return make("", text, toBytes);
+  const isCompact = compact(text) === text;
+  return make(" (JSON)", isCompact ? indented(text) : text, jsonReader(isCompact));
+}
+
+export const scoreEditor = (score = "") =>
+  editor("Score", html("input"), score, (typed) => {
+    if (/^[+-]?(inf|(\d+\.?\d*|\.\d+)(e[+-]?\d+)?)$/i.test(typed.trim())) return typed.trim();
+    throw new Error("A score is a number, such as 1.5.");
+  });
+
+// It reads ms, or null for no expiry.
+export const expiryEditor = (text) =>
+  editor("Expires in (empty: never)", html("input", { placeholder: "1 day 12 hours" }), text, (typed) => {
+    if (typed.trim() === "") return null;
+    const ms = parseTimeSpan(typed.trim());
+    if (ms >= 1000 && ms <= LONGEST_EXPIRY_MS) return ms;
+    throw new Error("Write a time between a second and 1000 years, such as 90s, 15m or 1 day 12 hours.");
+  });

@@ -1,0 +1,40 @@
+// Lays JSON out. It changes only the blanks between tokens: parsing and printing would round large
+// numbers, and drop repeated names.
+import { html } from "./text.js";
+
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s"{}[\],:]+/g;
+const MOST_DEPTH = 20;
+const MOST_COLOURED = 50_000;
+
+// Only objects and arrays count.
+export function isJson(text) {
+  try {
+    return /^\s*[{[]/.test(text) && Boolean(JSON.parse(text));
+  } catch {
+    return false;
+  }
+}
+
+const tokensOf = (json) => json.match(TOKEN).map((token) => (/^[{[]/.test(token) ? token.replace(/\s/g, "") : token));
+export const compact = (json) => tokensOf(json).join("");
+
+export function indented(json) {
+  let depth = 0;
+  const newLine = (step) => `\n${"  ".repeat(Math.min(MOST_DEPTH, (depth += step)))}`;
+  return tokensOf(json)
+    .map((token) => {
+      if (token === "{" || token === "[") return token + newLine(1);
+      if (token === "}" || token === "]") return newLine(-1) + token;
+      return token === "," ? token + newLine(0) : token === ":" ? ": " : token;
+    })
+    .join("");
+}
+
+// Returns the nodes that show the indented text, with its strings in colour.
+export function jsonNodes(json) {
+  const text = indented(json);
+  if (text.length > MOST_COLOURED) return [text];
+  const pieces = text.split(/("[^"\\]*(?:\\.[^"\\]*)*")/);
+  const classOf = (index) => (pieces[index + 1].startsWith(":") ? "json-name" : "json-text");
+  return pieces.map((piece, index) => (index % 2 ? html("span", { class: classOf(index) }, piece) : piece));
+}

@@ -1,0 +1,143 @@
+// Shows one key: its facts, its replicas side by side, and its value.
+import { guarded } from "./changes.js";
+import { call, good, plain, ReplyError } from "./client.js";
+import { collectionView } from "./collection_view.js";
+import { ask } from "./dialog.js";
+import { expiryEditor } from "./editors.js";
+import { withNames } from "./members.js";
+import { sentenceOf } from "./problems.js";
+import { stringView } from "./string_view.js";
+import { button, byId, counted, duration, html, moment, shown, size, timeSpan } from "./text.js";
+
+const RANKS = ["first", "second", "third", "fourth", "fifth", "sixth", "seventh"];
+const NO_KEY = [...byId("key").children];
+
+// It tells a late reply that the user has moved on.
+let newest = null;
+
+// A copy shows its values only if the copies or the siblings differ.
+function replicaBox(id, rank, copy, showsValues) {
+  const name = html("strong", {}, withNames(id));
+  // While the ring moves data, a replica may be missing from the preference list.
+  const role = copy && plain(copy.get("role")) === "fallback" ? "fallback" : `${RANKS[rank] ?? "new"} replica`;
+  const box = (...parts) => html("div", { class: "box replica" }, html("p", {}, name), ...parts);
+  if (!copy) return box(html("p", {}, `${role}: `, html("span", { class: "bad" }, "no answer")));
+  const different = copy.get("different-elements");
+  const state = copy.get("same") ? "current" : different ? `differs in ${counted(different, "element")}` : "differs";
+  const written = copy.get("last-write") ? `written ${moment(copy.get("last-write"))}` : "never written";
+  return box(
+    html("p", {}, `${role}: `, html("span", { class: copy.get("same") ? "good" : "busy" }, state)),
+    (showsValues ? copy.get("values") : []).map(([length, start]) =>
+      html("p", { class: "data" }, shown(start) + (length > start.length ? `… (${size(length)})` : "")),
+    ),
+    html("p", { class: "hint" }, written),
+    html("p", { class: "hint" }, `answered in ${duration(copy.get("answered-in"))}`),
+  );
+}
+
+function replicasView(explained) {
+  if (explained instanceof ReplyError)
+    return html("p", { class: "hint" }, `No replicas show. ${sentenceOf(explained)}`);
+  const copies = new Map(explained.get("replicas").map((copy) => [plain(copy.get("node")), copy]));
+  const order = plain(explained.get("preference-list"));
+  const differ = [...copies.values()].some((copy) => !copy.get("same") || copy.get("values").length > 1);
+  return html(
+    "div",
+    { id: "replicas" },
+    html("h3", {}, `Replicas of slot ${explained.get("slot")}, in partition ${explained.get("partition")}`),
+    html(
+      "div",
+      { class: "beside" },
+      [...new Set([...order, ...copies.keys()])].map((id) => replicaBox(id, order.indexOf(id), copies.get(id), differ)),
+    ),
+  );
+}
+
+function keyButtons(opened, ttl, expiresAt) {
+  const { key } = opened;
+  const expire = () =>
+    ask(opened, {
+      question: "Set this key's expiry?",
+      editors: [expiryEditor(ttl >= 0 ? timeSpan(ttl) : "")],
+      command: (ms) =>
+        guarded(
+          opened,
+          [[["PEXPIRETIME", key], good(expiresAt)]],
+          ms === null ? ["PERSIST", key] : ["PEXPIRE", key, ms],
+        ),
+    });
+  const remove = () =>
+    ask(opened, {
+      question: `Delete this ${opened.type}?`,
+      verb: "Delete",
+      // If the value did not load, the page has shown only its type.
+      command: () => opened.deletion ?? guarded(opened, [], ["DEL", key]),
+    });
+  return [button("Set expiry", expire), button("Delete", remove, "quiet bad")];
+}
+
+// `earlier` is the same key as it was shown before. Its page stays, unless the type has changed.
+async function load(opened, earlier) {
+  const { key, db } = opened;
+  const facts = html("p", { id: "facts", class: "hint" });
+  const buttons = html(
+    "div",
+    { class: "actions" },
+    button("Reload", () => opened.reload()),
+  );
+  const parts = [
+    html(
+      "div",
+      { class: "bar" },
+      html("div", {}, html("h2", { class: "data" }, shown(key, { most: 1000 })), facts),
+      buttons,
+    ),
+  ];
+  try {
+    // DYN.EXPLAIN comes first, because any other read repairs what it would show.
+    const [explained, type, ttl, expiresAt] = await call(
+      [
+        ["DYN.EXPLAIN", key],
+        ["TYPE", key],
+        ["PTTL", key],
+        ["PEXPIRETIME", key],
+      ],
+      { db },
+    );
+    Object.assign(opened, { type: good(type), ttl, pages: type === earlier?.type ? earlier.pages : undefined });
+    parts.push(replicasView(explained));
+    if (type === "none") {
+      facts.textContent = earlier ? "This key has expired, or was deleted." : "This key does not exist.";
+      return parts;
+    }
+    const expiry = ttl >= 0 ? `, expires in ${timeSpan(ttl)}` : ttl === -1 ? ", never expires" : "";
+    const wasOther = earlier?.type && ![type, "none"].includes(earlier.type);
+    facts.textContent = `${type} in database ${db}${expiry}${wasOther ? `. Until now it was a ${earlier.type}.` : ""}`;
+    buttons.append(...keyButtons(opened, ttl, expiresAt));
+    parts.push(await (type === "string" ? stringView : collectionView)(opened));
+  } catch (problem) {
+    opened.problem = problem;
+    parts.push(html("p", { class: "error", role: "alert" }, sentenceOf(problem)));
+  }
+  return parts;
+}
+
+// Returns the opened key: its `key`, `db`, `type` and `ttl`, the `deletion` for what shows, and
+// `reload`. `onRead` hears of each reading. With `ifThere`, a missing key leaves the page alone.
+export async function openKey(key, db, { onRead, ifThere = false, earlier } = {}) {
+  const opened = { key, db };
+  opened.reload = (pages = opened.pages) => openKey(key, db, { onRead, earlier: { type: opened.type, pages } });
+  newest = opened;
+  const parts = await load(opened, earlier);
+  if (newest !== opened || (ifThere && opened.type === "none")) return opened;
+  if (opened.type) onRead(opened);
+  byId("key").replaceChildren(...parts);
+  if (!byId("dialog").open) byId("key").focus({ preventScroll: true });
+  if (!earlier && !ifThere) byId("key").scrollIntoView({ block: "nearest" });
+  return opened;
+}
+
+export function forgetKey() {
+  newest = null;
+  byId("key").replaceChildren(...NO_KEY);
+}

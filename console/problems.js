@@ -1,0 +1,21 @@
+// Turns the node's error replies into plain sentences.
+import { ReplyError } from "./client.js";
+import { withNames } from "./members.js";
+
+export const lacksRight = (problem) => problem instanceof ReplyError && problem.message.startsWith("NOPERM");
+
+const SENTENCES = [
+  [/^NOPERM .* run the '(.*)' command/, (name) => `This user may not run ${name.toUpperCase().replace("|", " ")}.`],
+  [/^NOPERM .* keys/, () => "This user may not do that with this key."],
+  [/user executing the script/, () => "This user may not make this change."],
+  [/^WRONGTYPE/, () => "The key has changed its type."],
+  [/^WRONGPASS/, () => "The node does not accept this user's password."],
+  [/^NOQUORUM/, () => "Too few nodes have answered."],
+];
+
+export function sentenceOf(problem) {
+  if (!(problem instanceof ReplyError)) return problem.message;
+  const [pattern, say] = SENTENCES.find(([each]) => each.test(problem.message)) ?? [];
+  if (say) return say(pattern.exec(problem.message)[1]);
+  return `The node refuses: ${withNames(problem.message).replace(/^[A-Z]+ |\.$/g, "")}.`;
+}

@@ -1,0 +1,122 @@
+// Shows a KeyTree. It asks for the type and the expiry of only those keys that show.
+import { call } from "./client.js";
+import { entriesOf, KeyTree } from "./key_tree.js";
+import { openKey } from "./key_view.js";
+import { button, byId, counted, fromBinary, html, shown, timeSpan, toBinary } from "./text.js";
+
+const ROWS = 100;
+
+const label = (name, parent) =>
+  html("span", { class: "data" }, shown(fromBinary(name.slice(parent.prefix.length) || name), { most: 200 }));
+
+export class TreeView {
+  tree = new KeyTree();
+  // By a key's name, or by a folder. A row stays the same element while the tree grows.
+  #rows = new Map();
+  #unasked = [];
+
+  // `narrow` searches for one prefix. `onChange` hears that a key has come or gone.
+  constructor(db, narrow, onChange) {
+    Object.assign(this, { db, narrow, onChange });
+  }
+
+  draw() {
+    const focused = document.activeElement;
+    byId("found").replaceChildren(...this.#rowsOf(this.tree.root));
+    if (byId("found").contains(focused)) focused.focus({ preventScroll: true });
+    this.#askForFacts(this.#unasked.splice(0));
+  }
+
+  open(key, ifThere = false) {
+    const name = toBinary(key);
+    const onRead = ({ type, ttl }) => {
+      const count = this.tree.root.count;
+      if (type === "none") this.tree.remove(name);
+      else if (ifThere) this.tree.add(name);
+      if (count !== this.tree.root.count) this.onChange();
+      this.#showFacts(name, type, ttl);
+      byId("found").querySelector("[aria-current]")?.removeAttribute("aria-current");
+      this.#rows.get(name)?.firstChild.setAttribute("aria-current", "true");
+      this.current = name;
+    };
+    return openKey(key, this.db, { onRead, ifThere });
+  }
+
+  #rowsOf(folder) {
+    const entries = entriesOf(folder);
+    const most = folder.mostRows ?? ROWS;
+    const rows = entries
+      .slice(0, most)
+      .map((entry) =>
+        typeof entry === "string" ? this.#keyRow(entry, folder) : this.#folderRow(entry, folder, entries.length === 1),
+      );
+    const link = (text, click) => html("li", {}, button(text, click, "link"));
+    if (entries.length > most) {
+      rows.push(
+        link(
+          `Show more of ${entries.length.toLocaleString("en")}`,
+          () => ((folder.mostRows = most + ROWS), this.draw()),
+        ),
+      );
+    }
+    if (folder.unlisted > 0)
+      rows.push(html("li", { class: "hint" }, `${counted(folder.unlisted, "more key")}: type more of the name.`));
+    if (folder.prefix && (folder.unlisted > 0 || !this.isWhole))
+      rows.push(link("Search only here", () => this.narrow(folder.prefix)));
+    return rows;
+  }
+
+  #row(entry, make) {
+    if (!this.#rows.has(entry)) this.#rows.set(entry, make());
+    return this.#rows.get(entry);
+  }
+
+  #keyRow(name, parent) {
+    const row = this.#row(name, () => {
+      this.#unasked.push(name);
+      const parts = [html("span"), html("span", { class: "hint" }), html("span", { class: "type" })];
+      return html(
+        "li",
+        {},
+        button(parts, () => this.open(fromBinary(name)), "key"),
+      );
+    });
+    row.firstChild.firstChild.replaceWith(label(name, parent));
+    return row;
+  }
+
+  #folderRow(folder, parent, isAlone) {
+    const isOpen = () => folder.isOpen ?? (isAlone || Boolean(this.current?.startsWith(folder.prefix)));
+    const toggle = ({ currentTarget }) => ((folder.isOpen = currentTarget.ariaExpanded !== "true"), this.draw());
+    const row = this.#row(folder, () =>
+      html(
+        "li",
+        {},
+        button([label(folder.prefix, parent), html("span", { class: "hint" })], toggle, "folder"),
+        html("ul"),
+      ),
+    );
+    row.firstChild.ariaExpanded = isOpen();
+    row.firstChild.lastChild.textContent = folder.count.toLocaleString("en") + (this.isWhole ? "" : "+");
+    row.lastChild.replaceChildren(...(isOpen() ? this.#rowsOf(folder) : []));
+    return row;
+  }
+
+  #showFacts(name, type, ttl) {
+    const [, expiry, kind] = this.#rows.get(name)?.firstChild.children ?? [];
+    if (!kind) return;
+    expiry.textContent = ttl >= 0 ? timeSpan(ttl, true) : "";
+    kind.textContent = kind.dataset.type = type === "none" ? "gone" : typeof type === "string" ? type : "";
+  }
+
+  async #askForFacts(names) {
+    if (names.length === 0) return;
+    const commands = names.map(fromBinary).flatMap((key) => [
+      ["TYPE", key],
+      ["PTTL", key],
+    ]);
+    // The names are of use without these. Opening a key tells what is wrong.
+    const replies = await call(commands, { db: this.db }).catch(() => []);
+    names.forEach((name, index) => this.#showFacts(name, replies[2 * index], replies[2 * index + 1]));
+  }
+}

@@ -1,0 +1,143 @@
+// The page of trouble: the slow logs and the clients of all nodes.
+import { call, plain, ReplyError, troubleOf } from "./client.js";
+import { dotOf, setMembers } from "./members.js";
+import { sentenceOf } from "./problems.js";
+import { button, byId, counted, dataTable, duration, html, moment, shown, size, timeSpan } from "./text.js";
+
+const ROWS = 25;
+const MORE_ROWS = 200;
+const STATES = { b: "blocked", P: "subscribed", x: "in MULTI", O: "monitors", t: "tracks keys" };
+
+// For each member: its `slow` commands and `clients`, or a `problem`.
+let reports = [];
+
+const slowCommand = ([, seconds, us, words, address, name]) => ({
+  weight: us,
+  cells: [
+    duration(us),
+    words.map((word) => shown(word, { most: 200 })).join(" "),
+    `${shown(name)} ${shown(address)}`.trim(),
+    moment(1000 * seconds),
+  ],
+});
+
+function client(line) {
+  const facts = Object.fromEntries(line.split(" ").map((pair) => pair.split(/=(.*)/, 2)));
+  const state = [...facts.flags]
+    .map((flag) => STATES[flag])
+    .filter(Boolean)
+    .join(", ");
+  return {
+    weight: Number(facts["tot-mem"]),
+    cells: [
+      `${facts.name} ${facts.addr}`.trim(),
+      facts.user,
+      facts.db,
+      facts.cmd === "NULL" ? "–" : facts.cmd.replace("|", " "),
+      state || "–",
+      timeSpan(1000 * facts.idle, true),
+      timeSpan(1000 * facts.age, true),
+      size(Number(facts["tot-mem"])),
+    ],
+  };
+}
+
+const TABLES = [
+  {
+    id: "slow",
+    noun: "slow command",
+    order: "the slowest first",
+    titles: ["Took", "Command", "Client", "When"],
+    data: [1, 2],
+  },
+  {
+    id: "clients",
+    noun: "client",
+    order: "the largest first",
+    data: [0, 1, 3],
+    titles: ["Client", "User", "Database", "Last command", "State", "Idle", "Age", "Memory"],
+  },
+];
+
+function showTable(table) {
+  const wanted = byId("trouble-filter").value.trim().toLowerCase();
+  const rows = reports
+    .flatMap((report) => (report[table.id] ?? []).map((row) => ({ ...row, member: report.member })))
+    .filter(({ member, cells }) => [member.name, ...cells].join(" ").toLowerCase().includes(wanted))
+    .sort((a, b) => b.weight - a.weight);
+  const most = table.most ?? ROWS;
+  const cellsOf = ({ member, cells }) => [
+    html("span", { class: "whole" }, dotOf(member), member.name),
+    ...cells.map((cell, index) => html("span", { class: table.data.includes(index) ? "data" : "whole" }, cell)),
+  ];
+  const more = () => ((table.most = most + MORE_ROWS), showTable(table));
+  byId(table.id).replaceChildren(
+    html("h2", {}, counted(rows.length, table.noun) + (rows.length > 1 ? `, ${table.order}` : "")),
+    ...(rows.length > 0 ? [dataTable(["Node", ...table.titles], rows.slice(0, most).map(cellsOf))] : []),
+    ...(rows.length > most ? [button("Show more", more, "small")] : []),
+  );
+}
+
+function showTrouble() {
+  const summary = ({ slow, clients }) => [
+    slow && counted(slow.length, "slow command"),
+    clients && counted(clients.length, "client"),
+  ];
+  byId("trouble-nodes").replaceChildren(
+    ...reports.map((report) =>
+      html(
+        "li",
+        {},
+        dotOf(report.member),
+        `${report.member.name}: `,
+        summary(report).filter(Boolean).join(", "),
+        " ",
+        html("span", { class: report.problem ? "bad" : "hint" }, report.problem ?? "asking…"),
+      ),
+    ),
+  );
+  TABLES.forEach(showTable);
+}
+
+async function fill(report, ownId) {
+  const { id, alive } = report.member;
+  try {
+    if (!alive) throw new Error("It is down.");
+    const replies = await (id === ownId
+      ? call([
+          ["SLOWLOG", "GET", 128],
+          ["CLIENT", "LIST"],
+        ])
+      : troubleOf(id));
+    const [slow, clients] = replies.map((reply) => (reply instanceof ReplyError ? null : reply));
+    report.slow = slow?.map(slowCommand);
+    report.clients = clients?.split("\n").filter(Boolean).map(client);
+    report.problem = [...new Set(replies.filter((reply) => reply instanceof ReplyError).map(sentenceOf))].join(" ");
+  } catch (problem) {
+    report.problem = sentenceOf(problem);
+  }
+  if (reports.includes(report)) showTrouble();
+}
+
+export async function refreshTrouble() {
+  const own = (reports = []);
+  try {
+    const [health, nodes] = (await call([["DYN.HEALTH"], ["DYN.NODES"]])).map(plain);
+    if (reports !== own) return;
+    own.push(...setMembers(nodes, health).map((member) => ({ member })));
+    showTrouble();
+    await Promise.all(own.map((report) => fill(report, health.id)));
+  } catch (problem) {
+    if (reports !== own) return;
+    showTrouble();
+    byId("trouble-nodes").append(html("li", { class: "error" }, sentenceOf(problem)));
+  }
+}
+
+export function forgetTrouble() {
+  reports = [];
+  showTrouble();
+}
+
+byId("trouble-form").addEventListener("submit", (event) => (event.preventDefault(), refreshTrouble()));
+byId("trouble-filter").addEventListener("input", () => TABLES.forEach(showTable));
