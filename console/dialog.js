@@ -27,7 +27,7 @@ export function ask(opened, { question, about = null, verb = "Save", editors = [
       opened.reload();
     } catch (problem) {
       if (!form.isConnected) return;
-      draft = { topic, texts: editors.map(({ input }) => input.value) };
+      draft = { topic, texts: editors.map((editor) => editor.draft()) };
       error.textContent = sentenceOf(problem);
       confirm.disabled = problem instanceof FinalError;
       cancel.disabled = false;
@@ -37,7 +37,7 @@ export function ask(opened, { question, about = null, verb = "Save", editors = [
   }
 
   const texts = draft?.topic === topic ? draft.texts : [];
-  const restore = () => editors.forEach(({ input }, index) => (input.value = texts[index]));
+  const restore = () => editors.forEach((editor, index) => editor.restore(texts[index]));
   const form = html(
     "form",
     { submit },

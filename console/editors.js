@@ -1,9 +1,10 @@
 // Shows stored bytes, and makes the dialog's inputs. An editor has a `label` to show, its `input`,
-// and `read`, which returns what was typed or throws a sentence.
+// and `read`, which returns what was typed or throws a sentence. `draft` returns what `restore` takes.
 import { compact, indented, isJson, jsonNodes } from "./json.js";
-import { escaped, html, isPlain, parseTimeSpan, shown, toBytes, unescaped } from "./text.js";
+import { button, escaped, html, isPlain, parseTimeSpan, shown, toBytes, unescaped } from "./text.js";
 
 const NO_BYTES = new Uint8Array();
+const BYTES_NOTE = " (\\xNN is a byte)";
 // A table must not squeeze an id or a short name into several lines.
 const MOST_UNBROKEN_BYTES = 20;
 const LONGEST_EXPIRY_MS = parseTimeSpan("1000 years");
@@ -19,7 +20,13 @@ export function bytesView(bytes, most) {
 function editor(title, input, text, read) {
   input.value = text;
   Object.assign(input, { spellcheck: false, autocapitalize: "off", autocomplete: "off" });
-  return { label: html("label", {}, title, input), input, read: () => read(input.value) };
+  return {
+    label: html("label", {}, title, input),
+    input,
+    read: () => read(input.value),
+    draft: () => input.value,
+    restore: (typed) => (input.value = typed),
+  };
 }
 
 function strictlyUnescaped(text) {
@@ -38,14 +45,44 @@ function jsonReader(isCompact) {
   };
 }
 
+// A text editor with a button that makes it one of bytes.
+function withBytes(title, plain) {
+  const { input } = plain;
+  let isBytes = false;
+  const change = () => {
+    isBytes = true;
+    input.value = escaped(toBytes(input.value), true);
+    plain.label.firstChild.replaceWith(title + BYTES_NOTE);
+    offer.remove();
+    input.focus();
+  };
+  const offer = button("Type bytes", change, "small");
+  return {
+    label: html("div", { class: "editor" }, plain.label, offer),
+    input,
+    read: () => (isBytes ? strictlyUnescaped(input.value) : plain.read()),
+    draft: () => ({ wasBytes: isBytes, typed: input.value }),
+    restore({ wasBytes, typed }) {
+      if (wasBytes && !isBytes) change();
+      input.value = isBytes && !wasBytes ? escaped(toBytes(typed), true) : typed;
+    },
+  };
+}
+
 export function bytesEditor(title, bytes = NO_BYTES) {
   const area = (text) => html("textarea", { rows: Math.min(14, text.split("\n").length + 1 + (text.length >> 8)) });
   const make = (note, text, read) => editor(title + note, area(text), text, read);
-  const text = textOf(bytes);
-  if (text === null) return make(" (\\xNN is a byte)", escaped(bytes, true), strictlyUnescaped);
-  if (!isJson(text)) return make("", text, toBytes);
-  const isCompact = compact(text) === text;
-  return make(" (JSON)", isCompact ? indented(text) : text, jsonReader(isCompact));
+  const text = textOf(bytes) ?? "";
+  const isCompact = isJson(text) && compact(text) === text;
+  const made = withBytes(
+    title,
+    isJson(text) ? make(" (JSON)", isCompact ? indented(text) : text, jsonReader(isCompact)) : make("", text, toBytes),
+  );
+  if (textOf(bytes) === null) {
+    made.restore({ wasBytes: true, typed: escaped(bytes, true) });
+    made.input.rows = area(made.input.value).rows;
+  }
+  return made;
 }
 
 export const scoreEditor = (score = "") =>

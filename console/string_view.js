@@ -1,5 +1,5 @@
 // Shows a string, or its siblings and their merge.
-import { guarded } from "./changes.js";
+import { FinalError, guarded } from "./changes.js";
 import { call, good, plain, ReplyError } from "./client.js";
 import { ask } from "./dialog.js";
 import { bytesEditor, bytesView } from "./editors.js";
@@ -17,13 +17,15 @@ const valueBox = (bytes) => Object.assign(bytesView(bytes, MOST_STRING_BYTES), {
 // The context names exactly the versions on the page. So a merge replaces no write that came since.
 function siblingsView(opened, context, siblings) {
   const readAt = performance.now();
-  const put = (value, ttl) => [
-    "DYN.PUT",
-    opened.key,
-    context,
-    value,
-    ...(ttl < 0 ? [] : ["PX", Math.max(1, Math.round(ttl - (performance.now() - readAt)))]),
-  ];
+  async function put(value, ttl) {
+    // DYN.PUT alone would bring a deleted key back.
+    const [, values] = good((await call([["DYN.GET", opened.key]], { db: opened.db }))[0]);
+    if (!siblings.every((sibling) => values.some((now) => areEqual(now, sibling.value)))) {
+      throw new FinalError("The siblings have changed since they were shown. Nothing was changed.");
+    }
+    const expiry = ttl < 0 ? [] : ["PX", Math.max(1, Math.round(ttl - (performance.now() - readAt)))];
+    return ["DYN.PUT", opened.key, context, value, ...expiry];
+  }
   const keep =
     ({ value, ttl }) =>
     () =>

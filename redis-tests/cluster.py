@@ -4,8 +4,7 @@ This module starts nodes on free ports and waits until they serve. Afterwards it
 and removes their directories. It also has a bare RESP connection. That connection keeps the bytes
 of each reply, so that tests can compare them exactly.
 
-CARTWHEEL names the binary (default: build/cartwheel of this checkout). With
-CARTWHEEL_IO_THREADS, its nodes have so many threads, unless a test chooses the number."""
+CARTWHEEL names the binary (default: build/cartwheel of this checkout)."""
 
 import contextlib
 import errno
@@ -24,7 +23,7 @@ import speed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BINARY = os.environ.get("CARTWHEEL", os.path.join(ROOT, "build", "cartwheel"))
-IO_THREADS = os.environ.get("CARTWHEEL_IO_THREADS")
+IO_THREADS = os.environ.get("CARTWHEEL_IO_THREADS")  # for its nodes, unless a test chooses
 # A wait for something that must happen fails after this time. It only ends a test that hangs.
 PATIENT_SECONDS = 60
 START_SECONDS = PATIENT_SECONDS

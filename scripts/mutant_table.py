@@ -498,8 +498,6 @@ MUTANTS = [
      "due_state.unindexed, compresses()}", "due_state.unindexed, wants_compression}", STORAGE),
     ("a compressed record may have any size", "storage/lmdb/tree/tree_compression.cc",
      " || plain_bytes > kMostCompressedBytes", "", STORAGE),
-    ("a compressed hash was never due", "storage/lmdb/tree/tree_writer.cc",
-     "WithOutline(ViewOf(old), &old_room_)", "ViewOf(old)", STORAGE),
     *STRICT_MUTANTS,
     *ORIGIN_MUTANTS,
     *SITE_MUTANTS,

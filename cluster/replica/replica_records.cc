@@ -14,6 +14,12 @@ constexpr size_t kKeptImageBytes = 1 << 20;
 // The replica remembers this many set-aside records. A disk that loses more is not worth the
 // memory.
 constexpr size_t kMostMissing = 100'000;
+// For Find: only a record with large strings may stay unread. A compressed one is expanded.
+constexpr size_t kBelowLarge = kLargeObjectBytes - 1;
+
+size_t SizeOfPlain(std::string_view image) {
+  return IsCompressed(image) ? PlainBytesOf(image) : image.size();
+}
 
 [[gnu::noinline]] tl::unexpected<Status> Damaged() {
   return Error(ErrorCode::kDamaged, "this node's copy of the record was damaged and is set aside");
@@ -55,7 +61,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
   if (found && found->has_value()) {
     // The engine may have opened the record just now.
     if ((*found)->is_open && is_open()) return std::nullopt;
-    if ((*found)->is_open || ((*found)->unread && (*found)->image.size() <= most)) {
+    if ((*found)->is_open || ((*found)->unread && SizeOfPlain((*found)->image) <= most)) {
       found = engine_->Get(place);
     }
   }
@@ -74,7 +80,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
     Evict(place);
     return std::nullopt;
   }
-  *head = {record->version_hash, (*found)->sequence, (*found)->image.size()};
+  *head = {record->version_hash, (*found)->sequence, SizeOfPlain((*found)->image)};
   return *record;
 }
 
@@ -101,14 +107,14 @@ Result<VersionHead> Replica::Encoded(const KeyRef& key, std::string_view* object
 bool Replica::NeedsAllBytes(const KeyRef& key) {
   VersionHead head;
   const OpenRecord* open = nullptr;
-  const auto record = Find(key, &head, 0, &open);
+  const auto record = Find(key, &head, kBelowLarge, &open);
   return record && record->has_value() && (*record)->CountPieces() == 0;
 }
 
 size_t Replica::CollectionBytes(const KeyRef& key) {
   VersionHead head;
   const OpenRecord* open = nullptr;
-  const auto record = Find(key, &head, 0, &open);
+  const auto record = Find(key, &head, kBelowLarge, &open);
   if (open != nullptr) return ByteSize(open->object);
   return record && record->has_value() && (*record)->CountPieces() == 0 ? head.record_bytes : 0;
 }
@@ -133,7 +139,7 @@ Result<std::optional<Position>> Replica::Walk(const Position& first, const Posit
 size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least) {
   VersionHead head;
   const OpenRecord* open = nullptr;
-  const auto record = Find(key, &head, 0, &open);
+  const auto record = Find(key, &head, kBelowLarge, &open);
   if (!record || !record->has_value() || head.record_bytes <= least || Caches(key.db)) return 0;
   // A large collection has no outline.
   if (head.record_bytes >= kLargeObjectBytes && (*record)->CountPieces() == 0) return 0;
@@ -201,14 +207,14 @@ Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* ve
 std::optional<LoneString> Replica::FindLoneString(const KeyRef& key) {
   VersionHead head;
   const OpenRecord* open = nullptr;
-  const auto record = Find(key, &head, 0, &open);
+  const auto record = Find(key, &head, kBelowLarge, &open);
   return record && record->has_value() ? LoneString::Of(**record) : std::nullopt;
 }
 
 Result<void> Replica::LoadExcerpt(const KeyRef& key, std::span<const StringRange> ranges,
                                   StoredVersion* version) {
   const OpenRecord* open = nullptr;
-  const auto found = Find(key, version, 0, &open);
+  const auto found = Find(key, version, kBelowLarge, &open);
   const std::optional<RecordView> record = found.value_or(std::nullopt);
   const std::optional<LoneString> string = record ? LoneString::Of(*record) : std::nullopt;
   const auto stored = engine_->Peek(key.place());

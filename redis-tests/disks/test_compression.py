@@ -48,6 +48,26 @@ class Compression(unittest.TestCase):
                     self.assertEqual(client.call("GETRANGE", 2, 0, 5), b"line 0")
         self.assertLess(sizes["yes"], sizes["no"] / 2)
 
+    def test_every_kind_of_reader_gets_a_long_string_from_the_disk(self):
+        text = text_of(1) * 20
+        readers = [
+            (("STRLEN",), len(text)), (("GETRANGE", -5, -1), text[-5:]), (("GETBIT", 1), 1),
+            (("TTL",), -1), (("EXISTS",), 1), (("TYPE",), "string"), (("GET",), text),
+            (("EXPIRE", 5000), 1), (("APPEND", "!"), len(text) + 1),
+            (("SETRANGE", 0, "L"), len(text)),
+            (("GETSET", "new"), text), (("GETDEL",), text), (("DEL",), 1), (("SET", "new"), "OK")]
+        with Cluster(3) as ring:
+            with ring.nodes[0].connect() as client:
+                client.call("DYN.QUORUM", "W", 3)
+                client.pipeline([("SET", key, text) for key in range(len(readers))])
+            restart(ring)
+            with ring.nodes[0].connect() as client:
+                for key, ((name, *words), reply) in enumerate(readers):
+                    self.assertEqual(client.call(name, key, *words), reply, name)
+                changed = [text, text + b"!", b"L" + text[1:]]
+                self.assertTrue(client.call("MGET", 7, 8, 9) == changed)
+            self.assertEqual([node.status("records-set-aside") for node in ring.nodes], [0, 0, 0])
+
     def test_the_scrub_finds_damage_and_the_ring_repairs_it(self):
         with Cluster(3) as ring:
             node = ring.nodes[0]

@@ -94,6 +94,17 @@ class Plain(unittest.TestCase):
                 pass
         wait_until(lambda: self.client.call("EXISTS", *range(300)) == 300, "all jobs are there")
 
+    def test_a_job_is_delivered_or_stays_if_its_client_closes_one_side(self):
+        for number in range(60):
+            self.client.call("RPUSH", number, "job")
+            pop = encoded("LPOP", number) if number % 2 else encoded("BLPOP", number, 0)
+            with self.node.connect() as leaver:
+                leaver.send_bytes(pop + encoded("BLPOP", "empty", 0))
+                socket.socket.shutdown(leaver.socket, socket.SHUT_WR)
+                self.assertIn(b"job", leaver.read()[0])
+                self.assertTrue(leaver.closed_by_server())
+        self.assertEqual(self.client.call("EXISTS", *range(60)), 0)
+
     def test_one_that_sends_without_end_holds_up_nobody(self):
         stops = threading.Event()
 

@@ -102,6 +102,23 @@ class Keys:
         self.await_text("dialog .error", sentence)
         self.click("Cancel", "dialog")
 
+    def test_bytes_can_be_typed_into_a_text(self):
+        self.show("SET", "a\\b")
+        self.begin("Edit")
+        self.click("Type bytes", "dialog")
+        self.inputs()[0].send_keys("\\xff")
+        self.reading(self.confirm)
+        self.assertEqual(self.on_key("GET"), b"a\\b\xff")
+
+    def test_a_merge_brings_no_deleted_key_back(self):
+        self.show("DYN.PUT", "", "one", "W", 3)
+        self.on_key("DYN.PUT", "", "two", "W", 3)
+        self.reading(lambda: self.click("Reload", "#key"))
+        self.begin("Merge")
+        self.on_key("DEL")
+        self.refused("The siblings have changed")
+        self.assertEqual(self.on_key("EXISTS"), 0)
+
     def test_keys_fold_into_a_tree_with_type_and_expiry(self):
         self.client.pipeline([
             *(["SET", f"user:{number}", "x"] for number in range(150)),

@@ -205,20 +205,26 @@ void Client::WarmUpForLarge() {
 bool Client::Flush(uint64_t stored) {
   if (closing()) return true;
   if (!stream_->busy() && (end_of_input_ || gone_) && pipeline_.HeldUp()) {
-    Close();  // a blocked client has disconnected
+    // A blocked client has disconnected. It may still read the replies before that command.
+    if (!gone_ && !Write(stored)) return false;
+    CloseOnceSent();
     return true;
   }
   const bool is_done = stream_->busy() || Write(stored);
   if (CanFeed()) events_->woken(this);
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
-    if (!gone_ && !stream_->Drain()) return true;
-    // The next sweep looks again.
-    if (gone_ || !HasUnconfirmedPops() || CheckSentBytes(session().fd) != SentBytes::kUnderWay)
-      Close();
+    CloseOnceSent();
     return true;
   }
   FollowInputWish();
   return is_done;
+}
+
+// If it must wait, the stream's word or the next sweep makes Flush try again.
+void Client::CloseOnceSent() {
+  if (gone_) return Close();
+  if (!stream_->Drain()) return;
+  if (!HasUnconfirmedPops() || CheckSentBytes(session().fd) != SentBytes::kUnderWay) Close();
 }
 
 bool Client::Write(uint64_t stored) {
@@ -256,7 +262,7 @@ void Client::Finish() {
   if (closing()) return;
   StopReading();
   end_of_input_ = true;
-  if (Quiet() && stream_->Drain()) Close();
+  if (Quiet() && Drain()) Close();
 }
 
 void Client::Close() {

@@ -70,6 +70,8 @@ class Client final : ByteStream::Owner {
   void Forgive(int64_t us) { pipeline_.Forgive(us); }
   // All commands are answered, and all replies are sent.
   bool Quiet() const;
+  // For a quiet client: whether the kernel has those replies. If not, it is not quiet until then.
+  bool Drain() { return stream_->Drain(); }
   // The client closed its side before a pop was answered, and may not have taken the reply.
   bool HasUnconfirmedPops() const { return !pipeline_.pops().empty(); }
   // Begins no more commands, and closes after the last reply.
@@ -123,6 +125,7 @@ class Client final : ByteStream::Owner {
   void FeedFromSpool();
   // Returns false if some output must wait for the engine.
   bool Write(uint64_t stored);
+  void CloseOnceSent();
   void NoteGone();
   void WarmUpForLarge();
 

@@ -294,8 +294,8 @@ void Clients::Sweep() {
     if (client->closing() || client->session().is_loader) continue;
     client->NoteStranger();
     const int64_t idle = now - client->session().last_command_at_us;
-    const bool timed_out =
-        timeout > 0 && idle > timeout && client->Quiet() && !OnlyListens(client->session());
+    const bool timed_out = timeout > 0 && idle > timeout && client->Quiet() &&
+                           !OnlyListens(client->session()) && client->Drain();
     const bool stranger = client->StrangerForUs() >= auth_timeout &&
                           !StaysWithoutPassword(server_->options, client->session());
     if (client->securing() && now - client->session().connected_at_us >= kHandshakeUs) {

@@ -82,12 +82,7 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
     memo_ = Memo{position, HeadOf(image), image, damaged, true};
     return Found{image, 0, damaged, true};
   }
-  if (IsCompressed(image)) {
-    const std::optional<std::string_view> plain = Expand(position, image);
-    memo_ = Memo{position, HeadOf(image), plain.value_or(image), !plain};
-    if (!plain) damaged_at_ = position;
-    return Found{memo_->image, 0, !plain};
-  }
+  if (IsCompressed(image)) return ShowCompressed(position, image, peek);
   // The tree does not change within a turn, so a record's checksum is verified only once.
   const bool known = memo_.has_value() && memo_->position == position && !memo_->unread;
   const bool damaged = known ? memo_->damaged : stored->has_value() && !RecordIntact(image);
@@ -98,16 +93,27 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
   return Found{image, 0, damaged};
 }
 
+Found Layers::ShowCompressed(const Position& position, std::string_view stored, bool peek) {
+  // A short record is worth its expansion, because the recent reads then spare the next search.
+  const bool stays = peek && HasOutline(stored) && !expanded_.contains(position) &&
+                     PlainBytesOf(stored) > RecentReads::kMostImageBytes;
+  const std::optional<std::string_view> image = !stays                 ? Expand(position, stored)
+                                                : RecordIntact(stored) ? std::optional(stored)
+                                                                       : std::nullopt;
+  memo_ = Memo{position, HeadOf(stored), image.value_or(stored), !image, stays};
+  if (!image) damaged_at_ = position;
+  return {memo_->image, 0, !image, stays};
+}
+
 std::optional<std::string_view> Layers::Expand(const Position& position, std::string_view stored) {
   static_assert(kMostCompressedBytes <= RecentReads::kMostExpandedBytes);
-  // A step reads its key several times.
-  if (!expanded_.empty() && expanded_.back().first == position) return expanded_.back().second;
+  if (const auto found = expanded_.find(position); found != expanded_.end()) return found->second;
   std::string image;
   if (!ExpandRecord(stored, &image)) return std::nullopt;
   recent_.Add(position, image, RecentReads::kMostExpandedBytes);
   const std::string_view copy = recent_.Find(position);
   if (!copy.empty()) return copy;
-  return expanded_.emplace_back(position, std::move(image)).second;
+  return expanded_[position] = std::move(image);
 }
 
 Result<std::optional<Found>> Layers::ShowOpen(const Position& position, bool peek) {
@@ -174,7 +180,8 @@ Bytes Layers::Share(const Position& position) const {
 }
 
 bool Layers::CopySome(const Position& position, std::string_view image, size_t bytes) {
-  if (!HasOutline(image) || FindBuffered(position, settled_.get()) != nullptr) return true;
+  if (!HasOutline(image) || IsCompressed(image)) return true;
+  if (FindBuffered(position, settled_.get()) != nullptr) return true;
   return reads_.CopySome(position, image, bytes);
 }
 
@@ -238,7 +245,7 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, const
   }
   memo_.reset();
   // A replay writes all its records in one turn.
-  if (!expanded_.empty() && expanded_.back().first == position) expanded_.pop_back();
+  if (!expanded_.empty()) expanded_.erase(position);
   return damaged;
 }
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -33,8 +33,9 @@ class Layers {
   // Reads the sums and counts of the tree. Call it first.
   Result<void> Load(Tree* tree);
 
-  // With `peek`, reads only the head of a large image in the tree, and encodes no open record. It
-  // opens a paged record, so it shows no image of that form unless it is damaged. Nor does Scan.
+  // With `peek`, reads only the head of a large image in the tree, expands no long string, and
+  // encodes no open record. It opens a paged record, so it shows no image of that form unless it is
+  // damaged. Nor does Scan.
   Result<std::optional<Found>> Find(const Position& position, bool peek) {
     auto found = Locate(position, Source::kCopies, peek);
     if (found && *found && IsPaged((*found)->image)) [[unlikely]] {
@@ -136,6 +137,7 @@ class Layers {
   // peek at a large image in the tree, memo_ stays empty unless the image has an outline.
   Result<std::optional<Found>> Locate(const Position& position, Source source, bool peek = false);
   [[gnu::noinline]] Result<std::optional<Found>> LocateStored(const Position& position, bool peek);
+  Found ShowCompressed(const Position& position, std::string_view stored, bool peek);
   // Returns nothing if the record is damaged.
   std::optional<std::string_view> Expand(const Position& position, std::string_view stored);
   [[gnu::noinline]] Result<std::optional<Found>> FindPaged(const Position& position, bool peek);
@@ -157,7 +159,7 @@ class Layers {
   RecentReads recent_;
   LargeReads reads_;
   // The records of the tree that this turn has expanded, and for which recent_ had no room.
-  std::deque<std::pair<Position, std::string>> expanded_;
+  std::map<Position, std::string> expanded_;
   LeafTable leaves_;
   ExpiryCounts expiring_;
   bool began_indexed_ = false;  // so expiring_ has always covered all records

@@ -34,11 +34,12 @@ Result<std::optional<Found>> MemoryEngine::Get(const Position& position) {
     return Found{.image = Encoded(position, *record->open()), .sequence = 0};
   }
   if (!record->Is(HeldRecord::kPacked)) return Found{.image = record->bytes(), .sequence = 0};
-  if (memo_->image.empty()) {
+  if (!IsShown(position)) {
     if (unpacked_used_ == unpacked_.size()) unpacked_.emplace_back();
-    memo_->image = packer_.ImageOf(position, *record, &unpacked_[unpacked_used_++]);
+    packer_.ImageOf(position, *record, &unpacked_[unpacked_used_]);
+    ShownAt(position) = {position, turn_, unpacked_used_++};
   }
-  return Found{.image = memo_->image, .sequence = 0};
+  return Found{.image = unpacked_[ShownAt(position).buffer], .sequence = 0};
 }
 
 const Bytes& MemoryEngine::Encoded(const Position& position, const OpenRecord& open) {
@@ -101,6 +102,7 @@ Result<void> MemoryEngine::Flush() {
   encoded_.clear();
   if (unpacked_.size() > kSpareBuffers) unpacked_.resize(kSpareBuffers);
   unpacked_used_ = 0;
+  ++turn_;
   memo_.reset();
   return {};
 }
@@ -118,8 +120,10 @@ DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record
   const OpenRecord* const open = record.open();
   if (open != nullptr) encoded_.erase(position);
   std::string buffer;
-  const std::string_view known = std::exchange(memo_->image, {});
-  const std::string_view image = known.empty() ? packer_.ImageOf(position, record, &buffer) : known;
+  const bool is_shown = IsShown(position);
+  const size_t shown = ShownAt(position).buffer;
+  const std::string_view image =
+      is_shown ? unpacked_[shown] : packer_.ImageOf(position, record, &buffer);
   const RecordHead old = open != nullptr ? open->head() : HeadOf(image);
   leaves_.Replace(position, old, next);
   const size_t held = record.held();
@@ -130,7 +134,8 @@ DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record
     remains_.Add(*open->object.elements);
   if (frees_much && IsLazy(position, old, next)) ++lazily_freed_;
   // The image has ended with its record, so its buffer is free.
-  if (!known.empty()) --unpacked_used_;
+  if (is_shown) ShownAt(position).turn = 0;
+  if (is_shown && shown + 1 == unpacked_used_) --unpacked_used_;
   held_bytes_ -= held;
   evictor_.Count(position.slot, record, -1);
   if (oversized_ == position) oversized_.reset();

@@ -5,6 +5,7 @@
 // A large collection is open from its write on, and has no image. Get must encode it.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <map>
 #include <optional>
@@ -144,9 +145,21 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   struct Memo {
     Position position;
     Map::Place place;
-    std::string_view image = {};  // if Get has returned it in this turn
   };
   std::optional<Memo> memo_;  // forgotten whenever the map changes shape
+
+  // Finds the images in unpacked_, so a turn seldom unpacks a record twice. It may forget any.
+  struct Shown {
+    Position position;
+    uint64_t turn = 0;
+    size_t buffer = 0;
+  };
+  Shown& ShownAt(const Position& position) { return shown_[position.low % shown_.size()]; }
+  bool IsShown(const Position& position) {
+    return ShownAt(position).turn == turn_ && ShownAt(position).position == position;
+  }
+  std::array<Shown, 256> shown_;
+  uint64_t turn_ = 1;
 };
 
 }  // namespace cartwheel

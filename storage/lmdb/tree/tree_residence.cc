@@ -131,7 +131,8 @@ class PageSearch {
 
 std::string_view PartWithin(std::string_view image, Reach reach) {
   if (reach == Reach::kAll && image.size() <= DiskReads::kLargeValueBytes) return image;
-  if (!HasOutline(image)) return image;
+  // Most readers of a compressed record must expand it.
+  if (!HasOutline(image) || IsCompressed(image)) return image;
   const auto record = ParseRecord(image);
   if (record && record->CountPieces() > 0) image.remove_suffix(record->object.size());
   return image;

@@ -189,7 +189,7 @@ TEST(FormatOfTree, HasCompressedRecordsAndPagesFromLevel2On) {
                                  RecordOf(0, "k", After({{"hset", "k", "f", text}}).object)};
   Samples samples(2, "compressed");
   const auto check = [&](const char* name, std::string_view plain, auto compress, auto expand) {
-    if (!samples.Has(name)) samples.Check(name, compress(plain));
+    if (!samples.Has(name)) return samples.Check(name, compress(plain));
     samples.CheckReads(name, [&](const std::string& frozen) {
       std::string expanded;
       return expand(frozen, &expanded) && expanded == plain;

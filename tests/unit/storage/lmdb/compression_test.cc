@@ -151,6 +151,18 @@ TEST_F(CompressionTest, ATurnMayReadMoreThanTheRecentReadsTake) {
   std::map<Position, std::string_view> views;
   for (const auto& [position, image] : expected_) views[position] = (*engine->Get(position))->image;
   for (const auto& [position, image] : expected_) ASSERT_TRUE(views[position] == image);
+  for (const auto& [position, view] : views) {
+    ASSERT_EQ((*engine->Get(position))->image.data(), view.data()) << "it was expanded again";
+  }
+}
+
+TEST_F(CompressionTest, APeekExpandsNoLongString) {
+  StoreString(OpenAt(kCompressingLevel).get(), "key", Prose(5000));
+  const auto engine = OpenAt(kCompressingLevel);
+  const Found peeked = *engine->Peek(TestPosition("key")).value();
+  EXPECT_TRUE(peeked.unread && !peeked.damaged && IsCompressed(peeked.image));
+  EXPECT_TRUE(engine->Prepare(TestPosition("key")));
+  ExpectAll(engine.get());
 }
 
 TEST_F(CompressionTest, AScanKnowsAStringsSizeAndOutline) {
