@@ -24,15 +24,22 @@ bool Sightings::HasMoved() const {
 
 void Sightings::NoteProbe(ControlStep step, NodeId from, const SeedProbe& probe) {
   if (!probe.joining) NoteRing(step, from, probe.ring);
-  const std::optional<Address> stated = StatedAddressOf(from);
   Address announced{std::string(probe.host), probe.bus_port};
-  if (!stated || !ring_.IsOurs(probe.ring) || !IsName(announced.host) || announced.port == 0)
-    return;
+  // Moves may wait for a lost member's address, and its successor for that of a member that has
+  // moved. So the lost member moves along, to where its successor is.
+  const Member* const holder = ring_.state().FindByBus(announced);
+  const bool succeeds = !ring_.HasMember(from) && holder != nullptr &&
+                        moves_.contains(holder->id) && ring_.HasMember(probe.replaces) &&
+                        ring_.IsDown(probe.replaces);
+  const NodeId member = succeeds ? probe.replaces : from;
+  const std::optional<Address> stated = StatedAddressOf(member);
+  if (!stated || !(succeeds || ring_.IsOurs(probe.ring))) return;
+  if (!IsName(announced.host) || announced.port == 0) return;
   if (announced == *stated) {
-    moves_.erase(from);
+    moves_.erase(member);
     return;
   }
-  Move& move = moves_[from];
+  Move& move = moves_[member];
   if (move.from != *stated || move.to != announced) {
     move = {*stated, std::move(announced), step.now.mono_us};
   }

@@ -275,6 +275,20 @@ TEST(NewAddresses, AllMembersMove) { ExpectToHealAfterMove({4, 5, 6}); }
 TEST(NewAddresses, TwoMembersSwap) { ExpectToHealAfterMove({2, 1, 3}); }
 TEST(NewAddresses, EachMemberTakesTheNextOnesAddress) { ExpectToHealAfterMove({2, 3, 1}); }
 
+TEST(NewAddresses, AMemberTakesThatOfALostOneWhoseSuccessorTakesTheMembers) {
+  Cluster cluster;
+  MakeThreeBehindName(cluster);
+  cluster.Lose(3);
+  cluster.Crash(1);
+  cluster[1].options.self.host = HostOf(3);
+  cluster.Boot(1);
+  AddBehindName(cluster, 4, 1).options.replaces = 3;
+  cluster.Boot(4);
+  cluster.Run(30'000);
+  ASSERT_TRUE(cluster.OneRing({1, 2, 4}));
+  EXPECT_EQ(cluster[2].state().Find(1)->host, HostOf(3));
+}
+
 TEST(ForeignRings, AreCountedOnBothSidesUntilTheyAreGone) {
   Cluster cluster;
   MakeThree(cluster);

@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "storage/collection/paged_record.h"
 #include "storage/lmdb/tree/tree_compression.h"
+#include "storage/lmdb/tree/tree_handles.h"
 #include "storage/lmdb/tree/tree_reader.h"
 #include "tests/unit/storage/collection/scores.h"
 #include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
@@ -227,6 +228,7 @@ TEST_F(CompressionTest, ADamagedPageIsReported) {
 TEST_F(CompressionTest, NoChangedByteOfARecordGoesUnnoticed) {
   const std::string stored(CompressRecord(TestRecord("key", 1, Prose(1000))));
   ASSERT_TRUE(IsCompressed(stored));
+  EXPECT_EQ(PartWithin(stored, Reach::kOutline), stored) << "readers fetch all of a cold one";
   std::string image;
   for (size_t at = 0; at < stored.size(); ++at) {
     std::string damaged = stored;
