@@ -19,7 +19,10 @@ import unittest
 
 import reference_redis
 import speed
-from resp_connection import Connection, ReplyError, encoded, pairs  # noqa: F401 (for the tests)
+from resp_connection import Connection as Connection
+from resp_connection import ReplyError as ReplyError
+from resp_connection import encoded as encoded  # noqa: F401
+from resp_connection import pairs as pairs
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BINARY = os.environ.get("CARTWHEEL", os.path.join(ROOT, "build", "cartwheel"))
