@@ -282,6 +282,7 @@ TEST(NewAddresses, AMemberTakesThatOfALostOneWhoseSuccessorTakesTheMembers) {
   cluster.Crash(1);
   cluster[1].options.self.host = HostOf(3);
   cluster.Boot(1);
+  cluster.Notice(1, 3, false);
   AddBehindName(cluster, 4, 1).options.replaces = 3;
   cluster.Boot(4);
   cluster.Run(30'000);
