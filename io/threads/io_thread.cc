@@ -11,10 +11,14 @@
 
 namespace cartwheel {
 
-IoThread::IoThread(size_t number, const LoopWaker* main_loop) : to_loop_(main_loop) {
+IoThread::IoThread(size_t number, const LoopWaker* main_loop, void (*begin)())
+    : to_loop_(main_loop) {
   CHECK(uv_loop_init(&loop_) == 0);
   waker_.Start(&loop_);
-  thread_ = std::thread([this, number] { Run(number); });
+  thread_ = std::thread([this, number, begin] {
+    begin();
+    Run(number);
+  });
 }
 
 void IoThread::Stop() {

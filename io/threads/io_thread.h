@@ -17,7 +17,7 @@ namespace cartwheel {
 
 class IoThread {
  public:
-  IoThread(size_t number, const LoopWaker* main_loop);
+  IoThread(size_t number, const LoopWaker* main_loop, void (*begin)());
   ~IoThread() { Stop(); }
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;

@@ -7,11 +7,18 @@
 #include "io/threads/thread_stream.h"
 
 namespace cartwheel {
+namespace {
 
-IoThreads::IoThreads(uv_loop_t* loop, size_t count) {
+// Only the clients of one thread reach the loop in the order in which they have sent. Scripts and
+// tests with a few connections often rely on that, and one thread is enough for them.
+constexpr size_t kFewStreams = 16;
+
+}  // namespace
+
+IoThreads::IoThreads(uv_loop_t* loop, size_t count, void (*begin)()) {
   waker_.Start(loop, [this] { Deliver(); });
   for (size_t number = 1; number <= count; ++number) {
-    threads_.push_back(std::make_unique<IoThread>(number, &waker_));
+    threads_.push_back(std::make_unique<IoThread>(number, &waker_, begin));
   }
 }
 
@@ -19,7 +26,9 @@ IoThreads::~IoThreads() = default;
 
 std::unique_ptr<ByteStream> IoThreads::NewStream(ByteStream::Owner* owner) {
   const auto streams = [](const auto& thread) { return thread->streams; };
-  IoThread* const thread = std::ranges::min_element(threads_, {}, streams)->get();
+  IoThread* thread = threads_.front().get();
+  if (thread->streams >= kFewStreams)
+    thread = std::ranges::min_element(threads_, {}, streams)->get();
   return std::make_unique<ThreadStream>(this, thread, owner);
 }
 

@@ -23,12 +23,13 @@ class IoThreads {
   // The descriptors that each thread takes: libuv's five, and its waker.
   static constexpr uint32_t kFilesEach = 6;
 
-  IoThreads(uv_loop_t* loop, size_t count);
+  // Each thread calls `begin` first.
+  IoThreads(uv_loop_t* loop, size_t count, void (*begin)());
   ~IoThreads();
   IoThreads(const IoThreads&) = delete;
   IoThreads& operator=(const IoThreads&) = delete;
 
-  // On the thread with the fewest streams.
+  // On the first thread while that has few streams, and otherwise on the one with the fewest.
   std::unique_ptr<ByteStream> NewStream(ByteStream::Owner* owner);
   // Whether the loop must call Post before it sleeps.
   bool has_outgoing() const;

@@ -77,6 +77,9 @@ class Compression(unittest.TestCase):
                     replicas = pairs(client.call("DYN.EXPLAIN", key))["replicas"]
                 return [pairs(replica)["same"] for replica in replicas] == [1, 1, 1]
 
+            def all_are_equal():
+                return all(are_equal(tag + name) for name in ("string", "hash", "paged"))
+
             def damage():
                 data = tree_of(node).read_bytes()
                 self.assertIn(FRAME, data)
@@ -88,13 +91,16 @@ class Compression(unittest.TestCase):
                            if client.call("CLUSTER", "KEYSLOT", number) < 100)
                 client.call("SET", tag + "string", text_of(1))
                 client.call("HSET", tag + "hash", "a", text_of(2), "b", text_of(3))
-            wait_until(lambda: are_equal(tag + "string") and are_equal(tag + "hash"))
+                client.pipeline([("HSET", tag + "paged", key, text_of(key)) for key in range(100)])
+            wait_until(all_are_equal)
             restart(ring, damage)
             node.await_log("is damaged and set aside", 2)
-            wait_until(lambda: are_equal(tag + "string") and are_equal(tag + "hash"))
+            wait_until(lambda: node.status("records-set-aside") == 3)
+            wait_until(all_are_equal)
             with node.connect() as client:
                 self.assertEqual(client.call("GET", tag + "string"), text_of(1))
                 self.assertEqual(client.call("HGET", tag + "hash", "b"), text_of(3))
+                self.assertEqual(client.call("HGET", tag + "paged", 7), text_of(7))
 
 
 if __name__ == "__main__":

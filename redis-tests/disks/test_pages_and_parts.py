@@ -35,6 +35,7 @@ def restart(*nodes, meanwhile=lambda node: None):
 
 
 def damage(node, text=b"field:777:"):
+    """Needs `compression no`. test_compression.py damages compressed pages."""
     data = tree_of(node).read_bytes()
     assert text in data
     tree_of(node).write_bytes(data.replace(text, b"!" + text[1:]))
@@ -93,7 +94,7 @@ class PagesTest(unittest.TestCase):
                 self.assertEqual(client.call("ZRANGE", "zset", 0, 0), [b"ranked:99999"])
 
     def test_a_lone_node_keeps_the_elements_beside_a_damaged_page(self):
-        with cluster.Cluster(1) as ring:
+        with cluster.Cluster(1, compression="no") as ring:
             node = ring.nodes[0]
             with node.connect() as client:
                 fill(client, "hash")
@@ -107,7 +108,7 @@ class PagesTest(unittest.TestCase):
             cluster.wait_until(lambda: f"{lost} of its {ELEMENTS} elements are lost" in node.log())
 
     def test_a_lone_node_serves_no_string_with_a_hole(self):
-        with cluster.Cluster(1) as ring:
+        with cluster.Cluster(1, compression="no") as ring:
             node = ring.nodes[0]
             with node.connect() as client:
                 client.call("SET", "text", b"".join(b"field:%d:" % i for i in range(ELEMENTS)))
@@ -137,7 +138,7 @@ class PagesTest(unittest.TestCase):
                 cluster.wait_until(lambda: client.ask("SCARD", "set") == 10_001, "all are back")
 
     def test_a_ring_repairs_a_damaged_page(self):
-        with cluster.Cluster(3) as ring:
+        with cluster.Cluster(3, compression="no") as ring:
             home = ring.in_order_of("hash")[0]
             with home.connect() as client:
                 fill(client, "hash")

@@ -55,6 +55,16 @@ class Option(unittest.TestCase):
         self.assertIn("maxclients lowered from 10000 to 68", done.stdout)
 
 
+class Cache(unittest.TestCase):
+    def test_replies_that_a_thread_frees_evict_no_key(self):
+        with (Cluster(1, io_threads=4, engine="memory", maxmemory="32mb",
+                      maxmemory_policy="allkeys-lru") as ring, ring.nodes[0].connect() as client):
+            client.pipeline([("SET", key, "v" * 100_000) for key in range(50)])
+            for _ in range(1000):
+                client.call("GET", 1)
+            self.assertEqual(client.call("DBSIZE"), 50)
+
+
 class Plain(unittest.TestCase):
     def options(self):
         return {}
@@ -62,6 +72,8 @@ class Plain(unittest.TestCase):
     def setUp(self):
         self.node = self.enterContext(Cluster(1, io_threads=4, **self.options())).nodes[0]
         self.client = self.enterContext(self.node.connect())
+        for _ in range(16):  # later clients go to other threads
+            self.enterContext(self.node.connect()).call("PING")
 
     def test_bytes_keep_their_order_at_every_size(self):
         sizes = [1, 2047, 2049, 16 << 10, 70_000, 3, 300_000, 5 << 20, 7] * 3

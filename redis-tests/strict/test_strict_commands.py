@@ -3,6 +3,7 @@
 import itertools
 import os
 import random
+import time
 import unittest
 
 from cluster import Cluster, wait_until
@@ -326,6 +327,7 @@ class WithAKilledNode(CommandTest):
         wait_until(lambda: set(map(master_port, ring.nodes)) == {home.port}, "the first home")
         listener = self.connect(others[0])
         listener.call("SUBSCRIBE", "+switch-master")
+        time.sleep(1)  # events compare looks that are 250 ms apart, so one must see this home
         home.kill()
         self.assertIn(int(listener.read()[1][2].split()[-1]), [node.port for node in others])
         home.start()

@@ -5,6 +5,7 @@
 
 #include "io/log/log.h"
 #include "io/network/listener.h"
+#include "server/memory/process_memory.h"
 
 namespace cartwheel {
 namespace {
@@ -47,7 +48,7 @@ Clients::Clients(uv_loop_t* loop, Server* server) : loop_(loop), server_(server)
   events_.tls_failed = std::bind_front(&Clients::LogTlsFailure, this);
   // As in Redis, the loop counts as one.
   const auto others = static_cast<size_t>(server->options.io_threads - 1);
-  if (others > 0) threads_ = std::make_unique<IoThreads>(loop, others);
+  if (others > 0) threads_ = std::make_unique<IoThreads>(loop, others, CountThisThreadWithLoop);
 }
 
 Clients::~Clients() = default;

@@ -6,7 +6,9 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <mutex>
 #include <string_view>
+#include <vector>
 
 // These functions exist only if the process is linked with jemalloc.
 extern "C" {
@@ -43,7 +45,47 @@ const uint64_t* ThreadCounter(const char* name) {
   return static_cast<const uint64_t*>(counter);
 }
 
+// A thread that frees blocks of the loop, or allocates blocks for it.
+class LoopPartner {
+ public:
+  LoopPartner() {
+    const std::lock_guard<std::mutex> lock(mutex);
+    all.push_back(this);
+  }
+  ~LoopPartner() {
+    const std::lock_guard<std::mutex> lock(mutex);
+    std::erase(all, this);
+    of_ended += Balance();
+  }
+  LoopPartner(const LoopPartner&) = delete;
+  LoopPartner& operator=(const LoopPartner&) = delete;
+
+  // Allocated less freed, modulo 2^64.
+  static uint64_t BalanceOfAll() {
+    const std::lock_guard<std::mutex> lock(mutex);
+    uint64_t sum = of_ended;
+    for (const LoopPartner* const partner : all) sum += partner->Balance();
+    return sum;
+  }
+
+ private:
+  uint64_t Balance() const {
+    if (freed_ == nullptr) return 0;
+    const uint64_t allocated = __atomic_load_n(allocated_, __ATOMIC_RELAXED);
+    return allocated - __atomic_load_n(freed_, __ATOMIC_RELAXED);
+  }
+
+  static inline std::mutex mutex;
+  static inline std::vector<const LoopPartner*> all;
+  static inline uint64_t of_ended = 0;
+
+  const uint64_t* const allocated_ = ThreadCounter("thread.allocatedp");
+  const uint64_t* const freed_ = ThreadCounter("thread.deallocatedp");
+};
+
 }  // namespace
+
+void CountThisThreadWithLoop() { thread_local const LoopPartner partner; }
 
 uint64_t EverAllocatedByLoop() {
   static const uint64_t* const allocated = ThreadCounter("thread.allocatedp");
@@ -53,8 +95,8 @@ uint64_t EverAllocatedByLoop() {
 std::optional<uint64_t> AllocatedByLoop() {
   static const uint64_t* const freed = ThreadCounter("thread.deallocatedp");
   if (freed == nullptr) return std::nullopt;
-  const uint64_t allocated = EverAllocatedByLoop();
-  return allocated - std::min(allocated, *freed);
+  const uint64_t balance = EverAllocatedByLoop() - *freed + LoopPartner::BalanceOfAll();
+  return std::max<int64_t>(static_cast<int64_t>(balance), 0);
 }
 
 ProcessMemory MeasureMemory(bool loop_only) {

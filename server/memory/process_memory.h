@@ -24,6 +24,8 @@ ProcessMemory MeasureMemory(bool loop_only = false);
 std::optional<uint64_t> AllocatedByLoop();
 // The same, with the bytes that it has freed again. 0 without jemalloc.
 uint64_t EverAllocatedByLoop();
+// Adds the calling thread to AllocatedByLoop. An I/O thread and the loop free each other's blocks.
+void CountThisThreadWithLoop();
 
 // "jemalloc-5.3.0" or "libc".
 std::string AllocatorName();
