@@ -44,7 +44,8 @@ class Mail {
   }
 
  private:
-  static constexpr size_t kKeptBytes = 256 << 10;
+  static constexpr size_t kKeptBytes = 32
+                                       << 10;  // under maxmemory, more would take the room of keys
 
   struct Letter {
     Addressee* to;
