@@ -119,12 +119,14 @@ class Coordinator {
 
   // Begins the batches and rounds that this turn has collected.
   void EndTurn(const NodeStep& step) {
+    if (programs_.TakeFollowersDue()) peer_programs_.PassOnHeld(step);
     puts_.SendAll(step);
     batches_.SendAll(step);
     home_.EndTurn(step);
   }
   bool HasCollected() const {
-    return home_.HasCollected() || batches_.HasUnsent() || puts_.HasUnsent();
+    return home_.HasCollected() || batches_.HasUnsent() || puts_.HasUnsent() ||
+           programs_.are_followers_due();
   }
 
   // For HomeDuty. Between Hold and GoOn, this node's rounds take no programs. New programs wait.

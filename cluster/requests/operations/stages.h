@@ -32,7 +32,7 @@ enum class ProgramStage : uint8_t {
   kFree,
   kNew,     // only within the step that makes it
   kParked,  // this node's program, which waits in its lane
-  kHeld,    // a peer's program, which waits for a hand-over or for a link to the home
+  kHeld,    // a peer's program, which waits for a hand-over, a link to the home, or an earlier one
   kSent,    // another node has it, and it may have run
   kHere,    // this node's program, which this node's Home has
 };

@@ -20,8 +20,10 @@ struct ForwardedProgram {
   bool is_own = false;  // this node is its coordinator
   ProgramHead head;
   Bytes call;
-  NodeId home = 0;       // the node that has it, while it is under way
-  bool is_lost = false;  // the link to that node is gone, so its answer will not come
+  NodeId home = 0;           // the node that has it, while it is under way
+  bool is_lost = false;      // the link to that node is gone, so its answer will not come
+  bool has_arrived = false;  // a home has said that it is at work on it
+  bool is_followed = false;  // a later program of its peer may wait for it
 
   // Deadlines, in mono_us. A change of stage clears all but the final one.
   int64_t resume_us = kNoDeadline;   // parked or held: the pause of its lane is over

@@ -281,7 +281,11 @@ void Forwarder::OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& 
   const bool has_popped = program->head.may_wait() && response.outcome.changed &&
                           from != context_->self() && TakesElementsAway(program->call);
   if (!program->is_own) {
-    if (moved_on) return RunForPeer(step, program);
+    // Later programs of the peer wait here, and would overtake one that goes back to it.
+    const bool is_for_self = response.status == ProgramStatus::kElsewhere &&
+                             context_->homes.Of(slot) == context_->self() &&
+                             context_->homes.OldHomeOf(slot) == 0 && !hand_over_->holds();
+    if (moved_on || is_for_self) return RunForPeer(step, program);
     if (has_popped && program->head.from == program->head.ticket.node)
       keeper_->Keep(program->head.from, program->head.name, program->call, response.outcome.reply,
                     program->head.sent_us, step.now);

@@ -42,7 +42,7 @@ void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const BatchReque
     }
     const CommandRun::Command& command = run.commands.back();
     one.slot = context_->SlotOf({command.db, run.KeyOf(command)});
-    if (run.commands.size() == 1 && IsPlainHome(step, from, one)) {
+    if (run.commands.size() == 1 && !AwaitsProgramsOf(from) && IsPlainHome(step, from, one)) {
       const int64_t sent_us =
           step.now.mono_us - context_->transit.Waited(from, request.stamp, step.now.mono_us);
       if (batch_home_->Run(step, HeadOf(from, one, sent_us), request.commands)) return;
@@ -63,6 +63,30 @@ bool PeerPrograms::IsPlainHome(const NodeStep& step, NodeId from,
          !context_->replica.disk().Full() && programs_->all_in_flight() < kMaxInFlight &&
          context_->transit.Waited(from, first.stamp, step.now.mono_us) <=
              ProgramLifeUs(*context_, 0);
+}
+
+// Whether a program of the peer is passed on or held, although this node is its home by now.
+// Forgets those that have ended.
+bool PeerPrograms::AwaitsProgramsOf(NodeId peer) {
+  if (last_kept_.empty()) return false;
+  auto at = last_kept_.lower_bound({peer, 0, 0});
+  while (at != last_kept_.end() && std::get<0>(at->first) == peer) {
+    const ForwardedProgram* const program = programs_->Find(at->second);
+    if (program != nullptr && context_->homes.Of(program->head.slot) == context_->self())
+      return true;
+    at = program == nullptr ? last_kept_.erase(at) : std::next(at);
+  }
+  return false;
+}
+
+// Whether a program that goes to `home` now could run before the earlier one. The node that has the
+// earlier one may send it back, until a home is at work on it. No program waits for a dead node.
+bool PeerPrograms::MustFollow(uint64_t earlier, NodeId home) {
+  ForwardedProgram* const program = earlier == 0 ? nullptr : programs_->Find(earlier);
+  if (program == nullptr || program->has_arrived) return false;
+  program->is_followed = true;
+  return !program->IsUnderWay() ||
+         (program->home != home && context_->liveness.IsAlive(program->home));
 }
 
 void PeerPrograms::Take(const NodeStep& step, NodeId from, const ProgramRequest& request) {
@@ -89,17 +113,25 @@ void PeerPrograms::Take(const NodeStep& step, NodeId from, const ProgramRequest&
   const bool is_home =
       home == context_->self() || (before == 0 && reaches && request.passed >= most_passed);
   ProgramHead head = HeadOf(from, request, step.now.mono_us - waited_us);
-  if (hands_over || (is_home && !hand_over_->holds()))
+  const Line line{from, slot, request.passed};
+  // The gate of a woken client may hold up the programs before it.
+  const bool has_line = before == 0 && request.passed < kMostPassed && request.since == 0;
+  const auto last = has_line ? last_kept_.find(line) : last_kept_.end();
+  const uint64_t earlier = last == last_kept_.end() ? 0 : last->second;
+  const bool may_go = is_home ? !hand_over_->holds() : reaches;
+  const bool follows = may_go && MustFollow(earlier, is_home ? context_->self() : home);
+  if (hands_over || (is_home && may_go && !follows))
     return home_->Run(step, head, step.source.Keep(request.call));
   head.passed = static_cast<uint8_t>(std::min(head.passed + 1, kMostPassed));
   ForwardedProgram* const program = programs_->Add(step, head, step.source.Keep(request.call));
   programs_->AllowTransfer(program, program->call.size());
-  if (!is_home && reaches) {
+  if (request.since == 0) last_kept_[line] = program->id;
+  if (may_go && !follows) {
     forwarder_->SendTo(step, program, home);
     return ProbeHome(step, program);
   }
   ProgramTable::SetStage(program, ProgramStage::kHeld);
-  held_.push_back(program->id);
+  held_.push_back({program->id, earlier});
   if (!reaches) hearsay_->AskAbout(step, home);
 }
 
@@ -186,12 +218,14 @@ bool PeerPrograms::HasSilentHome(const ForwardedProgram& program, int64_t at_us)
 }
 
 void PeerPrograms::PassOnHeld(const NodeStep& step) {
-  for (const uint64_t id : std::exchange(held_, {})) {
-    ForwardedProgram* const program = programs_->Find(id);
+  for (const Held& held : std::exchange(held_, {})) {
+    ForwardedProgram* const program = programs_->Find(held.id);
     if (program == nullptr) continue;
     const NodeId home = context_->homes.Of(program->head.slot);
-    if (home == context_->self() ? hand_over_->holds() : !context_->liveness.IsAlive(home)) {
-      held_.push_back(id);
+    const bool may_go =
+        home == context_->self() ? !hand_over_->holds() : context_->liveness.IsAlive(home);
+    if (!may_go || MustFollow(held.earlier, home)) {
+      held_.push_back(held);
       continue;
     }
     home == context_->self() ? forwarder_->RunForPeer(step, program)

@@ -1,13 +1,16 @@
 // PeerPrograms receives the programs of peers that take this node for the home. It refuses a
 // program, gives it to the Home, or passes it on to another home. It holds the program during a
-// hand-over, and while it has no link to a home that may still be at work.
+// hand-over, and while it has no link to a home that may still be at work. It also holds a program
+// that would overtake an earlier one of the same peer and slot, which it has passed on.
 #pragma once
 
+#include <absl/container/btree_map.h>
 #include <absl/container/flat_hash_set.h>
 
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -47,8 +50,18 @@ class PeerPrograms {
   bool HasSilentHome(const ForwardedProgram& program, int64_t at_us) const;
 
  private:
+  // The programs of a peer and slot that keep their order. A program that comes back has been
+  // passed on more often, so it never waits for itself.
+  using Line = std::tuple<NodeId, uint16_t /*slot*/, uint8_t /*passed*/>;
+  struct Held {
+    uint64_t id = 0;
+    uint64_t earlier = 0;  // the program before it in its line, or 0
+  };
+
   void Take(const NodeStep& step, NodeId from, const ProgramRequest& request);
   bool IsPlainHome(const NodeStep& step, NodeId from, const ProgramRequest& first) const;
+  bool AwaitsProgramsOf(NodeId peer);
+  bool MustFollow(uint64_t earlier, NodeId home);
   bool RememberProgram(NodeId from, uint64_t request);
   bool BelongsElsewhere(const ProgramRequest& request) const;
   ProgramHead HeadOf(NodeId from, const ProgramRequest& request, int64_t sent_us) const;
@@ -63,7 +76,8 @@ class PeerPrograms {
   Home* home_;
   BatchHome* batch_home_;
   Forwarder* forwarder_;
-  std::vector<uint64_t> held_;  // programs that wait for PassOnHeld
+  std::vector<Held> held_;                     // programs that wait for PassOnHeld
+  absl::btree_map<Line, uint64_t> last_kept_;  // passed on or held; it may have ended since
   // The last requests for programs that peers sent.
   absl::flat_hash_set<std::pair<NodeId, uint64_t>> recent_programs_;
   std::deque<std::pair<NodeId, uint64_t>> recent_programs_order_;

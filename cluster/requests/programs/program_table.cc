@@ -18,6 +18,7 @@ ForwardedProgram* ProgramTable::Add(const NodeStep& step, const ProgramHead& hea
 }
 
 void ProgramTable::Free(ForwardedProgram* program) {
+  are_followers_due_ |= program->is_followed;
   SetStage(program, ProgramStage::kFree);
   timetable_->Release(program->id);
   *program = {};
@@ -46,6 +47,7 @@ void ProgramTable::AllowTransfer(ForwardedProgram* program, size_t bytes) {
 }
 
 void ProgramTable::Prolong(const NodeStep& step, ForwardedProgram* program) {
+  if (!std::exchange(program->has_arrived, true)) are_followers_due_ |= program->is_followed;
   program->inquire_us = std::max(program->inquire_us, step.now.mono_us + StageUs(*program));
   program->final_us = std::max(program->final_us, FinalUs(step, *program));
   Schedule(*program);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "cluster/context/node_context.h"
@@ -27,6 +28,9 @@ class ProgramTable : public InFlight<ForwardedProgram> {
   uint64_t NextSerial() { return ++last_serial_; }
   // Counts the operations, too.
   size_t all_in_flight() const { return timetable_->in_flight(); }
+  // Whether a followed program has ended or arrived since the last TakeFollowersDue.
+  bool are_followers_due() const { return are_followers_due_; }
+  bool TakeFollowersDue() { return std::exchange(are_followers_due_, false); }
 
   // Call this after the program's deadlines have changed.
   void Schedule(const ForwardedProgram& program) {
@@ -48,6 +52,7 @@ class ProgramTable : public InFlight<ForwardedProgram> {
 
  private:
   uint64_t last_serial_ = 0;
+  bool are_followers_due_ = false;
 };
 
 }  // namespace cartwheel

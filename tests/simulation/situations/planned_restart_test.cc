@@ -60,6 +60,34 @@ TEST_F(APlannedRestart, RefusesNoProgramAndRunsNoneTwice) {
   EXPECT_EQ(sum, asked_);
 }
 
+// The next home is far from the stopping one, so it is the last to hear of the stop. It passes the
+// first programs on, and gets them back.
+TEST_F(APlannedRestart, KeepsTheOrderOfProgramsThatComeBack) {
+  const Key key{0, "counter"};
+  const uint16_t slot = PositionOf(key.db, key.bytes, ring_.world.keys()).slot;
+  const auto replica = [&](size_t rank) {
+    return ring_.world.IndexOf(ring_.world.node(0).ring().Replicas(slot)[rank]);
+  };
+  const int home = replica(0);
+  const int coordinator = replica(2);
+  ring_.world.network().SetDistance(home, replica(1), 20'000);
+  ring_.world.End(home);
+  constexpr size_t kIncrements = 100;
+  for (size_t i = 0; i < kIncrements; ++i) {
+    ring_.Begin(coordinator, {0, MakeProgram(key, {"incr", key.bytes})});
+    ring_.Run(1);
+  }
+  ring_.Run(1000);
+  size_t count = 0;
+  for (const auto& [id, answer] : ring_.Take()) {
+    const auto* done = std::get_if<ProgramAnswer>(&answer.result);
+    ASSERT_NE(done, nullptr);
+    ASSERT_EQ(TextOf(done->outcome.reply), std::to_string(++count));
+  }
+  EXPECT_EQ(count, kIncrements);
+  EXPECT_FALSE(ring_.world.IsUp(home));
+}
+
 // With R = 1 a home reads only its own copy. Its peers' regular pings come at any moment.
 TEST(AReturningHome, HasItsHintsBeforeItRunsPrograms) {
   WorldOptions options;
