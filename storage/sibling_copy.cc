@@ -21,8 +21,10 @@ SiblingCopy CopyOf(const Sibling& version) {
   SiblingCopy copy{version.expires_at_ms, version.bytes, CounterOf(version)};
   copy.stands_apart = version.stands_apart;
   copy.origin = version.OwnOrigin();
-  // The next merge would make an orphan of a copy with that dot.
-  if (std::exchange(copy.origin.is_orphan, false)) copy.origin.dot = {};
+  if (std::exchange(copy.origin.is_orphan, false)) {
+    copy.origin.dot = {};             // the next merge would make an orphan of a copy with that dot
+    copy.origin.from_nothing = true;  // so it still ends with its increments
+  }
   return copy;
 }
 

@@ -216,6 +216,25 @@ TEST_F(TwoSides, APutWithAContextLeavesAConcurrentNumberWhole) {
   EXPECT_EQ(b_.Values(), Listed{"7"});
 }
 
+TEST_F(TwoSides, AnExpiryOfSuchANumberUndoesNothing) {
+  const auto leave_whole_number = [this] {
+    Begin({{"set", "k", "100"}, {"incrby", "k", "5"}});
+    b_({"incr", "k"});
+    a_.Put("210", a_.Stored().context);
+    Meet(&a_, &b_);
+    EXPECT_EQ(a_.Values(), (Listed{"210", "106"}));
+  };
+  leave_whole_number();
+  Apart({{"del", "k"}}, {{"expire", "k", "60"}});
+  EXPECT_EQ(Both(), Side::kNil);
+
+  leave_whole_number();
+  const CausalContext read = a_.Stored().context;
+  a_({"expire", "k", "60"});
+  a_.Put("7", read);
+  EXPECT_EQ(a_.Values(), Listed{"7"});
+}
+
 TEST_F(TwoSides, APutWithTheEmptyContextTakesNoIncrements) {
   Begin({{"incrby", "k", "5"}});
   a_.Put("7", CausalContext());
