@@ -7,9 +7,9 @@
 namespace cartwheel {
 namespace {
 
-bool IsOneCounter(std::string_view bytes, size_t actors, bool has_cuts) {
+bool IsOneCounter(std::string_view bytes, size_t actors) {
   Reader in(bytes);
-  SkipCounter(&in, actors, has_cuts);
+  SkipCounter(&in, actors, false);
   return in.done();
 }
 
@@ -37,7 +37,7 @@ bool Cell::TakeOrigin() {
 }
 
 [[gnu::flatten, gnu::noinline]] bool Cell::CheckLevel2() {
-  return (!has_cuts() || IsOneCounter(sibling_.counter, actor_count_, true)) &&
+  return (!has_cuts() || IsCounterWithCuts(sibling_.counter, actors())) &&
          (!has_origin() || TakeOrigin());
 }
 
@@ -68,7 +68,7 @@ bool Cell::TakeOrigin() {
   if (flags == kSiblingCounts) sibling_.counter = in.rest();
   encoded_ = encoded;
   const bool is_whole = flags == kSiblingCounts
-                            ? IsOneCounter(in.rest(), actor_count_, false)
+                            ? IsOneCounter(in.rest(), actor_count_)
                             : kind == static_cast<uint8_t>(sibling_.kind) && in.done();
   return is_whole && in.ok() && sibling_.dot.counter - 1 < actors_[actor].counter &&
          hybrid_time() <= kLatestTime && value().size() <= (has_value() ? kMostValueBytes : 0);

@@ -137,4 +137,19 @@ bool ReadPart(Reader* reader, Actors actors, bool has_cuts, CounterPart* part) {
   }
 }
 
+// Most counters have one part, with a whole number. Those need no decoding.
+[[gnu::flatten]] bool IsCounterWithCuts(std::string_view bytes, Actors actors) {
+  Reader usual(bytes);
+  usual.Fixed64();
+  if (usual.Byte() == 1 && usual.Varint() < actors.size() &&
+      usual.Varint() - 1 < CausalContext::kMaxCounter &&
+      usual.Varint() <= CausalContext::kMaxCounter) {
+    usual.Varint();
+    if (usual.Byte() == 0 && usual.Byte() <= kCutWhole && usual.done()) return true;
+  }
+  Reader in(bytes);
+  Counter counter;
+  return ReadCounter(&in, actors, true, &counter) && in.done();
+}
+
 }  // namespace cartwheel

@@ -43,5 +43,7 @@ inline bool ReadCounter(Reader* reader, Actors actors, bool has_cuts, Boxed<Coun
 }
 // Skips bytes that WriteCounter has written with this number of actors. It checks only the cuts.
 void SkipCounter(Reader* reader, size_t actors, bool has_cuts);
+// Whether ReadCounter takes exactly these bytes for a counter with cuts.
+bool IsCounterWithCuts(std::string_view bytes, Actors actors);
 
 }  // namespace cartwheel

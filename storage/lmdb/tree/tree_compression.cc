@@ -25,8 +25,8 @@ CompressionRoom& OwnCompressionRoom() {
   return room;
 }
 
-// Of 64 random bytes about 57 differ, and of Base64 about 40. This test takes a fiftieth of the
-// time in which zstd would find out.
+// Of 64 random bytes about 57 differ, and of Base64 about 40. This test spares zstd the work of
+// finding that out.
 bool LooksRandom(std::string_view bytes) {
   constexpr size_t kSamples = 64;
   constexpr size_t kLeastDifferent = 50;

@@ -71,6 +71,11 @@ TEST(OriginCoding, ImpossibleOriginsAndCutsAreMalformed) {
       [](Sibling* one) { one->origin->time = 501; },
       [](Sibling* one) { one->counter->parts[0].cut_at = 18; },
       [](Sibling* one) { one->counter->has_cuts = false; },
+      [](Sibling* one) { one->counter->parts.clear(); },
+      [](Sibling* one) { one->counter->parts.push_back(CounterPart(one->counter->parts[0])); },
+      [](Sibling* one) {
+        one->counter->parts[0] = {{kCopier, 0}, 8, AmountOf(7)};
+      },
       [](Sibling* one) {
         one->counter->parts[0] = {{kCopier, 2}, 0, 0, 0, 0, true};
       },
