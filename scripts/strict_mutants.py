@@ -55,7 +55,7 @@ STRICT_MUTANTS = [
            " && Fresh(node)->recovery == Recovery::kSound", "",
            "ARestoredReplicaCountsOnlyAtTheHomesSerial"),
     mutant("nobody: no election counts such replicas, even if all answer", ELECTION,
-           "if (!std::ranges::all_of(group_->voters(), agrees)) return false;", "return false;",
+           "if (!std::ranges::all_of(group_->voters(), agrees)) return kLoses;", "return kLoses;",
            "TheBestCopyServesAfterAllHaveLostPower"),
 
     # Placements
@@ -161,7 +161,7 @@ STRICT_MUTANTS = [
            "group_->IsMajority(is_equal) || group_->IsMajority(counts)",
            "ACopyWithSuchDamageWaitsForAllReplicas"),
     mutant("doubt: no intact copy passes over a batch that was not chosen", ELECTION,
-           "if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return true;", "",
+           "if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return by_majority;", "",
            "TheIntactOneOfTwoReplicasPassesOverSuchAWrite"),
     mutant("partial: a half-made copy counts as a lost disk", ELECTION,
            "replica.remains == Remains::kNothing && ", "replica.serial.empty() && ",

@@ -100,7 +100,8 @@ Result<void> MayMoveHome(const ClusterState& state, const SitesOperation& operat
                     "knows of: wait for it, or use FORCE",
                     old.name));
   }
-  if (!is_away && operation.force && old.name != operation.site) {
+  // For a strict database, the node that takes the command decides (sites/home/best_copy.h).
+  if (!is_away && operation.force && old.name != operation.site && !state.IsStrict(operation.db)) {
     return RefuseForSites(fmt::format("FORCE needs DYN.SITES AWAY {} first", old.name));
   }
   return {};

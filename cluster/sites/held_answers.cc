@@ -9,6 +9,7 @@
 #include "cluster/ring/site_changes.h"
 #include "cluster/ring/sites.h"
 #include "cluster/sites/home/operations.h"
+#include "commands/collections/put_back.h"
 
 namespace cartwheel::sites {
 namespace {
@@ -24,6 +25,11 @@ bool HasWritten(const Answer& answer) {
   return std::holds_alternative<PutAnswer>(answer.result);
 }
 
+// Only its reply has the element. An error in its place, or a crash during the wait, would lose it.
+bool IsBlockingPop(const ClientOp& op) {
+  return MayBlock(op) && TakesElementsAway(std::get<ProgramOperation>(op.operation).call);
+}
+
 }  // namespace
 
 bool HeldAnswers::Note(const NodeStep& step, const ClientOp& op) {
@@ -36,7 +42,7 @@ bool HeldAnswers::Note(const NodeStep& step, const ClientOp& op) {
     held.site = change->site;
   } else if (std::holds_alternative<RepairOperation>(op.operation)) {
     held.kind = Held::Kind::kRepair;
-  } else if (op.sites <= 1 || !MayWrite(op)) {
+  } else if (op.sites <= 1 || !MayWrite(op) || IsBlockingPop(op)) {
     return true;
   }
   const auto reached = 1 + std::ranges::count_if(*links_, [](const auto& entry) {

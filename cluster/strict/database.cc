@@ -52,7 +52,12 @@ StrictStatus Database::Status() const {
 }
 
 bool Database::HasFetched() {
-  if (!group_.Holds(group_.self()) || group_.Votes(group_.self()) || group_.IsAway()) return true;
+  if (!group_.Holds(group_.self()) || group_.Votes(group_.self())) return true;
+  // No home feeds a gainer now. Its site may do without it, while most replicas keep their copies.
+  const auto has_copy = [this](NodeId node) {
+    return !election_.SerialOf(node).value_or(Serial()).empty();
+  };
+  if (group_.IsAway() && group_.IsMostOfTarget(has_copy)) return true;
   if (!follower_ || !follower_->IsInStep() || !election_.is_sound()) return false;
   DiskState& disk = group_.context()->replica.disk();
   if (!fetched_) disk.SyncSoon(fetched_.emplace(copy_.sequence()));

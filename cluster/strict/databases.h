@@ -60,7 +60,8 @@ class Databases {
   int64_t NextDeadline() const { return is_in_use_ ? common_.tick_us : INT64_MAX; }
   bool HasWork() const { return !due_.empty(); }
   void EndTurn(const NodeStep& step);
-  // Whether a home here has run a FLUSHDB since the last call. No replica reports its single keys.
+  // Whether a home here, or one in another site, has begun a flush since the last call. No replica
+  // reports its single keys.
   bool TakeWiped() { return std::exchange(common_.has_wiped, false); }
 
   // --- questions

@@ -175,12 +175,14 @@ void Election::OnPlacementChanged() {
 void Election::Ask(const NodeStep& step) {
   NodeContext* const context = group_->context();
   asked_us_ = group_->now_us();
-  const SerialRequest request{group_->name(), context->epoch(), context->replica.births()->era(),
-                              asked_us_,      promise(),        role_ == Role::kCandidate};
+  SerialRequest request{group_->name(), context->epoch(), context->replica.births()->era(),
+                        asked_us_, promise()};
   const auto lives = [context](NodeId node) { return context->liveness.IsAlive(node); };
   const auto voters = group_->voters();
-  const bool asks_all = context->other_sites != nullptr && std::ranges::none_of(voters, lives);
+  const bool asks_all =
+      context->other_sites != nullptr && (way_ == 0 || std::ranges::none_of(voters, lives));
   for (const NodeId node : asks_all ? group_->holders() : NodeList(voters.begin(), voters.end())) {
+    request.stands = role_ == Role::kCandidate && group_->Votes(node);
     if (node != group_->self()) step.Request(node, request);
   }
 }
@@ -213,9 +215,10 @@ std::optional<SerialResponse> Election::Fresh(NodeId node) const {
   return found->second;
 }
 
-bool Election::WouldWin(bool by_promises) const {
+Election::Prospect Election::ProspectOf(bool by_promises) const {
+  using enum Prospect;
   const SerialResponse own = Own();
-  if (own.remains == Remains::kPart && !may_lose_) return false;
+  if (own.remains == Remains::kPart && !may_lose_) return kLoses;
   const auto answers = [&](NodeId node) {
     const std::optional<SerialResponse> voter = Fresh(node);
     return voter && voter->recovery != Recovery::kAsks &&
@@ -231,14 +234,45 @@ bool Election::WouldWin(bool by_promises) const {
   const auto is_equal = [&](NodeId node) {
     return counts(node) && !own.serial.empty() && Fresh(node)->serial == own.serial;
   };
-  if (own.is_doubtful ? group_->IsMajority(is_equal) : group_->IsMajority(counts)) return true;
-  if (!std::ranges::all_of(group_->voters(), answers)) return false;
+  // After a removal of most replicas, those that are left count as all.
+  const bool is_new = own.serial.ballot.placement != group_->context()->placement();
+  const Prospect by_majority =
+      own.serial.empty() || (is_new && group_->LacksMostSeats()) ? kWinsAfterLoss : kWinsWhole;
+  if (own.is_doubtful ? group_->IsMajority(is_equal) : group_->IsMajority(counts))
+    return by_majority;
+  if (!std::ranges::all_of(group_->voters(), answers)) return kLoses;
   // A batch that half of the replicas lack was never chosen. So an intact copy may pass over it.
-  if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return true;
-  if (!std::ranges::all_of(group_->voters(), agrees)) return false;
+  if (!own.is_doubtful && is_sound() && group_->IsHalf(counts)) return by_majority;
+  if (!std::ranges::all_of(group_->voters(), agrees)) return kLoses;
   // After a power loss, the best of all copies serves. The loss of most disks needs an operator.
   const auto is_wiped = [this](NodeId node) { return IsWiped(*Fresh(node)); };
-  return may_lose_ || !group_->IsMajority(is_wiped) || is_wiped(group_->self());
+  const bool serves = may_lose_ || !group_->IsMajority(is_wiped) || is_wiped(group_->self());
+  return serves ? kWinsAfterLoss : kLoses;
+}
+
+std::optional<FarDoubt> Election::DoubtAfterLoss() const {
+  if (is_forced_) return std::nullopt;
+  return DoubtOfOtherSites(*group_, copy_->serial(), [this](NodeId node) -> std::optional<Serial> {
+    const std::optional<SerialResponse> replica = Fresh(node);
+    return replica ? std::optional(replica->serial) : std::nullopt;
+  });
+}
+
+bool Election::WouldWin(bool by_promises) const {
+  const Prospect prospect = ProspectOf(by_promises);
+  return prospect == Prospect::kWinsAfterLoss ? !DoubtAfterLoss() : prospect != Prospect::kLoses;
+}
+
+void Election::WarnOfOtherSites(const NodeStep& step) {
+  constexpr int64_t kAgainUs = 60'000'000;
+  const int64_t now_us = group_->now_us();
+  if (now_us < looks_since_us_ + 2 * group_->TimeoutUs()) return;
+  if (warned_us_ > looks_since_us_ && now_us < warned_us_ + kAgainUs) return;
+  if (ProspectOf(false) != Prospect::kWinsAfterLoss) return;
+  if (const std::optional<FarDoubt> doubt = DoubtAfterLoss()) {
+    LogFarDoubt(step, *group_, *doubt);
+    warned_us_ = now_us;
+  }
 }
 
 bool Election::ShouldStand() {
@@ -279,14 +313,15 @@ bool Election::ShouldStand() {
 
 void Election::Look(const NodeStep& step) {
   NodeContext* const context = group_->context();
-  may_lose_ = context->options.programs.in_memory ||
-              (group_->entry().forced_ms != 0 &&
-               step.now.wall_ms - group_->entry().forced_ms < kForcedForMs);
+  const int64_t forced_ms = group_->entry().forced_ms;
+  is_forced_ = forced_ms != 0 && step.now.wall_ms - forced_ms < kForcedForMs;
+  may_lose_ = is_forced_ || context->options.programs.in_memory;
   if (looks_since_us_ == 0) {
     looks_since_us_ = group_->now_us();
     yields_until_us_ = 0;
     Ask(step);
   }
+  if (context->other_sites != nullptr) WarnOfOtherSites(step);
   if (role_ == Role::kNone && pledged_->recovery != Recovery::kAsks && ShouldStand()) {
     const HomeBallot above = std::max({highest_, promise(), copy_->serial().ballot});
     if (above.placement > context->placement()) return;

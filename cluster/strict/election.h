@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "cluster/strict/copy/copy.h"
+#include "cluster/strict/far_copies.h"
 
 namespace cartwheel::strict {
 
@@ -33,7 +34,8 @@ class Election {
   uint8_t counting() const;
   bool IsChosenInPlacement() const;
 
-  // While no voter lives, this node also asks the replicas of other sites. Returns a recent answer.
+  // While it knows no home, this node also asks the replicas of other sites. Returns a recent
+  // answer.
   std::optional<Serial> SerialOf(NodeId replica) const;
 
   // Returns whether this node follows the sender.
@@ -50,6 +52,12 @@ class Election {
 
  private:
   enum class Role : uint8_t { kNone, kCandidate, kHome };
+  // What the voters make of this node's copy.
+  enum class Prospect : uint8_t {
+    kLoses,
+    kWinsWhole,      // it has all chosen batches
+    kWinsAfterLoss,  // it is only the best that is left in this site
+  };
   // A replica's last answer in this placement.
   struct Heard : SerialResponse {
     int64_t at_us = 0;
@@ -65,7 +73,10 @@ class Election {
   void Recover();
   // Nothing unless the replica has answered lately, and since this node began to look for a home.
   std::optional<SerialResponse> Fresh(NodeId node) const;
+  Prospect ProspectOf(bool by_promises) const;
+  std::optional<FarDoubt> DoubtAfterLoss() const;
   bool WouldWin(bool by_promises) const;
+  void WarnOfOtherSites(const NodeStep& step);
   bool ShouldStand();
   void Look(const NodeStep& step);
 
@@ -82,7 +93,8 @@ class Election {
   NodeId way_ = 0;
   uint8_t counting_ = 0;
   uint64_t chosen_in_ = 0;
-  int promises_ = 0;       // since the last home
+  int promises_ = 0;  // since the last home
+  bool is_forced_ = false;
   bool may_lose_ = false;  // an election may pass over lost disks
 
   // By Group::now_us. 0: never.
@@ -94,6 +106,7 @@ class Election {
   int64_t home_answered_us_ = 0;
   int64_t new_home_us_ = 0;
   int64_t counted_us_ = 0;
+  int64_t warned_us_ = 0;
 };
 
 }  // namespace cartwheel::strict

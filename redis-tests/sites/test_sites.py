@@ -154,6 +154,19 @@ class TwoSites(unittest.TestCase):
         self.assertEqual([node.wait_end() for node in self.ring.nodes[:3]], [0, 0, 0])
         self.assertEqual(self.b.call("MGET", "n", "large"), [b"50", large])
 
+    def test_a_flush_of_a_strict_database_reaches_the_caches_of_another_site(self):
+        self.a.call("DYN.SITES", "HOME", 1, "a")
+        self.a.call("DYN.STRICT", 1, "ON")
+        for client in (self.a, self.b):
+            client.call("SELECT", 1)
+        self.a.call("DYN.QUORUM", "SITES", 2)
+        self.a.call("SET", "k", "v")
+        self.b.call("HELLO", 3)
+        self.b.call("CLIENT", "TRACKING", "ON")
+        self.assertEqual(self.b.call("GET", "k"), b"v")
+        self.a.call("FLUSHDB")
+        self.assertEqual(self.b.read()[1][0], b"invalidate")
+
 
 class Names(unittest.TestCase):
 

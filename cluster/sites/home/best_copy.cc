@@ -15,10 +15,27 @@ Result<void> ChoosesBestCopy(const NodeContext& context, const strict::Databases
   const strict::Database* const database = strict.Find(operation.db);
   const Site* const chosen = SiteNamed(context.whole(), operation.site);
   if (operation.change != SitesOperation::Change::kHome || !operation.force ||
-      database == nullptr || chosen == nullptr || !database->group().IsAway()) {
+      database == nullptr || chosen == nullptr) {
     return {};
   }
-  if (std::ranges::count_if(context.whole().sites, &Site::votes) < 2) return {};
+  const Site* const old =
+      SiteNumbered(context.whole(), VotingSiteOf(context.whole(), operation.db));
+  if (old == nullptr || old == chosen) return {};
+  const bool is_away = old->status == SiteStatus::kAway;
+  const auto needs_away = [old] {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("FORCE needs DYN.SITES AWAY {} first", old->name));
+  };
+  const auto lives = [&context](NodeId node) { return context.liveness.IsAlive(node); };
+  if (!is_away && (database->election().way() != 0 ||
+                   !std::ranges::all_of(database->group().voters(), lives))) {
+    return needs_away();
+  }
+  // A node of the site that is away does not look for the others' copies.
+  if (is_away && (!database->group().IsAway() ||
+                  std::ranges::count_if(context.whole().sites, &Site::votes) < 2)) {
+    return {};
+  }
   std::map<const Site*, Serial> latest;
   for (const NodeId node : database->group().holders()) {
     const Site* const site = SiteOfMember(context.whole(), node);
@@ -32,6 +49,7 @@ Result<void> ChoosesBestCopy(const NodeContext& context, const strict::Databases
     latest[site] = std::max(latest[site], *serial);
   }
   const Serial own = latest[chosen];
+  if (!is_away && own <= latest[old]) return needs_away();
   const auto best =
       std::ranges::max_element(latest, {}, [](const auto& one) { return one.second; });
   if (best->second == own) return {};

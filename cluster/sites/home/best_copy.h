@@ -1,5 +1,6 @@
 // After FORCE, a strict database goes on with the copy of its new home site, and all others become
-// equal to that. So no site that answers may have a later one.
+// equal to that. So no site that answers may have a later one. The old home site must be away, or
+// have lost writes that the new one still has.
 #pragma once
 
 #include "cluster/strict/databases.h"

@@ -95,6 +95,13 @@ bool Follower::AreInMemory(const NodeStep& step) {
   return !awaits_disk_;
 }
 
+// For the batch that is about to be applied. A small database is empty after one batch.
+bool Follower::BeginsFlush() const {
+  return copy_->ledger().progress.chore != Chore::kWipe &&
+         (news_.progress.chore == Chore::kWipe ||
+          std::ranges::any_of(writes_, &KeyWrite::lacks_name));
+}
+
 bool Follower::ApplyNext(const NodeStep& step) {
   constexpr size_t kLookedAhead = 16;
   const Replica& replica = group_->context()->replica;
@@ -104,6 +111,8 @@ bool Follower::ApplyNext(const NodeStep& step) {
   Reader in(bytes);
   const bool is_sound = news_.Decode(&in) && ReadWrites(in.rest(), *copy_->records(), &writes_);
   if (is_sound) {
+    // The home tells only the tracking clients of its own site that a flush begins.
+    if (!group_->Votes(group_->self()) && BeginsFlush()) group_->common()->has_wiped = true;
     if (copying_) {
       std::erase_if(writes_,
                     [this](const KeyWrite& write) { return write.key.position >= copying_->from; });

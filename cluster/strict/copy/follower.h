@@ -46,6 +46,7 @@ class Follower {
   void GoOnCopying(const NodeStep& step);
   void TakePiece(const NodeStep& step, Piece piece);
   // Returns false if the next batch is missing, or must wait.
+  bool BeginsFlush() const;
   bool ApplyNext(const NodeStep& step);
   bool AreInMemory(const NodeStep& step);
   Serial Received() const;

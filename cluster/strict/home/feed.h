@@ -87,6 +87,7 @@ class Feed {
   const Group* const group_;
   Copy* const copy_;
   const HomeBallot ballot_;
+  const int64_t began_us_ = group_->now_us();
   std::vector<Peer> peers_;
   uint64_t beat_ = 1;
   bool wants_beat_ = true;

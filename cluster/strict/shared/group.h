@@ -57,6 +57,7 @@ class Group {
     return (own == &voting() || own == gaining()) && MovesIn(*own);
   }
   bool Switches() const { return SwitchesIn(voting()) || gaining() != nullptr; }
+  bool HomeSiteMoves() const { return gaining() != nullptr; }
   // Whether no answer waits for the node, because it is of another site than the voters.
   bool IsBystander(NodeId node) const {
     return context_->with_sites != nullptr && !voting().Holds(slot_, node) &&
@@ -76,6 +77,13 @@ class Group {
   template <typename Is>
   bool IsHalf(const Is& is) const {
     return 2 * static_cast<size_t>(std::ranges::count_if(voters(), is)) >= serving().count;
+  }
+  // Whether most of the voters have been removed.
+  bool LacksMostSeats() const { return 2 * voters().size() <= serving().count; }
+  // Whether these nodes are most of the replicas that this node's site has after its motion.
+  template <typename Is>
+  bool IsMostOfTarget(const Is& is) const {
+    return HasMost(context_->ring->TargetSeats(slot_), is);
   }
   // Whether these nodes choose a batch.
   template <typename Is>
