@@ -16,9 +16,9 @@ from source_writes import (FAR, LATER_SERVERS, LIBRARY, SHORT_MS, Writer, conten
 
 
 class UnderFaults(WithFollowers):
-    def play(self, program, mode):
+    def play(self, program, mode, **options):
         source = self.enterContext(source_server(program=program))
-        ring = self.enterContext(Cluster(3, redis_mode=mode))
+        ring = self.enterContext(Cluster(3, redis_mode=mode, **options))
         first, second, _ = ring.nodes
         with Writer(source) as writer:
             self.let_write(writer)
@@ -49,6 +49,9 @@ class UnderFaults(WithFollowers):
 
     def test_a_spread_database(self):
         self.play("redis-server", "both")
+
+    def test_strict_databases(self):
+        self.play("redis-server", "standalone", strict="0-15")
 
     def test_a_stop_fails_while_a_node_that_is_down_may_hold_a_doubted_write(self):
         source = self.enterContext(source_server())

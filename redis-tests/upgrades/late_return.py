@@ -12,6 +12,7 @@ from old_releases import LEVEL0, LEVEL1, Release, ask, start_in_vain
 
 ENDS = (Node.stop, Node.kill)
 REPLICA_TIMEOUT_MS = 20_000  # a large write may take this long, and a pledge lasts longer
+TEXT = "Only level 2 may compress this. " * 50
 
 
 def restart(ring: Cluster, binary: str) -> None:
@@ -30,16 +31,18 @@ def write_early(node: Node) -> None:
 
 
 def write_late(node: Node) -> None:
-    """From level 1 on, the log gets only these changes."""
+    """From level 1 on, the log gets only the changes of the long values."""
     with node.connect() as connection:
         connection.call("RPUSH", "list", "late")
         connection.call("SETRANGE", "string", 0, "late")
+        connection.call("SET", "text", TEXT)
 
 
 class LateReturn(unittest.TestCase):
     def check_writes(self, node: Node) -> None:
         self.assertEqual(ask(node, "LRANGE", "list", "-2", "-1"), [b"49999", b"late"])
         self.assertEqual(ask(node, "GETRANGE", "string", "0", "3"), b"late")
+        self.assertEqual(ask(node, "GET", "text"), TEXT.encode())
 
     @staticmethod
     def ring_of(old: Release, count: int) -> Cluster:
