@@ -35,7 +35,7 @@ SITE_MUTANTS = [
            "return peer.stored >= mark.number;", "return peer.stored + mark.number > 0;",
            "ForceKeepsWhatHasWaitedForTwoSitesAndDiscardsTheRest"),
     mutant("a home site that has lost writes overwrites the others", "cluster/strict/far_copies.cc",
-           "if (serial && *serial > own)", "if (serial && *serial > own && own.empty())",
+           "if (answer->serial > own)", "if (answer->serial > own && own.empty())",
            "WaitsUntilTheOtherSiteTakesOver"),
     mutant("the last copies lose their seats", "cluster/strict/database.cc",
            "group_.IsMostOfTarget(has_copy)", "(group_.IsMostOfTarget(has_copy) || true)",

@@ -254,6 +254,11 @@ void Membership::Depart(Now now, Effects* effects) {
 void Membership::ChangeSites(Now now, uint64_t client_op_id, SitesOperation operation,
                              Effects* effects) {
   Wish wish = WishOfClient(now, Wish::Kind::kSites, client_op_id);
+  // FORCE on a strict database is judged by its copies, which hold only for this state.
+  if (operation.change == SitesOperation::Change::kHome && operation.force &&
+      ring_.state().IsStrict(operation.db)) {
+    wish.state_hash = ring_.hash();
+  }
   wish.sites = std::move(operation);
   removals_.ChangeSites({now, effects}, std::move(wish));
 }

@@ -44,8 +44,11 @@ bool Drain::IsQuiet(const NodeStep& step) {
   if (leaves_) {
     // Reads go on, so this waits for the deadline of the last write.
     uses_.coordinator->waiting_clients().EndPresent();
+    // While a strict database has no home, this site may have its best copy.
+    const auto has_home = [](const StrictStatus& database) { return database.home != 0; };
     return step.now.mono_us > began_us_ + 3 * context_->timeouts.ReplicaUs() &&
-           context_->slicer.empty() && hints.records() == 0;
+           std::ranges::all_of(uses_.strict->Status(), has_home) && context_->slicer.empty() &&
+           hints.records() == 0;
   }
   return std::ranges::none_of(closed_, [&](uint32_t db) {
     if (const strict::Database* const database = uses_.strict->Find(db)) {

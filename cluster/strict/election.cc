@@ -36,12 +36,24 @@ bool Election::IsChosenInPlacement() const {
   return std::max(chosen_in_, copy_->chosen().ballot.placement) == group_->context()->placement();
 }
 
-std::optional<Serial> Election::SerialOf(NodeId replica) const {
-  if (replica == group_->self()) return copy_->serial();
+std::optional<SerialResponse> Election::Recent(NodeId replica) const {
+  if (replica == group_->self()) return Own();
   const auto heard = heard_.find(replica);
   if (heard == heard_.end() || group_->now_us() > heard->second.asked_us + 40 * kLongestPollUs)
     return std::nullopt;
-  return heard->second.serial;
+  return heard->second;
+}
+
+std::optional<Serial> Election::SerialOf(NodeId replica) const {
+  const std::optional<SerialResponse> answer = Recent(replica);
+  return answer ? std::optional(answer->serial) : std::nullopt;
+}
+
+bool Election::HasIntactMajority() const {
+  return !group_->LacksMostSeats() && group_->IsMajority([this](NodeId node) {
+    const std::optional<SerialResponse> voter = Recent(node);
+    return voter && voter->recovery == Recovery::kSound && !voter->serial.empty();
+  });
 }
 
 // --- promises ---
@@ -247,15 +259,13 @@ Election::Prospect Election::ProspectOf(bool by_promises) const {
   // After a power loss, the best of all copies serves. The loss of most disks needs an operator.
   const auto is_wiped = [this](NodeId node) { return IsWiped(*Fresh(node)); };
   const bool serves = may_lose_ || !group_->IsMajority(is_wiped) || is_wiped(group_->self());
-  return serves ? kWinsAfterLoss : kLoses;
+  if (!serves) return kLoses;
+  return group_->IsMajority(counts) ? by_majority : kWinsAfterLoss;
 }
 
 std::optional<FarDoubt> Election::DoubtAfterLoss() const {
   if (is_forced_) return std::nullopt;
-  return DoubtOfOtherSites(*group_, copy_->serial(), [this](NodeId node) -> std::optional<Serial> {
-    const std::optional<SerialResponse> replica = Fresh(node);
-    return replica ? std::optional(replica->serial) : std::nullopt;
-  });
+  return DoubtOfOtherSites(*group_, copy_->serial(), [this](NodeId node) { return Fresh(node); });
 }
 
 bool Election::WouldWin(bool by_promises) const {
@@ -268,7 +278,10 @@ void Election::WarnOfOtherSites(const NodeStep& step) {
   const int64_t now_us = group_->now_us();
   if (now_us < looks_since_us_ + 2 * group_->TimeoutUs()) return;
   if (warned_us_ > looks_since_us_ && now_us < warned_us_ + kAgainUs) return;
-  if (ProspectOf(false) != Prospect::kWinsAfterLoss) return;
+  const auto is_no_better = [this](NodeId node) {
+    return Fresh(node) && !Fresh(node)->hears_home && Fresh(node)->serial <= copy_->serial();
+  };
+  if (HasIntactMajority() || !std::ranges::all_of(group_->voters(), is_no_better)) return;
   if (const std::optional<FarDoubt> doubt = DoubtAfterLoss()) {
     LogFarDoubt(step, *group_, *doubt);
     warned_us_ = now_us;

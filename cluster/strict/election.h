@@ -37,6 +37,8 @@ class Election {
   // While it knows no home, this node also asks the replicas of other sites. Returns a recent
   // answer.
   std::optional<Serial> SerialOf(NodeId replica) const;
+  // By such answers: whether most voters have lost nothing.
+  bool HasIntactMajority() const;
 
   // Returns whether this node follows the sender.
   bool OnFeed(const NodeStep& step, const FeedRequest& request);
@@ -69,6 +71,7 @@ class Election {
   void SetRecovery(Recovery recovery);
   void NoteHome(const HomeBallot& ballot, NodeId way);
   SerialResponse Own() const;
+  std::optional<SerialResponse> Recent(NodeId replica) const;
   void Ask(const NodeStep& step);
   void Recover();
   // Nothing unless the replica has answered lately, and since this node began to look for a home.

@@ -8,7 +8,7 @@ namespace cartwheel::strict {
 
 std::optional<FarDoubt> DoubtOfOtherSites(
     const Group& group, const Serial& own,
-    absl::FunctionRef<std::optional<Serial>(NodeId)> answer_of) {
+    absl::FunctionRef<std::optional<SerialResponse>(NodeId)> answer_of) {
   NodeContext* const context = group.context();
   if (context->with_sites == nullptr) return std::nullopt;
   std::optional<FarDoubt> doubt;
@@ -16,13 +16,16 @@ std::optional<FarDoubt> DoubtOfOtherSites(
     if (site.number == context->site || !site.votes()) continue;
     const Ring::Seats seats = context->RingOf(site.number).ServingSeats(group.slot());
     size_t answers = 0;
+    size_t sound = 0;
     for (const NodeId node : seats.nodes) {
-      const std::optional<Serial> serial = answer_of(node);
-      if (serial && *serial > own) return FarDoubt{&site, true};
-      answers += serial ? 1 : 0;
+      const std::optional<SerialResponse> answer = answer_of(node);
+      if (!answer) continue;
+      if (answer->serial > own) return FarDoubt{&site, true};
+      ++answers;
+      sound += answer->recovery == Recovery::kSound ? 1 : 0;
     }
     // Each majority has one of half the replicas.
-    if (2 * answers < seats.count && answers < seats.nodes.size()) doubt = FarDoubt{&site, false};
+    if (2 * sound < seats.count && answers < seats.nodes.size()) doubt = FarDoubt{&site, false};
   }
   return doubt;
 }
@@ -35,9 +38,10 @@ void LogFarDoubt(const NodeStep& step, const Group& group, const FarDoubt& doubt
                         "has. DYN.SITES HOME {1} {0} FORCE keeps them, and DYN.STRICT {1} ON FORCE "
                         "drops them",
                         doubt.site->name, group.db())
-          : fmt::format("it has no home, because this site may have lost writes, and site {0} does "
-                        "not answer: wait for it, or send DYN.SITES AWAY {0} FORCE",
-                        doubt.site->name));
+          : fmt::format("it has no home, because this site may have lost writes, and replicas in "
+                        "site {} do not answer: start them, take the site's votes with DYN.SITES "
+                        "AWAY, or accept the loss with DYN.STRICT {} ON FORCE",
+                        doubt.site->name, group.db()));
 }
 
 }  // namespace cartwheel::strict

@@ -17,10 +17,10 @@ struct FarDoubt {
 };
 
 // Returns another site that may have a later copy than `own`. It passes over those without a vote.
-// `answer_of` returns a replica's serial, if it has told it lately.
+// `answer_of` returns what a replica has said lately.
 std::optional<FarDoubt> DoubtOfOtherSites(
     const Group& group, const Serial& own,
-    absl::FunctionRef<std::optional<Serial>(NodeId)> answer_of);
+    absl::FunctionRef<std::optional<SerialResponse>(NodeId)> answer_of);
 
 // Tells the operator why the database has no home, and the ways out.
 void LogFarDoubt(const NodeStep& step, const Group& group, const FarDoubt& doubt);

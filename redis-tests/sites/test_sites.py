@@ -2,6 +2,7 @@
 """Two sites of three real nodes, with a long link between them."""
 
 import os
+import shutil
 import unittest
 
 from chaos import ProxiedCluster
@@ -153,6 +154,22 @@ class TwoSites(unittest.TestCase):
         self.a.call("DYN.SITES", "REMOVE", "a")
         self.assertEqual([node.wait_end() for node in self.ring.nodes[:3]], [0, 0, 0])
         self.assertEqual(self.b.call("MGET", "n", "large"), [b"50", large])
+
+    def test_a_home_site_without_its_disks_names_the_site_that_has_the_data(self):
+        self.a.call("DYN.SITES", "HOME", 1, "a")
+        self.a.call("DYN.STRICT", 1, "ON")
+        self.b.call("SELECT", 1)
+        self.b.call("DYN.QUORUM", "SITES", 2)
+        self.b.call("SET", "k", "v")
+        for node in self.ring.nodes[:3]:
+            node.kill()
+            shutil.rmtree(os.path.join(node.directory, "store"))
+        for node in self.ring.nodes[:3]:
+            node.start()
+        self.ring.nodes[0].await_log("DYN.SITES HOME 1 b FORCE keeps them")
+        self.refuses(self.b, "NOQUORUM", "GET", "k")
+        wait_until(lambda: self.b.ask("DYN.SITES", "HOME", 1, "b", "FORCE") == "OK", "the move")
+        self.assertEqual(self.b.call("GET", "k"), b"v")
 
     def test_a_flush_of_a_strict_database_reaches_the_caches_of_another_site(self):
         self.a.call("DYN.SITES", "HOME", 1, "a")

@@ -28,7 +28,10 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
     case Wish::Kind::kStrict:
       if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the ring has changed");
       return WithStrictMode(state, wish.db, wish.mode, author);
-    case Wish::Kind::kSites: return WithSiteChange(state, wish.sites, author);
+    case Wish::Kind::kSites:
+      if (wish.state_hash != 0 && wish.state_hash != ring.hash())
+        return Error(ErrorCode::kInvalid, "the ring has changed: try again");
+      return WithSiteChange(state, wish.sites, author);
     case Wish::Kind::kSiteStep:
       if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the ring has changed");
       return WithSiteStep(state, wish.site_step, author);

@@ -27,7 +27,7 @@ Result<void> ChoosesBestCopy(const NodeContext& context, const strict::Databases
                  fmt::format("FORCE needs DYN.SITES AWAY {} first", old->name));
   };
   const auto lives = [&context](NodeId node) { return context.liveness.IsAlive(node); };
-  if (!is_away && (database->election().way() != 0 ||
+  if (!is_away && (database->election().way() != 0 || database->election().HasIntactMajority() ||
                    !std::ranges::all_of(database->group().voters(), lives))) {
     return needs_away();
   }

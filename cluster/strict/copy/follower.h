@@ -45,8 +45,8 @@ class Follower {
   void BeginCopy();
   void GoOnCopying(const NodeStep& step);
   void TakePiece(const NodeStep& step, Piece piece);
-  // Returns false if the next batch is missing, or must wait.
   bool BeginsFlush() const;
+  // Returns false if the next batch is missing, or must wait.
   bool ApplyNext(const NodeStep& step);
   bool AreInMemory(const NodeStep& step);
   Serial Received() const;

@@ -57,13 +57,12 @@ uint8_t Feed::Counting() const {
   const auto counts = WithSelf([this](const Peer& peer) {
     return peer.counts && Answers(peer) && peer.stored + kMostLag >= copy_->serial().number;
   });
-  // The new home site lacks a majority, so no voter is of use.
-  const bool waits =
-      group_->HomeSiteMoves() && group_->now_us() > began_us_ + group_->TimeoutUs() && !HasQuorum();
-  const auto helps = [&](NodeId node) { return counts(node) && (!waits || node == ballot_.node); };
+  // While the new home site lacks a majority, no voter is of use.
+  if (group_->HomeSiteMoves() && group_->now_us() > began_us_ + group_->TimeoutUs() && !HasQuorum())
+    return 0;
   unsigned bits = 0;
   const auto voters = group_->voters();
-  for (size_t i = 0; i < voters.size(); ++i) bits |= helps(voters[i]) ? 1U << i : 0;
+  for (size_t i = 0; i < voters.size(); ++i) bits |= counts(voters[i]) ? 1U << i : 0;
   return static_cast<uint8_t>(bits);
 }
 
@@ -107,8 +106,7 @@ uint8_t Feed::SitesWith(const FeedMark& mark) const {
   const NodeContext& context = *group_->context();
   const auto has = WithSelf([&mark](const Peer& peer) { return peer.stored >= mark.number; });
   return static_cast<uint8_t>(std::ranges::count_if(context.whole().sites, [&](const Site& site) {
-    return site.status != SiteStatus::kJoining &&
-           group_->HasCopyIn(context.RingOf(site.number), has);
+    return site.votes() && group_->HasCopyIn(context.RingOf(site.number), has);
   }));
 }
 

@@ -151,6 +151,15 @@ TEST_F(ARestoredHomeSite, WaitsUntilTheOtherSiteTakesOver) {
   Rest();
 }
 
+TEST_F(ARestoredHomeSite, KeepsTheBetterCopyFromLeaving) {
+  StartB();
+  ASSERT_EQ(Order(kB, {SiteChange::kRemove, "a"}), "done");
+  ring_.Run(20'000);
+  EXPECT_EQ(NodesOfSite(world_, 0).size(), 3U);
+  ASSERT_EQ(Await(kB, {0, StrictOperation{1, true, true}}), "done");
+  EXPECT_TRUE(RunUntil([this] { return NodesOfSite(world_, 0).empty(); }));
+}
+
 TEST_F(ARestoredHomeSite, ServesItsOwnCopyOnlyByForce) {
   StartB();
   ASSERT_EQ(Await(kA, {0, StrictOperation{1, true, true}}), "done");
