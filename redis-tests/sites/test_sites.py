@@ -13,12 +13,14 @@ def sites_of(connection):
     return {row["name"].decode(): row for row in map(pairs, connection.call("DYN.SITES"))}
 
 
-class TwoSites(unittest.TestCase):
+class WithTwoSites(unittest.TestCase):
     """`a` is a client of the first site, and `b` one of the second."""
+
+    OPTIONS = {}
 
     def setUp(self):
         self.ring = ProxiedCluster(6, site=list("aaabbb"), bootstrap=["yes"] + ["no"] * 5,
-                                   gossip_interval=200).start()
+                                   gossip_interval=200, **self.OPTIONS).start()
         self.addCleanup(self.ring.stop)
         self.set_link("delay", 10)
         self.a, self.b = (self.enterContext(self.ring.nodes[i].connect()) for i in (1, 4))
@@ -47,6 +49,37 @@ class TwoSites(unittest.TestCase):
         reply = client.ask(*command)
         self.assertIsInstance(reply, ReplyError)
         self.assertIn(text, str(reply))
+
+
+class InMemory(WithTwoSites):
+    OPTIONS = {"engine": "memory", "redis_mode": "standalone"}
+
+    def test_a_whole_site_restarts_and_gets_its_keys_back(self):
+        self.b.call("DYN.QUORUM", "SITES", 2)
+        self.b.call("HSET", "k", "f", "v")
+        for node in self.ring.nodes[3:]:
+            node.kill()
+        for node in self.ring.nodes[3:]:
+            node.start()
+        self.ring.wait_ready()
+        self.b = self.enterContext(self.ring.nodes[4].connect())
+        self.shows(b"v", "HGET", "k", "f")
+        for client, nodes in ((self.a, self.ring.nodes[:3]), (self.b, self.ring.nodes[3:])):
+            port = client.call("SENTINEL", "get-master-addr-by-name", "mymaster")[1]
+            self.assertIn(int(port), [node.port for node in nodes])
+
+
+class TwoSites(WithTwoSites):
+
+    def test_a_link_that_is_slower_than_the_writes_loses_nothing(self):
+        writer = self.ring.nodes[1]
+        self.a.call("CONFIG", "SET", "site-buffer", "64kb")
+        self.set_link("throttle", 100_000)
+        values = [os.urandom(1000) for _ in range(1000)]
+        self.assertEqual(self.a.pipeline([("SET", *pair) for pair in enumerate(values)]),
+                         ["OK"] * len(values))
+        writer.await_log("slower than the writes: see `site-buffer`")
+        self.shows(values, "MGET", *range(len(values)))
 
     def test_all_kinds_of_data_reach_the_other_site(self):
         large = os.urandom(3 << 20)

@@ -121,6 +121,27 @@ TEST_F(TwoSites, AnExpiredCollectionGoesOnceTheSitesHaveCompared) {
   EXPECT_TRUE(RunUntil([this] { return !HasRecord(kA, "hash") && !HasRecord(kB, "hash"); }));
 }
 
+TEST_F(TwoSites, ASiteWhoseClocksAreAnHourAheadEndsNoKeyEarly) {
+  constexpr int64_t kHourMs = 3'600'000;
+  ASSERT_TRUE(ring_.Set(kA, "session", "v", kHourMs / 2));
+  for (int node = kB; node < 6; ++node) {
+    world_.clock(node).JumpWall(world_.now_us(), kHourMs * 1000);
+    world_.ClockChanged(node);
+  }
+  ring_.Run(2000);
+  EXPECT_NEAR(static_cast<double>(world_.node(kA).ClockSkewMs(World::IdOf(kB))), kHourMs, 100);
+  Cut();
+  EXPECT_EQ(ring_.Get(kB, "session"), "v");
+  ASSERT_TRUE(ring_.Set(kB, "k", "earlier"));
+  ring_.Run(2000);
+  ASSERT_TRUE(ring_.Set(kA, "k", "later"));
+  Meet();
+  for (const int node : {kA, kB}) {
+    EXPECT_EQ(ring_.Get(node, "session"), "v");
+    EXPECT_EQ(ring_.Get(node, "k"), "later");
+  }
+}
+
 TEST_F(TwoSites, StreamIdsDiffer) {
   const std::string one = Ask(kA, {"xadd", "s", "*", "f", "v"});
   const std::string other = Ask(kB, {"xadd", "s", "*", "f", "v"});
