@@ -72,6 +72,7 @@ TEST_F(APlannedRestart, KeepsTheOrderOfProgramsThatComeBack) {
   const int coordinator = replica(2);
   ring_.world.network().SetDistance(home, replica(1), 20'000);
   ring_.world.End(home);
+  ring_.Run(5);  // only the coordinator has heard of it
   constexpr size_t kIncrements = 100;
   for (size_t i = 0; i < kIncrements; ++i) {
     ring_.Begin(coordinator, {0, MakeProgram(key, {"incr", key.bytes})});
