@@ -156,7 +156,8 @@ bool World::SubmitAll(int node, std::vector<ClientOp> ops) {
   SimNode& n = at(node);
   if (n.node == nullptr) return false;
   for (const ClientOp& op : ops) Note(2, static_cast<uint64_t>(node), op.id, 0);
-  if (StandsStill(n)) {
+  // In the microsecond in which the node goes on, earlier operations may still wait.
+  if (StandsStill(n) || !n.deferred.empty()) {
     for (ClientOp& op : ops) Defer(node, std::move(op));
     return true;
   }
