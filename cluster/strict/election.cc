@@ -191,8 +191,8 @@ void Election::Ask(const NodeStep& step) {
                         asked_us_, promise()};
   const auto lives = [context](NodeId node) { return context->liveness.IsAlive(node); };
   const auto voters = group_->voters();
-  const bool asks_all =
-      context->other_sites != nullptr && (way_ == 0 || std::ranges::none_of(voters, lives));
+  const bool asks_all = AsksGainers() || (context->other_sites != nullptr &&
+                                          (way_ == 0 || std::ranges::none_of(voters, lives)));
   for (const NodeId node : asks_all ? group_->holders() : NodeList(voters.begin(), voters.end())) {
     request.stands = role_ == Role::kCandidate && group_->Votes(node);
     if (node != group_->self()) step.Request(node, request);
@@ -201,12 +201,20 @@ void Election::Ask(const NodeStep& step) {
 
 // --- after a possible loss ---
 
+// No other voter can tell the only one that its placement has ended. Its gainers can.
+bool Election::AsksGainers() const {
+  return pledged_->recovery == Recovery::kAsks && group_->voters().size() == 1 &&
+         group_->Votes(group_->self());
+}
+
 void Election::Recover() {
   const auto has_told = [this](NodeId node) {
     return node == group_->self() || heard_.contains(node);
   };
   if (pledged_->recovery == Recovery::kAsks) {
     if (!std::ranges::all_of(group_->voters(), has_told)) return;
+    const auto is_awaited = [&](NodeId node) { return group_->Holds(node) && !has_told(node); };
+    if (AsksGainers() && std::ranges::any_of(group_->holders(), is_awaited)) return;
     Promise(highest_);
     quiet_until_us_ = 0;
     SetRecovery(Recovery::kFollows);

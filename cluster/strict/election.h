@@ -73,6 +73,7 @@ class Election {
   SerialResponse Own() const;
   std::optional<SerialResponse> Recent(NodeId replica) const;
   void Ask(const NodeStep& step);
+  bool AsksGainers() const;
   void Recover();
   // Nothing unless the replica has answered lately, and since this node began to look for a home.
   std::optional<SerialResponse> Fresh(NodeId node) const;
