@@ -96,10 +96,9 @@ std::vector<std::string> StrictProblemsOf(const RingReport& ring) {
   constexpr const char* kWaysOut =
       "no majority. Start the replicas that are down, and check their links. With several sites, "
       "first try `cartwheelctl sites home DB SITE --force`: it keeps a better copy, or ends a "
-      "move. "
-      "If most replicas are gone for good, run `cartwheelctl remove --force`. If they run but have "
-      "lost their data, run "
-      "`cartwheelctl strict DB on --force`. Both may lose the last writes";
+      "move. If most replicas are gone for good, run `cartwheelctl remove --force`. If they run "
+      "but have lost their data, run `cartwheelctl strict DB on --force`. Both may lose the last "
+      "writes";
   StrictFacts facts;
   for (const StrictRow& row : StrictRowsOf(ring)) {
     if (row.state == "no-majority") facts[kWaysOut].push_back(row.db);

@@ -52,9 +52,9 @@ struct Wish {
   QuorumSettings settings = {};                  // kSettings
   uint64_t placement_version = 0;                // kPhase
   uint32_t level = 0;                            // kLevel
-  uint64_t state_hash =
-      0;                // kLevel, kMove, kStrict, kSiteStep, some kSites: it ends with this state
-  ContextKey key = {};  // kKey
+  // kLevel, kMove, kStrict, kSiteStep and some kSites: the wish ends with this state.
+  uint64_t state_hash = 0;
+  ContextKey key = {};                       // kKey
   std::map<NodeId, Address> addresses = {};  // kMove
   ToolNote note = {};                        // kToolNote
   SitesOperation sites = {};                 // kSites
