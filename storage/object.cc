@@ -202,7 +202,9 @@ const Sibling* Object::Newest(const View& view) const {
     if (best != nullptr && sibling.OwnOrigin().Rank() <= best->OwnOrigin().Rank()) continue;
     if (IsLive(sibling, view)) best = &sibling;
   }
-  return best;
+  if (siblings.size() == 1 || best == nullptr || !best->is_orphan()) return best;
+  // Its increments may have ended with the version that has taken them.
+  return SharedPartsOf(*this, view).Counts() ? best : nullptr;
 }
 
 void MergeInto(Object* mine, Object&& theirs) {

@@ -55,6 +55,14 @@ bool IsCutIn(const Object& object, const CounterPart& part) {
   });
 }
 
+// A node may have emptied this sibling before it heard that another one extends their version.
+bool HasEnded(const Object& object, const Sibling& sibling, const View& view) {
+  const auto keeps = [&](const Sibling& other) {
+    return AreOneVersion(sibling, other) && object.IsLive(other, view);
+  };
+  return sibling.time < view.flushed_before || std::ranges::none_of(object.siblings, keeps);
+}
+
 }  // namespace
 
 void MarkOrphans(Object* one, Object* other) {
@@ -77,6 +85,17 @@ void EmptyOrphans(Object* object) {
     copy.kind = Kind::kTombstone;
     copy.bytes.clear();
   }
+}
+
+[[gnu::noinline]] Counter SharedPartsOf(const Object& object, const View& view) {
+  Counter shared{.has_cuts = true};
+  for (const Sibling& version : object.siblings) {
+    if (!version.has_cuts() || (version.stands_apart && !version.IsCounted())) continue;
+    Counter own = *version.counter;
+    if (HasEnded(object, version, view)) std::ranges::for_each(own.parts, &CounterPart::CutWhole);
+    shared.Join(own.parts);
+  }
+  return shared;
 }
 
 }  // namespace cartwheel

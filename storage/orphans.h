@@ -21,4 +21,7 @@ void MarkOrphans(const CausalContext& given, Object* object);
 // has no value of its own either, so it goes in the same way.
 void EmptyOrphans(Object* object);
 
+// The parts that belong to the key. An expiry or a flush cuts those of its version.
+Counter SharedPartsOf(const Object& object, const View& view);
+
 }  // namespace cartwheel

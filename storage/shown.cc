@@ -67,18 +67,6 @@ void UniteBases(Object* object, const View& view) {
   }
 }
 
-// The parts that belong to the key. An expiry or a flush cuts those of its version.
-Counter SharedPartsOf(const Object& object, const View& view) {
-  Counter shared{.has_cuts = true};
-  for (const Sibling& version : object.siblings) {
-    if (!version.has_cuts() || (version.stands_apart && !version.IsCounted())) continue;
-    Counter own = *version.counter;
-    if (!version.LiveAt(view)) std::ranges::for_each(own.parts, &CounterPart::CutWhole);
-    shared.Join(own.parts);
-  }
-  return shared;
-}
-
 // The version that shows the key's increments, or nullptr.
 Sibling* TakerOf(const Counter& shared, Object* object, const View& view) {
   const auto merit = [](const Sibling& one) {

@@ -68,11 +68,12 @@ void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* 
     if (!IsAlive(object, {wall_ms, 0})) ended->push_back({key, over_ms});
   }
   const View view{wall_ms, 0};
+  const auto lives = [&](const Sibling& sibling) { return record->object.IsLive(sibling, view); };
   const bool any_over = std::ranges::any_of(object.siblings, [&](const Sibling& sibling) {
-    return sibling.kind == Kind::kValue && !record->object.IsLive(sibling, view);
+    return sibling.kind == Kind::kValue && !lives(sibling);
   });
   if (any_over) {
-    const bool is_all = object.Newest(view) == nullptr;
+    const bool is_all = std::ranges::none_of(object.siblings, lives);
     const bool is_gone = replica_->EmptyExpired({due.position, key.db, key.bytes}, is_all, wall_ms);
     if (is_gone && !told_.contains(due)) gone->push_back({key, KeyExpiryOf(object)});
   }

@@ -111,7 +111,7 @@ KeyType TypeOf(const Object& object, const View& view) {
     last = kind;
   }
   if (types < 2 && !endings.any()) return last;
-  uint64_t newest = string != nullptr ? string->time : 0;
+  uint64_t newest = string != nullptr ? string->OwnOrigin().time : 0;
   elements.ForEachWhileReadable([&](ElementKind kind, const ElementKey&, const Element& element) {
     if (kind == ElementKind::kExpiry || element.entries.empty()) return;
     if (HasExpired(element, view.wall_ms)) return;

@@ -84,6 +84,12 @@ TEST_F(TwoSides, AnExpiryOfAStringDoesNotHideTheHashThatHasReplacedIt) {
   EXPECT_EQ(Both({"type", "k"}), "hash");
 }
 
+TEST_F(TwoSides, AnExpiryOfAStringDoesNotHideALaterHash) {
+  b_({"set", "k", "earlier"});
+  Apart({{"hset", "k", "f", "v"}}, {{"expire", "k", "60"}});
+  EXPECT_EQ(Both({"hget", "k", "f"}), "v");
+}
+
 TEST_F(TwoSides, TwoExpiriesAreOneVersionWithTheLaterTime) {
   Begin({{"set", "k", "v"}});
   for (int i = 0; i < 10; ++i) {
@@ -192,6 +198,24 @@ TEST_F(TwoSides, ALateIncrementOfAnExpiredCounterDoesNotCountInTheNext) {
   Pass(200);
   Apart({{"incr", "k"}}, {});
   EXPECT_EQ(Both(), "1");
+}
+
+TEST_F(TwoSides, AnOrphanEndsAndReturnsWithTheNumberThatHasTakenItsIncrements) {
+  Begin({{"set", "k", "100", "ex", "600"}});
+  a_({"set", "k", "0", "ex", "10"});
+  b_({"incr", "k"});
+  a_.Merge(b_.Stored());
+  EXPECT_EQ(a_({"incr", "k"}), "2");
+  Side late(3);
+  late.Merge(a_.Stored());
+  late({"expire", "k", "60"});
+  Apart({}, {{"persist", "k"}});
+  Pass(20'000);
+  EXPECT_EQ(Both(), Side::kNil);
+  EXPECT_EQ(WithoutBytes(b_.Stored()).Newest(b_.view()), nullptr) << "SCAN would list it";
+  EXPECT_TRUE(a_.replica()->EmptyExpired(a_.key(), false, a_.wall_ms)) << "it would never go";
+  for (Side* const side : {&a_, &b_}) side->Merge(late.Stored());
+  EXPECT_EQ(Both(), "2");
 }
 
 TEST_F(TwoSides, HugeIncrementsBetweenResetsAddNoParts) {

@@ -194,10 +194,21 @@ class History {
     EXPECT_EQ(side.Get(), first);
     EXPECT_EQ(side.Values(), values);
     EXPECT_EQ(HoldsValue(side.Stored()), !values.empty());
+    CheckListing(side.Stored());
     const std::vector<size_t> sets = reference_.ShownTo(known_[at]).sets;
     if (sets.empty()) return;
     const int64_t expiry_ms = reference_.ExpiryOf(sets[0], known_[at]);
     EXPECT_EQ(side({"pexpiretime", "k"}), std::to_string(expiry_ms == 0 ? -1 : expiry_ms));
+  }
+
+  // SCAN and the reaper do not unite the siblings. They must agree with GET as versions expire.
+  static void CheckListing(const Object& stored) {
+    for (const Sibling& sibling : stored.siblings) {
+      const View later{sibling.expires_at_ms};
+      Object united = stored;
+      UniteSiblings(&united, later);
+      EXPECT_EQ(WithoutBytes(stored).Newest(later) == nullptr, CopiesOf(united, later).empty());
+    }
   }
 
   static Object Merged(Object one, const Object& other) {
