@@ -7,6 +7,7 @@ import time
 import unittest
 
 import speed
+from blocking import block, blocked_clients
 from cluster import Cluster, RedisServer, ReplyError, WithThreeNodes, wait_until
 
 # The commands of one connection. A line with ">" goes over a second one, which may wait. Its reply
@@ -89,13 +90,6 @@ SCATTERED = {
 }
 
 
-def blocked_clients(node):
-    """How many clients of the node wait."""
-    with node.connect() as connection:
-        lines = connection.call("INFO", "clients").decode().splitlines()
-        return next(int(line.split(":")[1]) for line in lines if line.startswith("blocked_clients:"))
-
-
 def keep_gates_closed(test, nodes):
     """Until the test ends, these homes wait long for a client that they have woken. By default
     they wake the next client after 30 ms, and a busy machine may stop a node for longer."""
@@ -163,12 +157,8 @@ class InARing(WithThreeNodes):
 
     def wait(self, node, *words):
         """A connection whose command waits."""
-        before = self.blocked_clients()
-        connection = self.cluster.nodes[node].connect()
-        connection.send(*words)
-        wait_until(lambda: self.blocked_clients() == before + 1, "the client waits")
-        self.addCleanup(connection.close)
-        return connection
+        server = self.cluster.nodes[node]
+        return block(server, self.enterContext(server.connect()), *words)
 
     def test_the_longest_wait_is_served_first(self):
         keep_gates_closed(self, self.cluster.nodes)
@@ -244,6 +234,16 @@ class InARing(WithThreeNodes):
             self.assertEqual(pusher.call("EXISTS", "other"), 0)
             pusher.call("RPUSH", "q", "1")
             self.assertEqual([connection.read()[1] for _ in range(3)], [[b"q", b"1"], 1, "PONG"])
+
+
+class OnOneNode(unittest.TestCase):
+
+    def test_a_killed_client_misses_a_push_in_the_same_turn(self):
+        with Cluster(1) as ring, ring.nodes[0].connect() as victim, ring.nodes[0].connect() as other:
+            block(ring.nodes[0], victim, "BLMOVE", "{q}", "{q}busy", "LEFT", "LEFT", 0)
+            other.pipeline([("CLIENT", "KILL", "TYPE", "normal"), ("RPUSH", "{q}", "job")])
+            self.assertTrue(victim.closed_by_server())
+            self.assertEqual(other.call("LPOP", "{q}"), b"job")
 
 
 class WhenNodesGo(unittest.TestCase):

@@ -5,8 +5,9 @@ import signal
 import socket
 import unittest
 
+from blocking import block, blocked_clients
 from cluster import Cluster, WithThreeNodes, wait_until
-from commands.test_queues import blocked_clients, keep_gates_closed
+from commands.test_queues import keep_gates_closed
 
 
 class WaitsUnderFaults(WithThreeNodes):
@@ -33,11 +34,7 @@ class WaitsUnderFaults(WithThreeNodes):
 
     def wait(self, node, *words):
         """Returns a connection whose command waits."""
-        before = blocked_clients(node)
-        connection = self.connect(node)
-        connection.send(*words)
-        wait_until(lambda: blocked_clients(node) == before + 1, "the client waits")
-        return connection
+        return block(node, self.connect(node), *words)
 
     @contextlib.contextmanager
     def paused_home(self):

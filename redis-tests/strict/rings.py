@@ -42,10 +42,6 @@ def insist(node: Node, *command: object, passing: tuple[str, ...] = PASSING_ERRO
     return reply
 
 
-def blocked_clients(node: Node) -> int:
-    return int(ask(node, "INFO", "clients").split(b"blocked_clients:")[1].split()[0])
-
-
 def rows(node: Node) -> dict[int, dict[str, Any]]:
     """The rows of DYN.STRICT, by database."""
     return {row["db"]: row for row in map(pairs, insist(node, "DYN.STRICT"))}

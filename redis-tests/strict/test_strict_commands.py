@@ -6,9 +6,10 @@ import random
 import time
 import unittest
 
+from blocking import block
 from cluster import Cluster, wait_until
 from ctl import run_ctl
-from strict.rings import STRICT, StrictTest, ask, blocked_clients, by_role, insist
+from strict.rings import STRICT, StrictTest, ask, by_role, insist
 
 # A write, its reply, a read, and its reply. The key follows each command's name.
 TYPES = [
@@ -63,10 +64,7 @@ class CommandTest(StrictTest):
 
     def block(self, node, *command):
         """Returns a client that waits in the command."""
-        before = blocked_clients(node)
-        client = self.connect(node)
-        client.send(*command)
-        wait_until(lambda: blocked_clients(node) > before, "the client waits")
+        client = block(node, self.connect(node), *command)
         ask(node, "INCR", "barrier")  # the home takes a node's calls in order
         return client
 

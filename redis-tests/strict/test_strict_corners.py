@@ -3,8 +3,9 @@
 import signal
 import unittest
 
+from blocking import blocked_clients
 from cluster import ReplyError, wait_until
-from strict.rings import StrictTest, ask, blocked_clients, by_role, insist
+from strict.rings import StrictTest, ask, by_role, insist
 
 
 class Corners(StrictTest):

@@ -211,6 +211,7 @@ bool Client::Flush(uint64_t stored) {
     return true;
   }
   const bool is_done = stream_->busy() || Write(stored);
+  if (HasUnconfirmedPops() && !gone_) stream_->Drain();  // a forced Close cannot wait for that
   if (CanFeed()) events_->woken(this);
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
     CloseOnceSent();
@@ -274,6 +275,7 @@ void Client::Close() {
   pipeline_.pops().DoubtClient();
   reading_ = false;
   stream_->Close();
+  pipeline_.AbandonWait();  // the socket closes only later
 }
 
 }  // namespace cartwheel

@@ -110,6 +110,7 @@ void CallQueue::Retire() {
 }
 
 void CallQueue::Abandon() {
+  barrier_ = nullptr;
   while (oldest_ != nullptr) {
     Call* const call = std::exchange(oldest_, oldest_->place().next);
     if (call->place().finished) {

@@ -411,6 +411,14 @@ void Pipeline::RunOut() {
   server_->monitors.erase(this);
 }
 
+void Pipeline::AbandonWait() {
+  if (calls_.empty() || !calls_.oldest()->blocked() || Replaying()) return;
+  closing_ = true;
+  session_.blocked = false;
+  session_.waits_for.reset();
+  calls_.Abandon();
+}
+
 void Pipeline::RunQueued() {
   replay_.assign(std::make_move_iterator(session_.transaction.queue.begin()),
                  std::make_move_iterator(session_.transaction.queue.end()));

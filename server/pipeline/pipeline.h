@@ -87,6 +87,8 @@ class Pipeline final : public CallOwner {
   // If the client leaves in the middle of an EXEC, RunOut runs the rest without replies.
   bool Replaying() const { return !replay_.empty(); }
   void RunOut();
+  // For a connection that closes: if it waits for keys, no later push may serve it.
+  void AbandonWait();
   // The destructor puts back the elements that are still unconfirmed.
   UnconfirmedPops& pops() { return pops_; }
   const UnconfirmedPops& pops() const { return pops_; }
