@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <string_view>
 #include <utility>
 
@@ -84,7 +85,12 @@ struct NodeContext : KnownRing {
   Audience audience{this};
   ExpiredEvents expired_events{this, &audience};
   OtherSites* other_sites = nullptr;
+  std::function<int64_t()> unsent_since_us;  // Node::SetUnsentSince
 
+  // The answers that could leave in turns before this time have left the process.
+  int64_t SentBeforeUs(const Now& now) const {
+    return unsent_since_us ? std::min(now.mono_us, unsent_since_us()) : now.mono_us;
+  }
   NodeId self() const { return options.id; }
   Slicing slicing() const { return {options.programs.slice_work, options.programs.pages}; }
   // About the largest string that the call makes, beyond those that are here in chunks.

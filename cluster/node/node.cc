@@ -228,6 +228,10 @@ void Node::EndTurn(const Now& now, Effects* effects) {
   if (parts_->sites.is_in_use()) parts_->sites.Collect(step);
 }
 
+void Node::SetUnsentSince(std::function<int64_t()> unsent_since_us) {
+  parts_->context.unsent_since_us = std::move(unsent_since_us);
+}
+
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
 
 bool Node::MayEnd() const {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -92,6 +93,9 @@ class Node {
   // The driver calls this before it carries out the effects of its steps. Programs, batches of
   // reads and reports of changed keys wait for it.
   void EndTurn(const Now& now, Effects* effects);
+  // For a driver that may write answers after their turn. The function returns the mono_us of the
+  // oldest turn that still has some, or INT64_MAX. Peers keep a pop until its answer has left.
+  void SetUnsentSince(std::function<int64_t()> unsent_since_us);
   // Evicts keys until the engine has room. Most steps end with this, too.
   void MakeRoom(const Now& now, Effects* effects);
   // After Ending: whether no peer waits for this node any more.

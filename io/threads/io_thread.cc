@@ -23,7 +23,7 @@ IoThread::IoThread(size_t number, const LoopWaker* main_loop, void (*begin)())
 
 void IoThread::Stop() {
   if (!thread_.joinable()) return;
-  Post();
+  to_sockets_.Post();
   stops_ = true;
   waker_.Wake();
   thread_.join();

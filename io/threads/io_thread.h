@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <thread>
 
@@ -25,7 +26,8 @@ class IoThread {
   const SocketEnd::Place* place() const { return &place_; }
   SocketMail& outgoing() { return to_sockets_.outgoing(); }
   bool has_outgoing() const { return to_sockets_.has_outgoing(); }
-  void Post() { to_sockets_.Post(); }
+  void Post(int64_t now_us) { to_sockets_.Post(now_us); }
+  int64_t UnsentSinceUs() { return to_sockets_.OldestStamp(); }
   // Hands the thread's letters to their streams.
   void Deliver() { to_loop_.Deliver(); }
   // Waits until the thread has carried out all letters, and has ended. All streams must be closing.

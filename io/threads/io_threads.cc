@@ -36,8 +36,14 @@ bool IoThreads::has_outgoing() const {
   return std::ranges::any_of(threads_, [](const auto& thread) { return thread->has_outgoing(); });
 }
 
-void IoThreads::Post() {
-  for (const auto& thread : threads_) thread->Post();
+void IoThreads::Post(int64_t now_us) {
+  for (const auto& thread : threads_) thread->Post(now_us);
+}
+
+int64_t IoThreads::UnsentSinceUs() {
+  int64_t since_us = INT64_MAX;
+  for (const auto& thread : threads_) since_us = std::min(since_us, thread->UnsentSinceUs());
+  return since_us;
 }
 
 void IoThreads::Stop() {

@@ -34,7 +34,9 @@ class IoThreads {
   // Whether the loop must call Post before it sleeps.
   bool has_outgoing() const;
   // Sends what the streams were told to do. Wakes each thread once at most.
-  void Post();
+  void Post(int64_t now_us);
+  // The time of the first Post that a thread has not yet carried out, or INT64_MAX.
+  int64_t UnsentSinceUs();
   // All streams must be closing. Ends the threads, and calls OnClosed of all owners.
   void Stop();
 

@@ -2,11 +2,14 @@
 // letters in a Mail of its own, and posts them together. So a turn takes the lock once.
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "io/process/loop_waker.h"
@@ -44,8 +47,8 @@ class Mail {
   }
 
  private:
-  static constexpr size_t kKeptBytes = 32
-                                       << 10;  // under maxmemory, more would take the room of keys
+  // Under maxmemory, more would take the room of keys.
+  static constexpr size_t kKeptBytes = 32 << 10;
 
   struct Letter {
     Addressee* to;
@@ -72,13 +75,19 @@ class Mailbox {
   // --- the sender
   Mail& outgoing() { return outgoing_; }
   bool has_outgoing() const { return !outgoing_.empty(); }
-  void Post() {
+  void Post(int64_t stamp = 0) {
     if (outgoing_.empty()) return;
     std::unique_lock<std::mutex> lock(mutex_);
     const bool is_awake = !posted_.empty();
+    if (!is_awake) posted_stamp_ = stamp;
     posted_.Append(&outgoing_);
     lock.unlock();
     if (!is_awake) receiver_->Wake();
+  }
+  // The stamp of the first post that is not yet delivered in full, or INT64_MAX.
+  int64_t OldestStamp() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return std::min(posted_stamp_, incoming_stamp_.load(std::memory_order_acquire));
   }
 
   // --- the receiver, after each wake
@@ -86,8 +95,10 @@ class Mailbox {
     std::unique_lock<std::mutex> lock(mutex_);
     if (posted_.empty()) return;
     incoming_.Append(&posted_);
+    incoming_stamp_.store(std::exchange(posted_stamp_, INT64_MAX), std::memory_order_relaxed);
     lock.unlock();
     incoming_.Deliver();
+    incoming_stamp_.store(INT64_MAX, std::memory_order_release);
   }
 
  private:
@@ -98,7 +109,9 @@ class Mailbox {
   alignas(kApart) Mail outgoing_;
   alignas(kApart) std::mutex mutex_;
   Mail posted_;
+  int64_t posted_stamp_ = INT64_MAX;
   alignas(kApart) Mail incoming_;
+  std::atomic<int64_t> incoming_stamp_ = INT64_MAX;
 };
 
 }  // namespace cartwheel

@@ -239,7 +239,7 @@ void Clients::Flush(uint64_t stored) {
     client->flush_due = false;
   }
   working_.clear();
-  if (threads_) threads_->Post();
+  if (threads_) threads_->Post(server_->now.mono_us);
 }
 
 // client-output-buffer-limit: true when the client has too much unread output.

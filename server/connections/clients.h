@@ -34,6 +34,8 @@ class Clients {
   bool ProcessWoken();
   // Writes all output whose sequence the engine has stored.
   void Flush(uint64_t stored);
+  // For Node::SetUnsentSince.
+  int64_t UnsentSinceUs() const { return threads_ ? threads_->UnsentSinceUs() : INT64_MAX; }
   // Whether ProcessWoken or Flush has something to do.
   bool HasWork() const { return !woken_.empty() || (threads_ && threads_->has_outgoing()); }
   // Whether some client waits only for its next share.

@@ -241,6 +241,7 @@ void Driver::ConnectServer() {
 void Driver::Listen() {
   ConnectServer();
   clients_ = std::make_unique<Clients>(&loop_, &server_);
+  node_->SetUnsentSince([this] { return clients_->UnsentSinceUs(); });
   BusEvents events;
   events.hello = [this] { return MakeHello(); };
   events.opening = [this] { return node_->Opening(server_.now); };

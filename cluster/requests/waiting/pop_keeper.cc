@@ -104,9 +104,10 @@ void PopKeeper::EndTurn(const NodeStep& step) {
   if (HasToldAll()) return;
   const int64_t now_us = step.now.mono_us;
   const uint64_t stored = context_->replica.disk().sequences().stored;
+  const int64_t sent_us = context_->SentBeforeUs(step.now);
   std::erase_if(answered_, [&](Answered& answered) {
     if (answered.after <= stored) answered.leaves_us = std::min(answered.leaves_us, now_us);
-    if (answered.leaves_us >= now_us) return false;
+    if (answered.leaves_us >= sent_us) return false;
     PutFixed64(&untold_[answered.keeper], answered.name);
     return true;
   });

@@ -14,6 +14,8 @@ constexpr size_t kMostUnansweredBytes = 16 << 20;
 constexpr int64_t kSettleEveryUs = 4000;
 constexpr uint64_t kMostRunLeap = uint64_t{1} << 32;
 
+int64_t NextSettlingUs(int64_t mono_us) { return (mono_us / kSettleEveryUs + 1) * kSettleEveryUs; }
+
 }  // namespace
 
 // --- calls ---
@@ -145,28 +147,28 @@ void Lane::TakeReceipts(const NodeStep& step, const Proof& proof) {
     }
     // A held receipt is settled soon, so the home of an idle lane keeps no large reply.
     if (std::exchange(holds_receipt_, false) || next.replies.is_large()) {
-      held_.push_back(
-          {next_receipt_, (step.now.mono_us / kSettleEveryUs + 1) * kSettleEveryUs, after});
+      held_.push_back({next_receipt_, NextSettlingUs(step.now.mono_us), after});
     }
     arrived_.erase(arrived_.begin());
   }
 }
 
-// A held receipt waits for a turn after the one in which its answers could leave.
+// A held receipt waits for a turn after the one in which its answers have left.
 void Lane::Settle(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
   const size_t before = held_.size();
   // If this node dies before its put-back has run, only the receipt has the element.
   if (floor_ <= last_put_back_) return;
-  while (!held_.empty() && held_.front().until_us <= now_us && held_.front().after == 0)
+  const int64_t sent_us = group_->context()->SentBeforeUs(step.now);
+  while (!held_.empty() && held_.front().until_us <= sent_us && held_.front().after == 0)
     held_.pop_front();
   if (held_.size() != before) Add({Errand::Kind::kInsistent}, {});
   for (Held& held : held_) {
     if (held.after == 0) continue;
     if (group_->IsStored(held.after)) held.after = 0;
-    held.until_us = (now_us / kSettleEveryUs + 1) * kSettleEveryUs;
+    held.until_us = NextSettlingUs(now_us);
   }
-  if (!held_.empty()) group_->TickAt(held_.front().until_us);
+  if (!held_.empty()) group_->TickAt(NextSettlingUs(now_us));
 }
 
 void Lane::Work(const NodeStep& step, const HomeBallot& home, NodeId way, bool has_tickets,
