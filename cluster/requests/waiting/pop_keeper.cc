@@ -102,11 +102,17 @@ void PopKeeper::NoteAnswered(Round* round, std::span<const Asked> asked, uint64_
 // later.
 void PopKeeper::EndTurn(const NodeStep& step) {
   if (HasToldAll()) return;
-  const int64_t now_us = step.now.mono_us;
   const uint64_t stored = context_->replica.disk().sequences().stored;
+  for (Answered& one : answered_) {
+    if (one.after <= stored) one.leaves_us = std::min(one.leaves_us, step.now.mono_us);
+  }
+  TellKeepers(step);
+}
+
+void PopKeeper::TellKeepers(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   const int64_t sent_us = context_->SentBeforeUs(step.now);
-  std::erase_if(answered_, [&](Answered& answered) {
-    if (answered.after <= stored) answered.leaves_us = std::min(answered.leaves_us, now_us);
+  std::erase_if(answered_, [&](const Answered& answered) {
     if (answered.leaves_us >= sent_us) return false;
     PutFixed64(&untold_[answered.keeper], answered.name);
     return true;
@@ -177,7 +183,7 @@ NodeList PopKeeper::KeepersOf(const Pop& pop) const {
 }
 
 void PopKeeper::Tick(const NodeStep& step) {
-  EndTurn(step);
+  if (!HasToldAll()) TellKeepers(step);
   const int64_t now_us = step.now.mono_us;
   if (now_us < look_us_) return;
   std::vector<uint64_t> settled;

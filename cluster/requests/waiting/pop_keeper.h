@@ -83,6 +83,7 @@ class PopKeeper {
   // What became of a pop's coordinator. kSilent: it seems down, but no third node has agreed yet.
   enum class Fate : uint8_t { kUnknown, kAlive, kSilent, kGone };
 
+  void TellKeepers(const NodeStep& step);
   Fate FateOfCoordinator(const Pop& pop, int64_t now_us) const;
   NodeList KeepersOf(const Pop& pop) const;
   void AskOthers(const NodeStep& step, NodeId coordinator);
