@@ -142,7 +142,9 @@ void SiteClients::UseQueue(int node) {
   });
 }
 
-void SiteClients::ReadAll(int node) {
+void SiteClients::ReadAll(int node, const std::function<void()>& await_answers) {
+  // A slow disk serves the reads of one set one by one, and each has a deadline.
+  constexpr size_t kMostOpenReads = 32;
   is_final_ = true;
   for (const auto& entry : counters_) {
     const std::string& key = entry.first.second;
@@ -162,8 +164,10 @@ void SiteClients::ReadAll(int node) {
     const std::string& name = entry.first;
     name[0] == 'e' ? Ask(node, 0, {"sismember", "set", name}, then)
                    : Ask(node, 0, {"exists", name}, then);
+    if (open_.size() >= kMostOpenReads) await_answers();
   }
   ReadPair(node);
+  await_answers();
 }
 
 }  // namespace cartwheel::sim

@@ -38,7 +38,7 @@ class SiteClients {
   bool OnAnswer(const Answer& answer);
   void OnNodeDown(int node);
   // Reads everything through the node, in a ring at rest.
-  void ReadAll(int node);
+  void ReadAll(int node, const std::function<void()>& await_answers);
   bool IsIdle() const { return open_.empty(); }
 
   const std::optional<std::string>& failure() const { return failure_; }

@@ -262,8 +262,9 @@ void SiteRun::Settle() {
   if (why && IsWell()) failure_ = why;
   for (int site = 0; site < sites_ && IsWell(); ++site) {
     const std::vector<int> nodes = NodesOfSite(world_, site);
-    if (!nodes.empty()) clients_.ReadAll(nodes.back());
-    WorkUntil("the last reads", [this] { return clients_.IsIdle(); });
+    if (nodes.empty()) continue;
+    clients_.ReadAll(nodes.back(),
+                     [this] { WorkUntil("the last reads", [this] { return clients_.IsIdle(); }); });
   }
 }
 
