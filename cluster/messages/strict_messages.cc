@@ -61,7 +61,7 @@ bool Layout(auto& frame, Is<FeedRequest> auto& m) {
       .Micros(m.busy_us)
       .Number(m.needless)
       .Number(m.counting)
-      .Number(m.kind, FeedRequest::Kind::kCopy)
+      .Number(m.kind, FeedRequest::Kind::kBundle)
       .End(m.batch);
 }
 

@@ -82,8 +82,9 @@ struct FeedRequest {
   static constexpr uint8_t kType = 162;
   enum class Kind : uint8_t {
     kBeat,
-    kBatch,  // `serial` follows `previous`
-    kCopy,   // a follower at `previous` must copy; the batches behind `serial` follow
+    kBatch,   // `serial` follows `previous`
+    kCopy,    // a follower at `previous` must copy; the batches behind `serial` follow
+    kBundle,  // the batches behind `previous`, up to `serial` (cluster/strict/shared/bundle.h)
   };
   StrictName name;
   uint64_t epoch = 0;

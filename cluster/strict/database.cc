@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "cluster/strict/shared/bundle.h"
+
 namespace cartwheel::strict {
 
 Database::Database(NodeContext* context, Common* common, uint32_t db, Pledged* pledged)
@@ -97,12 +99,17 @@ void Database::On(const NodeStep& /*step*/, NodeId from, const SerialResponse& r
 }
 
 void Database::On(const NodeStep& step, NodeId from, const FeedRequest& request) {
-  if (from != request.ballot.node || request.serial.ballot > request.ballot ||
-      !election_.OnFeed(step, request))
-    return;
+  const bool is_bundle = request.kind == FeedRequest::Kind::kBundle;
+  const bool is_direct = from == request.ballot.node;
+  if (!is_direct && !(is_bundle && group_.Holds(from))) return;
+  if (request.serial.ballot > request.ballot || !election_.OnFeed(step, request)) return;
   FollowPromise();
   if (!follower_) follower_.emplace(&group_, &copy_, &pieces_, request.ballot);
-  follower_->OnFeed(step, request);
+  if (!is_bundle) return follower_->OnFeed(step, request);
+  if (is_direct) PassBundleOn(step, group_, request);
+  const auto follow = [&](const FeedRequest& batch) { follower_->OnFeed(step, batch); };
+  if (!ForEachBatchOf(request, &group_.common()->compressor, follow))
+    ++group_.context()->counters.messages_bad;
 }
 
 void Database::On(const NodeStep& /*step*/, NodeId from, const FeedResponse& response) {
@@ -156,6 +163,7 @@ void Database::Elect(const NodeStep& step) {
     if (!tenure_->HandsOver())
       group_.Log(step, LogLevel::kWarning,
                  "this node reaches no majority, and is no longer the home");
+    tenure_->feed()->SendLastBundles(step);
     election_.Resign();
     FollowPromise();
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/strict/shared/bundle.h"
+
 namespace cartwheel::strict {
 
 namespace {
@@ -12,6 +14,7 @@ constexpr uint64_t kMostOpenBatches = 64;
 constexpr uint64_t kMostOpenBytes = 16 << 20;
 // Bounds those on their way to one follower.
 constexpr uint64_t kMostFedBytes = 4 << 20;
+constexpr int64_t kBundleEveryUs = 10'000;
 
 }  // namespace
 
@@ -173,30 +176,102 @@ void Feed::OnPeerLost(NodeId node) {
   for (Peer& peer : peers_) peer.counts = peer.counts && peer.node != node;
 }
 
-bool Feed::SendBatches(const NodeStep& step, FeedRequest request, Peer* peer) {
+const Tail::Batch* Feed::NextFor(const Peer& peer, uint64_t window) const {
   const Tail& tail = copy_->tail();
-  const int64_t lost_us = group_->now_us() + group_->TimeoutUs() / 2;
-  if (std::exchange(peer->goes_back, false) && peer->received != copy_->serial()) {
-    request.previous = peer->sent = *peer->received;
-    if (tail.After(peer->sent) == nullptr) {
-      request.kind = FeedRequest::Kind::kCopy;
-      request.serial = peer->sent = copy_->serial();
-      peer->lost_us = lost_us;
-      step.Request(peer->node, request, copy_->sequence());
-      return true;
-    }
-  }
+  const Tail::Batch* const next = Answers(peer) ? tail.After(peer.sent) : nullptr;
+  if (next == nullptr) return nullptr;
+  const uint64_t unacknowledged = tail.BytesAfter(peer.received.value_or(Serial()));
+  return unacknowledged <= window + tail.BytesAfter(peer.sent) ? next : nullptr;
+}
+
+void Feed::NoteSent(const Tail::Batch& batch, Peer* peer) const {
+  if (peer->sent == peer->received) peer->lost_us = group_->now_us() + group_->TimeoutUs() / 2;
+  peer->lost_us += TransferUs(batch.bytes.size());
+  peer->sent = batch.serial;
+}
+
+bool Feed::GoBack(const NodeStep& step, FeedRequest request, Peer* peer) {
+  if (peer->received == copy_->serial()) return false;
+  if (peer->sent > *peer->received)
+    peer->direct_until_us = group_->now_us() + group_->NodeTimeoutUs();
+  request.previous = peer->sent = *peer->received;
+  if (copy_->tail().After(peer->sent) != nullptr) return false;
+  request.kind = FeedRequest::Kind::kCopy;
+  request.serial = peer->sent = copy_->serial();
+  peer->lost_us = group_->now_us() + group_->TimeoutUs() / 2;
+  step.Request(peer->node, request, copy_->sequence());
+  return true;
+}
+
+bool Feed::SendBatches(const NodeStep& step, FeedRequest request, Peer* peer) {
+  if (std::exchange(peer->goes_back, false) && GoBack(step, request, peer)) return true;
+  if (group_->IsBystander(peer->node)) return false;
   request.kind = FeedRequest::Kind::kBatch;
-  while (const Tail::Batch* const next = Answers(*peer) ? tail.After(peer->sent) : nullptr) {
-    const uint64_t unacknowledged = tail.BytesAfter(peer->received.value_or(Serial()));
-    if (unacknowledged > kMostFedBytes + tail.BytesAfter(peer->sent)) break;
-    if (peer->sent == peer->received) peer->lost_us = lost_us;
-    peer->lost_us += TransferUs(next->bytes.size());
+  while (const Tail::Batch* const next = NextFor(*peer, kMostFedBytes)) {
+    NoteSent(*next, peer);
     request.previous = next->previous;
-    request.serial = peer->sent = next->serial;
+    request.serial = next->serial;
     step.RequestWith(peer->node, request, next->bytes, copy_->sequence());
   }
   return !request.serial.empty();
+}
+
+// A mate acknowledges later. With the same window, it would drop out just when the link is full.
+bool Feed::AreMates(const Peer& peer, const Peer& mate) const {
+  if (&mate == &peer || !peer.counts || mate.sent != peer.sent) return false;
+  if (group_->now_us() < mate.direct_until_us) return false;
+  const Member* const first = group_->context()->whole().Find(peer.node);
+  const Member* const second = group_->context()->whole().Find(mate.node);
+  return first != nullptr && second != nullptr && first->site == second->site &&
+         NextFor(mate, 2 * kMostFedBytes) != nullptr;
+}
+
+void Feed::SendBundle(const NodeStep& step, FeedRequest request, Peer* peer) {
+  BundleWriter bundle;
+  std::vector<Peer*> takers{peer};
+  for (Peer& mate : peers_) {
+    if (!AreMates(*peer, mate)) continue;
+    takers.push_back(&mate);
+    bundle.AddMate(mate.node);
+  }
+  request.kind = FeedRequest::Kind::kBundle;
+  request.previous = peer->sent;
+  while (const Tail::Batch* const next = NextFor(*peer, kMostFedBytes)) {
+    if (!bundle.Takes(next->bytes)) break;
+    if (!request.serial.empty() && next->serial.ballot != request.serial.ballot) break;
+    bundle.Add(next->bytes);
+    request.serial = next->serial;
+    for (Peer* const taker : takers) NoteSent(*next, taker);
+  }
+  const Rope bytes = bundle.Finish(&group_->common()->compressor);
+  step.RequestWith(peer->node, request, bytes, copy_->sequence());
+  group_->context()->counters.site_bytes_sent += step.effects->outbox.sends.back().bytes;
+}
+
+void Feed::FeedBystanders(const NodeStep& step, const FeedRequest& beat) {
+  const bool is_due = step.now.mono_us >= bundle_us_;
+  for (Peer& peer : peers_) {
+    if (NextFor(peer, kMostFedBytes) == nullptr || !group_->IsBystander(peer.node)) continue;
+    if (!is_due) return group_->TickAt(bundle_us_);
+    bundle_us_ = step.now.mono_us + kBundleEveryUs;
+    while (NextFor(peer, kMostFedBytes) != nullptr) SendBundle(step, beat, &peer);
+  }
+}
+
+void Feed::SendLastBundles(const NodeStep& step) {
+  bundle_us_ = 0;
+  FeedBystanders(step, Beat());
+}
+
+FeedRequest Feed::Beat() const {
+  return {group_->name(),
+          group_->context()->epoch(),
+          ballot_,
+          beat_,
+          std::max<int64_t>(busy_until_us_ - group_->now_us(), 0),
+          copy_->chosen(),
+          Needless(),
+          told_counting_};
 }
 
 void Feed::Send(const NodeStep& step) {
@@ -205,14 +280,7 @@ void Feed::Send(const NodeStep& step) {
   const bool has_news = std::exchange(told_counting_, counting) != counting;
   const bool wants_beat = std::exchange(wants_beat_, false) || has_news;
   if (wants_beat) ++beat_;
-  const FeedRequest beat{group_->name(),
-                         group_->context()->epoch(),
-                         ballot_,
-                         beat_,
-                         std::max<int64_t>(busy_until_us_ - now_us, 0),
-                         copy_->chosen(),
-                         Needless(),
-                         counting};
+  const FeedRequest beat = Beat();
   for (Peer& peer : peers_) {
     if (group_->context()->other_sites != nullptr) NoteLevel(&peer);
     const bool has_sent = SendBatches(step, beat, &peer);
@@ -223,6 +291,7 @@ void Feed::Send(const NodeStep& step) {
     peer.sent_us = now_us;
     step.Request(peer.node, beat);
   }
+  if (group_->context()->with_sites != nullptr) FeedBystanders(step, beat);
 }
 
 }  // namespace cartwheel::strict

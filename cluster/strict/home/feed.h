@@ -49,6 +49,8 @@ class Feed {
   void OnResponse(NodeId from, const FeedResponse& response);
   void OnPeerLost(NodeId node);
   void Send(const NodeStep& step);
+  // The batches that wait for their bundle leave now.
+  void SendLastBundles(const NodeStep& step);
 
  private:
   struct Peer {
@@ -67,6 +69,7 @@ class Feed {
     int64_t level_us = 0;  // it has all batches of that time
     uint64_t awaited = 0;  // the last number at `awaited_us`
     int64_t awaited_us = 0;
+    int64_t direct_until_us = 0;  // it has missed a bundle, so it is no mate for a while
   };
 
   template <typename Is>
@@ -81,8 +84,17 @@ class Feed {
   void NoteLevel(Peer* peer) const;
   void Choose(uint64_t number);
   uint64_t Needless() const;
-  // Returns whether it has sent anything.
+  FeedRequest Beat() const;
+  // The batch to send, or nullptr. At most `window` bytes may be on their way before it.
+  const Tail::Batch* NextFor(const Peer& peer, uint64_t window) const;
+  void NoteSent(const Tail::Batch& batch, Peer* peer) const;
+  // These return whether they have sent anything.
+  bool GoBack(const NodeStep& step, FeedRequest request, Peer* peer);
   bool SendBatches(const NodeStep& step, FeedRequest request, Peer* peer);
+  // Whether `mate` can get its next batches through `peer`.
+  bool AreMates(const Peer& peer, const Peer& mate) const;
+  void SendBundle(const NodeStep& step, FeedRequest request, Peer* peer);
+  void FeedBystanders(const NodeStep& step, const FeedRequest& beat);
 
   const Group* const group_;
   Copy* const copy_;
@@ -93,6 +105,7 @@ class Feed {
   bool wants_beat_ = true;
   uint8_t told_counting_ = 0;
   int64_t busy_until_us_ = 0;
+  int64_t bundle_us_ = 0;  // in mono_us: when the next bundles may leave
 };
 
 }  // namespace cartwheel::strict

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "base/compression.h"
 #include "cluster/context/node_context.h"
 #include "cluster/ring/sites.h"
 
@@ -21,6 +22,7 @@ struct Common {
   bool has_wiped = false;
   bool ends = false;    // the process does
   int64_t ends_us = 0;  // since then
+  Compressor compressor;
 };
 
 class Group {

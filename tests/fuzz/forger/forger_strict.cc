@@ -55,7 +55,7 @@ void Forger::Fill(FeedRequest* m) {
         AnySerial(),
         Near(serial_.number),
         Small<uint8_t>(255),
-        Small(FeedRequest::Kind::kCopy),
+        Small(FeedRequest::Kind::kBundle),
         previous,
         {ballot, Mostly(previous.number + 1)},
         HeardBody(FeedRequest::kType)};

@@ -60,6 +60,58 @@ TEST_F(TwoStrictSites, OnlyTheHomeSiteVotes) {
   EXPECT_EQ(Ask(kA, {"get", "n"}, 1), "3");
 }
 
+TEST_F(TwoStrictSites, OneCompressedCopyOfABatchCrossesTheLink) {
+  constexpr size_t kWrites = 50;
+  std::string digits(4000, '0');
+  Random random(1);
+  ring_.Run(5000);
+  const uint64_t before = Sum(&StatusCounters::site_bytes_sent);
+  for (size_t i = 0; i < kWrites; ++i) {
+    for (char& digit : digits) digit = "0123456789abcdef"[random.Below(16)];
+    ASSERT_EQ(Ask(kB, {"set", std::to_string(i), digits}, 1), "OK");
+  }
+  ring_.Run(50);
+  const Position last = world_.node(kA).Place({1, std::to_string(kWrites - 1)});
+  for (int node = kA; node < kB; ++node) EXPECT_FALSE(world_.engine(node).Written(last).empty());
+  const uint64_t each = (Sum(&StatusCounters::site_bytes_sent) - before) / kWrites;
+  EXPECT_GT(each, digits.size() / 2);
+  EXPECT_LT(each, digits.size() * 2 / 3);
+}
+
+TEST_F(TwoStrictSites, ReplicasThatDoNotHearEachOtherGetTheirOwnBundles) {
+  ring_.Run(5000);
+  for (int from = kA; from < kB; ++from) {
+    for (int to = kA; to < kB; ++to) world_.network().Swallow(from, to, true);
+  }
+  EXPECT_EQ(Ask(kB, {"incr", "n"}, 1, 2), "1");
+  const int64_t began_us = world_.now_us();
+  for (int count = 2; count <= 11; ++count)
+    EXPECT_EQ(Ask(kB, {"incr", "n"}, 1, 2), std::to_string(count));
+  EXPECT_LT(world_.now_us() - began_us, 1'000'000) << "only the first write waits for a repeat";
+}
+
+TEST_F(TwoStrictSites, AWriteReachesTheOtherSiteWithoutAnyOneOfItsNodes) {
+  for (int node = kA; node < kB; ++node) {
+    world_.Crash(node, Loss::kNothing);
+    EXPECT_EQ(Ask(kB, {"incr", "n"}, 1, 2), std::to_string(node + 1));
+    world_.Start(node);
+    ring_.Run(5000);
+  }
+}
+
+TEST_F(TwoStrictSites, AHomeThatStopsSendsItsLastBundleAtOnce) {
+  ring_.Run(5000);
+  const NodeId id = world_.node(kB).StrictDatabases().at(0).home;
+  int home = kB;
+  while (world_.node(home).id() != id) ++home;
+  ASSERT_EQ(Ask(home, {"incr", "n"}, 1), "1");
+  ASSERT_EQ(Ask(home, {"incr", "n"}, 1), "2");
+  const uint64_t before = world_.node(home).counters().site_bytes_sent;
+  world_.End(home);
+  world_.RunUntil(world_.now_us() + 100);
+  EXPECT_GT(world_.node(home).counters().site_bytes_sent, before);
+}
+
 TEST_F(TwoStrictSites, TheHomeSiteMovesOnlyWithAllWrites) {
   Swallow(1, true);
   ASSERT_EQ(Ask(kB, {"incr", "n"}, 1), "1");

@@ -233,8 +233,8 @@ struct Words {
     std::string text = fmt::format("db{} feed {} beat {} chosen {}", m.name.db, Of(m.ballot),
                                    m.beat, Of(m.chosen));
     if (m.kind == FeedRequest::Kind::kBeat) return text;
-    return fmt::format("{} {} {} after {}", text,
-                       m.kind == FeedRequest::Kind::kCopy ? "copy" : "batch", Of(m.serial),
+    constexpr std::string_view kKinds[] = {"beat", "batch", "copy", "bundle"};
+    return fmt::format("{} {} {} after {}", text, kKinds[static_cast<size_t>(m.kind)], Of(m.serial),
                        Of(m.previous));
   }
   std::string operator()(const FeedResponse& m) const {
