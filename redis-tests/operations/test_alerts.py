@@ -174,7 +174,7 @@ class FullMemory(Fault):
     raises = {"MemoryFull", "NotReady"}
 
     def make(self):
-        self.call("MSET", *(word for key in range(10) for word in (key, "x" * 100_000)))
+        self.call("MSET", *(word for key in range(20) for word in (key, "x" * 100_000)))
         self.call("CONFIG", "SET", "maxmemory", "1mb")
 
 
