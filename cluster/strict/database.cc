@@ -101,7 +101,7 @@ void Database::On(const NodeStep& /*step*/, NodeId from, const SerialResponse& r
 void Database::On(const NodeStep& step, NodeId from, const FeedRequest& request) {
   const bool is_bundle = request.kind == FeedRequest::Kind::kBundle;
   const bool is_direct = from == request.ballot.node;
-  if (!is_direct && !(is_bundle && group_.Holds(from))) return;
+  if (!is_direct && !(is_bundle && group_.IsBystander(group_.self()) && group_.Holds(from))) return;
   if (request.serial.ballot > request.ballot || !election_.OnFeed(step, request)) return;
   FollowPromise();
   if (!follower_) follower_.emplace(&group_, &copy_, &pieces_, request.ballot);
