@@ -10,6 +10,7 @@
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/sites/site_clients.h"
 #include "tests/simulation/sites/site_worlds.h"
+#include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
