@@ -7,20 +7,20 @@ set(unit_seconds 900)  # it only ends a test that hangs
 if(SANITIZE)
   set(unit_seconds 1500)
 endif()
-if(SANITIZE STREQUAL thread)
-  # These tests have one thread, and take minutes under TSan.
-  set(unit_filter --gtest_filter=-CollectionRules.*:CollectionRing.*:VersionRules.*)
-endif()
 
 # One test program per folder under unit/, named unit_<folder>. It links the folder's library, and
 # those that follow as arguments.
 function(unit_test folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${folder}/*.cc)
+  if(SANITIZE STREQUAL thread AND folder STREQUAL storage)
+    # The other tests have one thread, and take many minutes under TSan.
+    list(FILTER sources INCLUDE REGEX "/storage/(lmdb/|engine_test|faulty_file|.*open_record)")
+  endif()
   if(sources)
     add_executable(unit_${folder} ${sources})
     target_link_libraries(unit_${folder} ${folder} ${ARGN})
     use_googletest(unit_${folder})
-    add_test(NAME unit_${folder} COMMAND unit_${folder} ${unit_filter})
+    add_test(NAME unit_${folder} COMMAND unit_${folder})
     set_tests_properties(unit_${folder} PROPERTIES LABELS unit TIMEOUT ${unit_seconds} PROCESSORS 2)
   endif()
 endfunction()
