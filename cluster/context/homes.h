@@ -74,7 +74,7 @@ class Homes {
     std::erase(off_duty_, node);
     if (off_duty) off_duty_.push_back(node);
   }
-  // This node has come on duty while a peer still had rounds in its place.
+  // This node has just come on duty, and a peer may still have rounds in its place.
   void SetOverlapUntil(int64_t mono_us) { overlap_until_us_ = mono_us; }
   bool MayOverlap(int64_t mono_us) const { return mono_us < overlap_until_us_; }
 

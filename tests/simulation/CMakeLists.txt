@@ -59,8 +59,10 @@ add_test(NAME simulation_stuck_round
          COMMAND cartwheel-sim --no-runs --upgrade --seed 800497 --seconds 10)
 # The same with R = 1, while the stuck round waits for the returning home's copy.
 add_test(NAME simulation_stuck_copy COMMAND cartwheel-sim --upgrade --seed 4000915 --seconds 20)
+# The same while the third replica answers first, and lacks the stuck round's write.
+add_test(NAME simulation_stuck_write COMMAND cartwheel-sim --upgrade --seed 8102752 --seconds 20)
 list(APPEND simulation_tests simulation_upgrade simulation_refused_program simulation_stuck_round
-     simulation_stuck_copy)
+     simulation_stuck_copy simulation_stuck_write)
 # Random records are on a slow disk, so rounds and messages wait for them.
 add_test(NAME simulation_cold
          COMMAND cartwheel-sim --cold --seed 400000 --seeds ${upgrade_seeds} --seconds 15)

@@ -199,7 +199,7 @@ void HomeDuty::GoOn(const NodeStep& step) {
   } else if (state_ == DutyState::kComes && (deaf_.empty() || step.now.mono_us >= deadline_us_)) {
     state_ = DutyState::kOn;
     next_us_ = kNever;
-    if (!deaf_.empty()) context_->homes.SetOverlapUntil(step.now.mono_us + 4 * PatienceUs());
+    context_->homes.SetOverlapUntil(step.now.mono_us + 4 * PatienceUs());
     coordinator_->GoOn(step);
   }
 }

@@ -276,13 +276,18 @@ ReadProgress ReadQuorum::OnTimeout(const NodeStep& step, Operation* op) {
   return Check(step, op);
 }
 
-// Before a cache answers with a miss, it hears all prompt replicas. Returns true while it waits.
-bool ReadQuorum::SeeksVouchers(const NodeStep& step, Operation* op) {
-  if (op->cache->IsDecided() || op->timeout_us == kNoDeadline) return false;
-  if (!op->is_round() && op->read.merged_hash() != 0 &&
-      op->cache->HasVouchers(0, op->read.merged().LatestTime())) {
-    return false;
-  }
+// Whether R answers may be too few. A cache needs vouchers before it answers with a miss. After a
+// home's return, its stand-in may have the only copy of a write, and still acknowledge that.
+bool ReadQuorum::WantsAllReplicas(const NodeStep& step, const Operation& op) const {
+  if (op.is_round() && context_->homes.MayOverlap(step.now.mono_us)) return true;
+  if (!op.cache || op.cache->IsDecided()) return false;
+  return op.is_round() || op.read.merged_hash() == 0 ||
+         !op.cache->HasVouchers(0, op.read.merged().LatestTime());
+}
+
+// Asks all prompt replicas. Returns true while it waits for one.
+bool ReadQuorum::AwaitsPromptReplicas(const NodeStep& step, Operation* op) {
+  if (op->timeout_us == kNoDeadline) return false;
   bool waits = false;
   for (const NodeId node : context_->ring->Replicas(op->slot())) {
     if (node == context_->self() || !context_->liveness.IsPrompt(node)) continue;
@@ -312,7 +317,9 @@ ReadProgress ReadQuorum::Check(const NodeStep& step, Operation* op) {
          op->asked.size() - settled() + op->read.answered() < op->read.needed() &&
          AskNextReplica(step, op)) {
   }
-  if (op->cache && op->read.Enough() && SeeksVouchers(step, op)) return ReadProgress::kWaits;
+  if (WantsAllReplicas(step, *op) && op->read.Enough() && AwaitsPromptReplicas(step, op)) {
+    return ReadProgress::kWaits;
+  }
   const bool all_settled = settled() >= op->asked.size();
   if (op->read.Enough() && (all_settled || !op->explain)) return Finish(op);
   if (!all_settled) return ReadProgress::kWaits;

@@ -54,7 +54,8 @@ class ReadQuorum {
   bool ReadsAgain(const NodeStep& step, Operation* op);
   void ReadLocally(const NodeStep& step, Operation* op);
   void ReadKept(const NodeStep& step, Operation* op);
-  bool SeeksVouchers(const NodeStep& step, Operation* op);
+  bool WantsAllReplicas(const NodeStep& step, const Operation& op) const;
+  bool AwaitsPromptReplicas(const NodeStep& step, Operation* op);
   void CountBehind(Operation* op);
   ReadProgress Finish(Operation* op);
 

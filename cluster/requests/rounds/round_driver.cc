@@ -88,10 +88,6 @@ void RoundDriver::OnFetched(const NodeStep& step, Operation* op) {
 void RoundDriver::AskReplicas(const NodeStep& step, Operation* op) {
   confirmation_->NoteVersions(step, op);
   if (op->round->IsUneven()) return SplitAndAsk(step, op);
-  // With R = 1, the interim home's last round may wait for just this node's copy.
-  if (op->r == 1 && op->w > 1 && context_->homes.MayOverlap(step.now.mono_us)) {
-    op->r = std::min<uint8_t>(2, context_->ring->n());
-  }
   AfterRead(step, op, confirmation_->Ask(step, op));
 }
 

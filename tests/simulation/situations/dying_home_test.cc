@@ -84,6 +84,24 @@ class DyingHomeAtLeastOnce : public DyingHome {
   uint64_t repeated() { return ring_.world.node(asked_).counters().programs_repeated; }
 };
 
+// The stand-in is far, so the other replica answers the home first.
+TEST_F(DyingHome, ReturnsAndSeesThePopThatOnlyItsStandInHas) {
+  const int stand_in = 3 - home_ - asked_;
+  ring_.world.set_anti_entropy(false);
+  ring_.world.network().SetDistance(home_, stand_in, 25 * kMs);
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  KillHome();
+  ring_.Run(3000);
+  Lose(WritesRequest::kType);
+  ring_.Begin(stand_in, {0, MakeProgram(key_, {"lpop", "key"})});
+  ring_.Run(15);
+  Lose(0);
+  ring_.world.Start(home_);
+  ring_.Run(400);
+  ASSERT_TRUE(ring_.Take().empty()) << "the stand-in has yet to repeat its write";
+  EXPECT_EQ(Ask({"lpop", "key"}), "a b");
+}
+
 // The second move empties the list. Its delta would end the first element, too, which no replica
 // has in the other list.
 TEST_F(DyingHome, ALaterBatchSpreadsNoHalfOfAMove) {
