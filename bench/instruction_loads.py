@@ -78,6 +78,8 @@ LOADS = [
          lambda i: ("EVALSHA", SCRIPT_SHA, 1, key("scripted", i)), lambda i: i // KEYS + 1),
     unpipelined("SET-unpipelined", lambda name: ("SET", name, VALUE), lambda visit: "OK", "lone"),
     unpipelined("INCR-unpipelined", lambda name: ("INCR", name), lambda visit: visit + 1, "tally"),
+    Load("EXPIRE", [("SET", key("session", i), VALUE) for i in range(KEYS)],
+         lambda i: ("EXPIRE", key("session", i), 3600 + i // KEYS), lambda i: 1),
 ]
 
 
