@@ -76,10 +76,9 @@ class RingBackup : public testing::Test {
   // Calls `meanwhile` each millisecond.
   Result<Keys> Backup(const std::function<void()>& meanwhile = [] {}) {
     ring_.world.set_tamper([this](Delivery* delivery) {
-      const size_t at = delivery->frame.find('\n', delivery->frame.find('$')) + 1;
-      if (static_cast<uint8_t>(delivery->frame[at]) != BackupResponse::kType) return;
+      if (!delivery->Is(BackupResponse::kType)) return;
       is_within_bank_ = delivery->frame.size() > 300;
-      if (loses_every_ != 0 && ++responses_ % loses_every_ == 0) delivery->frame[at] = '\xff';
+      if (loses_every_ != 0 && ++responses_ % loses_every_ == 0) delivery->Lose();
     });
     std::string file;
     for (uint64_t backup = 0;;) {

@@ -47,11 +47,7 @@ class Batches : public testing::Test {
   // Drops the messages of that type from now on: all, or those to one node. With 0, all arrive.
   void Lose(uint8_t type, int to = -1) {
     ring_.world.set_tamper([type, to](Delivery* delivery) {
-      std::string& frame = delivery->frame;
-      // The type is the first byte of the first field. Nodes ignore a type that they do not know.
-      const size_t at = frame.find('\n', frame.find('$')) + 1;
-      if (at > 0 && static_cast<uint8_t>(frame[at]) == type && (to < 0 || delivery->to == to))
-        frame[at] = '\xff';
+      if (delivery->Is(type) && (to < 0 || delivery->to == to)) delivery->Lose();
     });
   }
   void KillHome() {

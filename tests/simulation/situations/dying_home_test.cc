@@ -36,10 +36,7 @@ class DyingHome : public testing::Test {
   // Drops all messages of that type from now on. With 0, all messages arrive.
   void Lose(uint8_t type) {
     ring_.world.set_tamper([type](Delivery* delivery) {
-      std::string& frame = delivery->frame;
-      // The type is the first byte of the first field. Nodes ignore a type that they do not know.
-      const size_t at = frame.find('\n', frame.find('$')) + 1;
-      if (at > 0 && static_cast<uint8_t>(frame[at]) == type) frame[at] = '\xff';
+      if (delivery->Is(type)) delivery->Lose();
     });
   }
   void Begin(const Words& words) {

@@ -20,15 +20,6 @@
 namespace cartwheel::sim {
 namespace {
 
-// A message's type is the first byte of its first field. Nodes ignore an unknown type.
-size_t TypeAt(const Delivery& delivery) {
-  return delivery.frame.find('\n', delivery.frame.find('$')) + 1;
-}
-
-bool IsOfType(const Delivery& delivery, uint8_t type) {
-  return static_cast<uint8_t>(delivery.frame[TypeAt(delivery)]) == type;
-}
-
 class ChangingRing : public SmallWorld {
  public:
   explicit ChangingRing(const WorldOptions& options = Nodes(3)) : SmallWorld(options) {}
@@ -92,7 +83,7 @@ TEST(Reconfigure, LetsTheProgramOfALostHomeRunAgain) {
     const int asked = ring.world.IndexOf(replicas[2]);
     // The witnesses hear of the program, but the home never hears their answers.
     ring.world.set_tamper([](Delivery* delivery) {
-      if (IsOfType(*delivery, ConfirmResponse::kType)) delivery->frame[TypeAt(*delivery)] = '\xff';
+      if (delivery->Is(ConfirmResponse::kType)) delivery->Lose();
     });
     ring.Begin(asked, {0, MakeProgram({0, "key"}, {"incr", "key"})});
     ring.Run(15);
@@ -171,7 +162,7 @@ TEST(Reconfigure, MakesARingACache) {
   ChangingRing ring;
   int questions = 0;
   ring.world.set_tamper([&questions](Delivery* delivery) {
-    if (IsOfType(*delivery, MissesRequest::kType)) ++questions;
+    if (delivery->Is(MissesRequest::kType)) ++questions;
   });
   ring.Run(3000);
   EXPECT_EQ(questions, 0);

@@ -38,6 +38,12 @@ struct Delivery {
   int to = 0;
   bool response = false;
   std::string frame;
+
+  // The type of the message is the first byte of its first field.
+  size_t TypeAt() const { return frame.find('\n', frame.find('$')) + 1; }
+  bool Is(uint8_t type) const { return static_cast<uint8_t>(frame[TypeAt()]) == type; }
+  // Nodes ignore a type that they do not know.
+  void Lose() { frame[TypeAt()] = '\xff'; }
 };
 
 // Something that happened to the connection that `dialler` made to `peer`.
