@@ -89,8 +89,8 @@ struct Site {
 struct HomeSite {
   uint8_t site = 0;
   bool is_closed = false;  // commands wait until that site has the writes of the others
-  // The site whose replicas elect a strict database's home. It differs from `site` only while
-  // `is_closed`. Such a database goes on serving, by majorities of both sites.
+  // The site that has run the database so far. It differs from `site` only while `is_closed`.
+  // Its replicas elect a strict database's home, which goes on serving by majorities of both sites.
   uint8_t voting_site = site;
 
   bool operator==(const HomeSite&) const = default;

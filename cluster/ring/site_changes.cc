@@ -121,12 +121,14 @@ Result<ClusterState> WithHome(const ClusterState& state, const Site* site,
       state, author, fmt::format("HOME of database {}: {}", operation.db, operation.site));
   next.home_sites.erase(operation.db);
   if (site == nullptr) return next;
+  const bool has_old = state.IsStrict(operation.db) || state.home_sites.contains(operation.db);
+  const uint8_t old =
+      has_old && !operation.force ? VotingSiteOf(state, operation.db) : site->number;
   if (state.IsStrict(operation.db)) {
-    const uint8_t voting = operation.force ? site->number : VotingSiteOf(state, operation.db);
-    next.home_sites[operation.db] = {site->number, voting != site->number, voting};
+    next.home_sites[operation.db] = {site->number, old != site->number, old};
     next.placement_version += 1;  // so that no ballot outlives its voters
   } else {
-    next.home_sites[operation.db] = {site->number, state.has_several_sites()};
+    next.home_sites[operation.db] = {site->number, state.has_several_sites(), old};
   }
   return next;
 }
@@ -167,8 +169,10 @@ Result<ClusterState> WithDrained(const ClusterState& state, const Author& author
   if (!next) return next;
   if (gone.empty()) next->placement_version = state.placement_version;
   for (auto& [db, home] : next->home_sites) {
-    if (std::exchange(home.is_closed, false)) what += fmt::format(" database {} is open;", db);
-    if (std::exchange(home.voting_site, home.site) != home.site) {
+    if (!IsDraining(state, db)) continue;
+    home.is_closed = false;
+    what += fmt::format(" database {} is open;", db);
+    if (std::exchange(home.voting_site, home.site) != home.site && state.IsStrict(db)) {
       next->placement_version = state.placement_version + 1;
     }
   }

@@ -54,6 +54,12 @@ uint8_t VotingSiteOf(const ClusterState& state, uint32_t db) {
   return state.sites.empty() ? 0 : state.sites.front().number;
 }
 
+bool IsDraining(const ClusterState& state, uint32_t db) {
+  const HomeSite& home = state.home_sites.at(db);
+  return home.is_closed &&
+         (state.IsStrict(db) || SiteNumbered(state, home.voting_site)->status != SiteStatus::kAway);
+}
+
 Result<void> IsNoHomeSite(const ClusterState& state, const Site& site) {
   for (const auto& [db, home] : state.home_sites) {
     if (home.site != site.number && home.voting_site != site.number) continue;

@@ -26,6 +26,9 @@ std::vector<NodeId> VotersOf(const ClusterState& state);
 bool TakesWrites(const ClusterState& state, const Site& site);
 // The site whose replicas elect the home of a strict database.
 uint8_t VotingSiteOf(const ClusterState& state, uint32_t db);
+// Whether the database is closed, and may open after a drain. If its old home site is away, that
+// may still grant locks. A strict database has its ballots against that.
+bool IsDraining(const ClusterState& state, uint32_t db);
 // A database's home site cannot be removed.
 Result<void> IsNoHomeSite(const ClusterState& state, const Site& site);
 // Whether all sites have the same placements and phases in both states.

@@ -68,6 +68,12 @@ void Replan(ClusterState* state) {
   if (state->sites.empty()) return ReplanOneSite(state);
   std::erase_if(state->sites,
                 [state](const Site& site) { return MembersOfSite(*state, site.number).empty(); });
+  // A leaving site stays if no other is left to take its data.
+  if (std::ranges::count(state->sites, SiteStatus::kNormal, &Site::status) == 0) {
+    for (Site& site : state->sites) {
+      if (site.status == SiteStatus::kLeaving) site.status = SiteStatus::kNormal;
+    }
+  }
   for (size_t i = 0; i < state->sites.size(); ++i) {
     ClusterState view = ViewOfSite(*state, state->sites[i]);
     const Placement& planned = view.in_motion() ? view.target : view.serving;

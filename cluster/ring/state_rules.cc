@@ -91,8 +91,9 @@ Result<void> CheckSites(const ClusterState& state, const std::vector<NodeId>& re
   for (const auto& [db, home] : state.home_sites) {
     if (SiteNumbered(state, home.site) == nullptr) return Wrong("a home site does not exist");
     if (!state.settings.keys.together.Contains(db)) return Wrong("a spread database has a home");
-    const bool may_move = home.is_closed && state.StrictModeOf(db) == StrictMode::kOn &&
-                          SiteNumbered(state, home.voting_site) != nullptr;
+    const bool switches = state.strict.contains(db) && state.StrictModeOf(db) != StrictMode::kOn;
+    const bool may_move =
+        home.is_closed && !switches && SiteNumbered(state, home.voting_site) != nullptr;
     if (home.voting_site != home.site && !may_move) return Wrong("the wrong site votes");
   }
   if (VotersOf(state).empty()) return Wrong("no member has a vote");

@@ -18,7 +18,7 @@ void Drain::OnState(const NodeStep& step) {
   const ClusterState& whole = context_->whole();
   closed_.clear();
   for (const auto& [db, home] : whole.home_sites) {
-    if (home.is_closed) closed_.push_back(db);
+    if (IsDraining(whole, db)) closed_.push_back(db);
   }
   const Site* const own = SiteOfMember(whole, context_->self());
   leaves_ = own != nullptr && own->status == SiteStatus::kLeaving;

@@ -201,6 +201,13 @@ bool HeldAnswers::Ends(const NodeStep& step, Held* held) const {
       return true;
     }
     if (home == context_->state->home_sites.end() || !home->second.is_closed) return true;
+    if (!IsDraining(context_->whole(), held->db)) {
+      held->answer.result =
+          Status{ErrorCode::kInvalid,
+                 "its old home site is away, and may have granted locks that no other site knows "
+                 "of: the database stays closed until that returns, or until HOME with FORCE"};
+      return true;
+    }
     if (!is_late) return false;
     held->answer.result = Status{
         ErrorCode::kIo,

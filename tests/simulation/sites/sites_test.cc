@@ -244,8 +244,7 @@ TEST_F(TwoSites, ALeavingSiteHandsOverWhatItsQueueHasDropped) {
   ASSERT_TRUE(ring_.Set(kA, "k", "v"));
   ring_.Run(2 * kAgeMs);
   world_.set_tamper([](Delivery* delivery) {
-    char& type = delivery->frame[delivery->frame.find('\n', delivery->frame.find('$')) + 1];
-    if (static_cast<uint8_t>(type) == SiteWrites::kType) type = '\xff';
+    if (delivery->Is(SiteWrites::kType)) delivery->Lose();
   });
   SetCutOff(&world_, 1, false);
   ASSERT_TRUE(RunUntil([this] { return Order(kA, {SiteChange::kRemove, "a"}) == "done"; }));
@@ -257,6 +256,32 @@ TEST_F(TwoSites, ALeavingSiteHandsOverWhatItsQueueHasDropped) {
   ASSERT_TRUE(RunUntil([this] { return NodesOfSite(world_, 0).empty(); }));
   EXPECT_EQ(ring_.Get(kB, "k"), "v");
   EXPECT_EQ(Order(kB, {SiteChange::kRemove, "b"}), "no other site could take its data");
+}
+
+TEST_F(TwoSites, ALeavingSiteStaysIfTheOtherIsLost) {
+  ASSERT_EQ(Order(kA, {SiteChange::kRemove, "a"}), "done");
+  Cut();
+  ASSERT_EQ(Order(kA, {SiteChange::kRemove, "b", {}, 0, true}), "done");
+  EXPECT_EQ(Ask(kA, {"incr", "n"}), "1");
+  EXPECT_EQ(world_.node(kA).whole_state().sites.front().status, SiteStatus::kNormal);
+}
+
+TEST_F(ThreeSites, ADatabaseStaysClosedIfItsOldHomeSiteGoesAway) {
+  ASSERT_EQ(Home(kA, "b"), "done");
+  ring_.Run(500);
+  for (int node = kB; node < kC; ++node) {
+    for (const int far : {kA, kA + 1, kA + 2, kC, kC + 1, kC + 2}) {
+      world_.network().Swallow(node, far, true);
+      world_.network().Swallow(far, node, true);
+    }
+  }
+  ASSERT_EQ(Ask(kB, {"set", "lock", "b", "nx"}, 1), "OK");
+  ASSERT_TRUE(Home(kA, "a").starts_with("the database waits"));
+  ASSERT_EQ(Order(kA, {SiteChange::kAway, "b"}), "done");
+  EXPECT_EQ(Ask(kA, {"set", "lock", "a", "nx"}, 1), "no quorum H");
+  EXPECT_TRUE(Home(kA, "a").starts_with("its old home site is away"));
+  ASSERT_EQ(Home(kA, "a", true), "done");
+  EXPECT_EQ(Ask(kA, {"set", "lock", "a", "nx"}, 1), "OK");
 }
 
 class ASmallSite : public TwoSites {

@@ -256,15 +256,6 @@ TEST_F(TwoStrictSites, TheLastCopiesKeepTheirSeatsWhileTheHomeSiteIsAway) {
   EXPECT_FALSE(RunUntil([this] { return HasReplaced(); }));
 }
 
-class ThreeSites : public TwoSites {
- protected:
-  static constexpr int kC = 6;
-  ThreeSites() : TwoSites(3, 3) {
-    for (int node = kC; node < kC + 3; ++node) world_.Start(node);
-    Rest();
-  }
-};
-
 TEST_F(ThreeSites, ForceTakesOnlyTheBestCopyOfAStrictDatabase) {
   ASSERT_EQ(Home(kA, "a"), "done");
   ASSERT_EQ(Await(kA, {0, StrictOperation{1, true}}), "done");

@@ -23,13 +23,14 @@ class TwoSites : public testing::Test {
   static constexpr int64_t kAgeMs = 2000;  // of tombstones
   using Words = std::vector<std::string_view>;
 
-  static WorldOptions Options(int sites) {
+  static WorldOptions Options(int sites, int64_t age_ms) {
     WorldOptions options;
     ShapeSites(sites, 3, &options);
-    options.tombstone_min_age_ms = kAgeMs;
+    options.tombstone_min_age_ms = age_ms;
     return options;
   }
-  explicit TwoSites(int nodes_of_b = 3, int sites = 2) : ring_(Options(sites)) {
+  explicit TwoSites(int nodes_of_b = 3, int sites = 2, int64_t age_ms = kAgeMs)
+      : ring_(Options(sites, age_ms)) {
     EXPECT_EQ(Ask(kA, {"set", "old", "v"}), "OK");
     for (int node = kB; node < kB + nodes_of_b; ++node) world_.Start(node);
     nodes_of_b == 3 ? Rest() : ring_.Run(10'000);
@@ -93,6 +94,15 @@ class TwoSites : public testing::Test {
 
   SmallWorld ring_;
   World& world_ = ring_.world;
+};
+
+class ThreeSites : public TwoSites {
+ protected:
+  static constexpr int kC = 6;
+  ThreeSites() : TwoSites(3, 3) {
+    for (int node = kC; node < kC + 3; ++node) world_.Start(node);
+    Rest();
+  }
 };
 
 }  // namespace cartwheel::sim
