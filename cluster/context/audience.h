@@ -86,8 +86,6 @@ class Audience {
   static constexpr int64_t kBeatUs = 500'000;  // an empty update shows whether a peer has restarted
   static constexpr int64_t kAskAgainUs = 5'000'000;  // for names that were left out
   static constexpr size_t kUpdateBytes = 256 << 10;
-  // From about this size, the bus carries a frame on a link of its own (Bus::kLargeFrame).
-  static constexpr size_t kLargeMessageBytes = (4 << 20) - 128;
 
   using Tables = std::array<Counts, 3>;  // by Subscription
   struct Peer {

@@ -12,6 +12,9 @@ namespace cartwheel {
 
 inline constexpr int64_t kSyncUs = 1'000'000;  // the time allowed for a sync
 inline constexpr size_t kSlowBytes = 1 << 20;  // a value of this size needs extra time
+// From about this size, the bus carries a frame on a link of its own (Bus::kLargeFrame). So it may
+// overtake other frames, and they may overtake it.
+inline constexpr size_t kLargeMessageBytes = (4 << 20) - 128;
 inline constexpr int64_t kQuestionsPerLease = 5;
 
 // Extra time to send and log a large value: 64 ms for each MiB.
@@ -25,6 +28,8 @@ class Timeouts {
 
   int64_t ReplicaUs() const { return options_->replica_timeout_ms * 1000; }
   int64_t HedgeUs() const { return options_->hedge_delay_ms * 1000; }
+  // The longest way of a call to its home site, or of its answer.
+  int64_t FarTransitUs(size_t bytes) const { return 2 * ReplicaUs() + TransferUs(bytes); }
   // The node refuses data that was delayed for longer. Tombstones outlive this time.
   int64_t OldestDataUs() const {
     return std::min<int64_t>(60'000, options_->tombstone_min_age_ms / 2) * 1000;

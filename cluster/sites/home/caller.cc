@@ -46,19 +46,45 @@ void Caller::Send(const NodeStep& step, Call call) {
   }
   if (gateway == 0) return Fail(step, call, false);
   ++context_->counters.site_calls;
-  gateways_[call.db].gateway = gateway;
-  ++gateways_[call.db].calls;
-  const EncodedOperation encoded = EncodeOperation(call.op, step.now.mono_us);
-  step.RequestWith(gateway,
-                   HomeCall{static_cast<uint64_t>(++last_), context_->epoch(),
-                            context_->StampOf(step.now), encoded.operation},
-                   encoded.bytes);
+  const uint32_t db = call.db;
+  Way& open = gateways_[db];
+  open.gateway = gateway;
+  ++open.calls;
+  open.unsent.push_back(++last_);
   calls_.emplace(last_, std::move(call));
+  SendUnsent(step, db);
+}
+
+void Caller::SendUnsent(const NodeStep& step, uint32_t db) {
+  const auto found = gateways_.find(db);
+  if (found == gateways_.end()) return;
+  const int64_t now_us = step.now.mono_us;
+  for (Way& way = found->second; !way.unsent.empty(); way.unsent.pop_front()) {
+    Call& call = calls_.at(way.unsent.front());
+    const EncodedOperation encoded = EncodeOperation(call.op, now_us);
+    const size_t bytes = encoded.operation.size() + encoded.bytes.size();
+    const bool is_large = bytes >= kLargeMessageBytes;
+    if ((is_large || way.sends_large) && way.sent > 0 && now_us < way.arrived_us) return;
+    step.RequestWith(way.gateway,
+                     HomeCall{static_cast<uint64_t>(way.unsent.front()), context_->epoch(),
+                              context_->StampOf(step.now), encoded.operation},
+                     encoded.bytes);
+    call.stage = CallStage::kSent;
+    ++way.sent;
+    way.sends_large = is_large;
+    way.arrived_us = std::max(way.arrived_us, now_us + context_->timeouts.FarTransitUs(bytes));
+    // A renewal must not overtake its call.
+    call.renew_us = is_large ? way.arrived_us : now_us + context_->timeouts.ReplicaUs();
+  }
 }
 
 Caller::Call Caller::Close(Calls::iterator at) {
+  const int64_t order = at->first;
   Call call = std::move(calls_.extract(at).mapped());
-  if (--gateways_.at(call.db).calls == 0) gateways_.erase(call.db);
+  Way& way = gateways_.at(call.db);
+  if (call.stage == CallStage::kUnsent) way.unsent.erase(std::ranges::find(way.unsent, order));
+  if (call.stage == CallStage::kSent) --way.sent;
+  if (--way.calls == 0) gateways_.erase(call.db);
   return call;
 }
 
@@ -71,12 +97,18 @@ void Caller::Fail(const NodeStep& step, const Call& call, bool may_have_run) {
 
 void Caller::OnAnswer(const NodeStep& step, const HomeAnswer& answer) {
   const auto found = calls_.find(static_cast<int64_t>(answer.request));
-  if (found == calls_.end()) return;
+  if (found == calls_.end() || found->second.stage == CallStage::kUnsent) return;
   if (answer.status == HomeAnswer::Status::kBlocked) {
-    return step.effects->blocked.push_back(found->second.op.id);
+    Call& call = found->second;
+    if (std::exchange(call.stage, CallStage::kBlocked) == CallStage::kSent) {
+      --gateways_.at(call.db).sent;
+    }
+    step.effects->blocked.push_back(call.op.id);
+    return SendUnsent(step, call.db);
   }
   const int64_t order = found->first;
   Call call = Close(found);
+  SendUnsent(step, call.db);
   if (answer.status == HomeAnswer::Status::kUnknown) {
     Fail(step, call, true);
   } else if (answer.status == HomeAnswer::Status::kDone) {
@@ -111,6 +143,9 @@ void Caller::EndWait(const NodeStep& step, const EndWaitOperation& operation) {
   }
   const auto open = std::ranges::find_if(calls_, is_meant);
   if (open == calls_.end()) return;
+  if (open->second.stage == CallStage::kUnsent) {
+    return AnswerEndedWait(step, Close(open).op, operation.how);
+  }
   open->second.end = operation.how;
   Renew(step);
 }
@@ -118,7 +153,8 @@ void Caller::EndWait(const NodeStep& step, const EndWaitOperation& operation) {
 void Caller::OnPeerLost(const NodeStep& step, NodeId peer) {
   for (auto at = calls_.begin(); at != calls_.end();) {
     const auto call = at++;
-    if (gateways_.at(call->second.db).gateway == peer) Fail(step, Close(call), true);
+    const bool was_sent = call->second.stage != CallStage::kUnsent;
+    if (gateways_.at(call->second.db).gateway == peer) Fail(step, Close(call), was_sent);
   }
   Resume();
 }
@@ -152,10 +188,8 @@ void Caller::Resume() {
 void Caller::Renew(const NodeStep& step) {
   std::map<NodeId, std::string> renewals;
   for (const auto& [request, call] : calls_) {
-    if (call.end == WaitEnd::kNot &&
-        call.since_us > step.now.mono_us - context_->timeouts.ReplicaUs()) {
-      continue;
-    }
+    if (call.stage == CallStage::kUnsent) continue;
+    if (call.end == WaitEnd::kNot && step.now.mono_us < call.renew_us) continue;
     std::string& calls = renewals[gateways_.at(call.db).gateway];
     PutVarint(&calls, static_cast<uint64_t>(request));
     calls.push_back(static_cast<char>(call.end));
@@ -172,6 +206,7 @@ void Caller::Tick(const NodeStep& step) {
   renew_us_ = now_us + timeout_us / 6;
   for (const auto& [db, way] : std::map(gateways_)) {
     if (!context_->liveness.IsAlive(way.gateway)) OnPeerLost(step, way.gateway);
+    SendUnsent(step, db);
   }
   Renew(step);
   for (auto& [db, pause] : paused_) {

@@ -1,10 +1,12 @@
 // Caller sends this node's operations to their database's home site, where a gateway coordinates
 // them (cluster/sites/home/gateway.h). All open calls of a database go to one gateway, so they keep
-// their order. While the home site changes, operations wait here, and then go on in their order.
-// A strict database needs none of this: each node of each site calls its home.
+// their order. A large call takes another link, so it travels alone. While the home site changes,
+// operations wait here, and then go on in their order. A strict database needs none of this: each
+// node of each site calls its home.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <vector>
 
@@ -35,16 +37,23 @@ class Caller {
   bool IsIdle() const { return calls_.empty() && paused_.empty(); }
 
  private:
+  enum class CallStage : uint8_t { kUnsent, kSent, kBlocked };
   struct Call {
     uint32_t db = 0;
     ClientOp op;
     int64_t since_us = 0;
     WaitEnd end = WaitEnd::kNot;
+    CallStage stage = CallStage::kUnsent;
+    int64_t renew_us = 0;  // when its renewals begin
   };
   using Calls = std::map<int64_t, Call>;  // by their order, which is also the request
   struct Way {
     NodeId gateway = 0;
     size_t calls = 0;
+    std::deque<int64_t> unsent;
+    size_t sent = 0;           // calls in that stage
+    bool sends_large = false;  // the latest of them
+    int64_t arrived_us = 0;    // by then, none of them is still on its way
   };
   // The database's operations wait until this node knows the epoch, and no call is open.
   struct Pause {
@@ -53,6 +62,7 @@ class Caller {
   };
 
   void Send(const NodeStep& step, Call call);
+  void SendUnsent(const NodeStep& step, uint32_t db);
   Call Close(Calls::iterator at);
   void Fail(const NodeStep& step, const Call& call, bool may_have_run);
   void Renew(const NodeStep& step);

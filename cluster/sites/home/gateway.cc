@@ -10,21 +10,22 @@ namespace cartwheel::sites {
 
 void Gateway::OnCall(const NodeStep& step, NodeId from, const HomeCall& call) {
   const int64_t now_us = step.now.mono_us;
-  // A call runs once, in its order, and not after its sender has given it up.
-  const std::pair number(call.stamp.run, call.request);
-  const bool is_late = context_->transit.Waited(from, call.stamp, now_us) >
-                       2 * context_->timeouts.ReplicaUs() + TransferUs(call.bytes.size());
-  std::pair<uint64_t, uint64_t>& latest = latest_[from];
-  if (is_late || (number.first == latest.first && number <= latest)) return;
-  latest = number;
   std::optional<ClientOp> op =
       DecodeOperation(call.operation, step.source.Keep(call.bytes), now_us);
   if (!op) {
     ++context_->counters.messages_bad;
     return;
   }
+  // A call runs once, in its order, and not after its sender has given it up.
+  const uint32_t db = DatabaseOf(*op).value_or(0);
+  const std::pair number(call.stamp.run, call.request);
+  const bool is_late = context_->transit.Waited(from, call.stamp, now_us) >
+                       context_->timeouts.FarTransitUs(call.operation.size() + call.bytes.size());
+  std::pair<uint64_t, uint64_t>& latest = latest_[{from, db}];
+  if (is_late || (number.first == latest.first && number <= latest)) return;
+  latest = number;
   op->id = ++last_id_;
-  guests_[op->id] = {{from, call.request}, DatabaseOf(*op).value_or(0), now_us, MayBlock(*op)};
+  guests_[op->id] = {{from, call.request}, db, now_us, MayBlock(*op)};
   ids_[{from, call.request}] = op->id;
   early_.emplace_back(call.epoch, *std::move(op));
   OnState();
@@ -42,6 +43,7 @@ void Gateway::OnRenewal(const NodeStep& step, NodeId from, const HomeRenewal& re
     const WaitEnd how = std::min(static_cast<WaitEnd>(in.Byte()), WaitEnd::kGone);
     const auto id = ids_.find({from, request});
     if (id == ids_.end()) {
+      if (large_answers_.contains({from, request})) continue;
       // It must not overtake an answer that waits for the disk.
       step.Respond(from, HomeAnswer{request, HomeAnswer::Status::kUnknown},
                    context_->replica.disk().sequences().applied);
@@ -70,6 +72,7 @@ void Gateway::Expire(int64_t mono_us) {
   for (auto& [client, guest] : guests_) {
     if (guest.heard_us < oldest_us) EndWait(client, &guest, WaitEnd::kGone);
   }
+  std::erase_if(large_answers_, [mono_us](const auto& entry) { return entry.second < mono_us; });
   constexpr int64_t kEpochUs = 200'000;
   // This node may never learn of the sender's epoch, if that is of another ring.
   for (auto& [epoch, op] : early_) {
@@ -109,6 +112,11 @@ void Gateway::Finish(const NodeStep& step, uint64_t client, HomeAnswer answer, u
   if (node.empty()) return;
   const Call& call = node.mapped().call;
   ids_.erase(call);
+  if (answer.result.size() >= kLargeMessageBytes) {
+    // Only this answer may have a popped element, so it gets more time than a call.
+    large_answers_[call] =
+        step.now.mono_us + 4 * context_->timeouts.FarTransitUs(answer.result.size());
+  }
   answer.request = call.second;
   step.Respond(call.first, answer, after);
 }

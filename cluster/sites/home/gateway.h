@@ -51,8 +51,10 @@ class Gateway {
   std::vector<ClientOp>* ready_;
   std::map<uint64_t, Guest> guests_;  // by their id here
   std::map<Call, uint64_t> ids_;
-  std::map<NodeId, std::pair<uint64_t, uint64_t>> latest_;  // each sender's run and request
-  std::deque<std::pair<uint64_t, ClientOp>> early_;         // they wait for the sender's epoch
+  std::map<Call, int64_t> large_answers_;  // until when they may be on their way
+  // For each sender and database: the run and the request of the latest call.
+  std::map<std::pair<NodeId, uint32_t>, std::pair<uint64_t, uint64_t>> latest_;
+  std::deque<std::pair<uint64_t, ClientOp>> early_;  // they wait for the sender's epoch
   uint64_t last_id_ = kFirstGuest;
 };
 
