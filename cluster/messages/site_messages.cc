@@ -58,6 +58,8 @@ bool Layout(auto& frame, Is<DrainReport> auto& m) {
   return frame.Number(m.epoch).Number(m.stage, DrainReport::Stage::kDrained).End();
 }
 
+bool Layout(auto& frame, Is<SiteFull> auto& m) { return frame.Number(m.request).End(); }
+
 }  // namespace coding
 
 template struct Codec<SiteWrites>;
@@ -73,5 +75,6 @@ template struct Codec<HomeCall>;
 template struct Codec<HomeAnswer>;
 template struct Codec<HomeRenewal>;
 template struct Codec<DrainReport>;
+template struct Codec<SiteFull>;
 
 }  // namespace cartwheel

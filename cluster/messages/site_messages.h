@@ -122,7 +122,13 @@ struct DrainReport {
   Stage stage = Stage::kWrites;
 };
 
+// "I have no room: give writes and questions to my site's other replicas."
+struct SiteFull {
+  static constexpr uint8_t kType = 183;
+  uint64_t request = 0;
+};
+
 template <typename Message>
-concept SiteMessage = Message::kType >= SiteWrites::kType&& Message::kType <= DrainReport::kType;
+concept SiteMessage = Message::kType >= SiteWrites::kType&& Message::kType <= SiteFull::kType;
 
 }  // namespace cartwheel

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/messages/written.h"
-
 namespace cartwheel::sites {
 namespace {
 
@@ -58,9 +56,8 @@ void Receiver::OnWrites(const NodeStep& step, NodeId from, const SiteWrites& mes
   Storing storing{from, message.request, *after, now_us + patience_us};
   storing.stored.push_back(context_->self());
   bool has_offers = false;
-  const Ring& ring = *context_->ring;
   ForEachWritten(request.writes, [&](const Written& write) {
-    storing.slots.push_back(ring.FirstSlot(ring.PartitionOf(context_->SlotOf(write.key))));
+    storing.slots.push_back(FirstSlotBeside(write));
     has_offers = has_offers || IsOffer(write.encoded);
     storing.until_us += IsOffer(write.encoded) ? 2 * TransferUs(Pulls::SizeOf(write.encoded)) : 0;
   });
@@ -68,10 +65,50 @@ void Receiver::OnWrites(const NodeStep& step, NodeId from, const SiteWrites& mes
   storing.slots.erase(std::unique(storing.slots.begin(), storing.slots.end()), storing.slots.end());
 
   // Handoff and anti-entropy take all answers with higher ids.
-  request.request = 1 + context_->random.Below((uint64_t{1} << 62) - 1);
+  const uint64_t first_request = 1 + context_->random.Below(uint64_t{1} << 61);
+  request.request = first_request;
   request.stamp = context_->StampOf({now_us - age_us, 0});  // the writes keep their age
   storing.awaited = PassOn(step, request, storing.slots, has_offers);
-  Check(step, pending_.emplace(request.request, std::move(storing)).first);
+  storing.stand_ins = FindStandIns(storing.slots);
+  for (const StandIn& stand_in : storing.stand_ins) {
+    ++request.request;
+    request.hint_for = stand_in.hint_for;
+    const auto wants = [&](uint16_t slot) { return std::ranges::count(stand_in.slots, slot) > 0; };
+    step.RequestWith(stand_in.node, request, WritesFor(step, request.writes, wants));
+  }
+  Check(step, pending_.emplace(first_request, std::move(storing)).first);
+}
+
+// The first slot of the write's partition.
+uint16_t Receiver::FirstSlotBeside(const Written& write) const {
+  return context_->ring->FirstSlot(context_->ring->PartitionOf(context_->SlotOf(write.key)));
+}
+
+// One partition without W copies would hold up all others of the sender's line.
+std::vector<Receiver::StandIn> Receiver::FindStandIns(const std::vector<uint16_t>& slots) const {
+  const auto can_store = [this](NodeId node) {
+    return context_->liveness.IsAlive(node) && !context_->full_disks.IsFull(node);
+  };
+  std::vector<StandIn> stand_ins;
+  for (const uint16_t slot : slots) {
+    if (context_->HasQuorum(slot, can_store)) continue;
+    const auto list = context_->ring->PreferenceList(slot);
+    auto next = list.begin();
+    for (const NodeId replica : context_->HoldersOf(slot)) {
+      if (can_store(replica)) continue;
+      next = std::find_if(next, list.end(), [&](NodeId node) {
+        return node != context_->self() && !context_->Holds(slot, node) && can_store(node);
+      });
+      if (next == list.end()) break;
+      const NodeId fallback = *next++;
+      const auto known = std::ranges::find_if(stand_ins, [&](const StandIn& one) {
+        return one.node == fallback && one.hint_for == replica;
+      });
+      (known != stand_ins.end() ? *known : stand_ins.emplace_back(StandIn{fallback, replica}))
+          .slots.push_back(slot);
+    }
+  }
+  return stand_ins;
 }
 
 size_t Receiver::PassOn(const NodeStep& step, const WritesRequest& request,
@@ -84,7 +121,8 @@ size_t Receiver::PassOn(const NodeStep& step, const WritesRequest& request,
   }
   for (const auto& [peer, share] : shares) {
     if (share < slots.size() || has_offers) {
-      step.RequestWith(peer, request, WritesFor(step, peer, request.writes));
+      const auto holds = [this, node = peer](uint16_t slot) { return context_->Holds(slot, node); };
+      step.RequestWith(peer, request, WritesFor(step, request.writes, holds));
     } else if (request.writes.size() < Bytes::kLarge) {
       step.Request(peer, request);
     } else {
@@ -95,10 +133,11 @@ size_t Receiver::PassOn(const NodeStep& step, const WritesRequest& request,
 }
 
 // A peer pulls an offer from the node that sends it. So this node offers its own copy.
-Rope Receiver::WritesFor(const NodeStep& step, NodeId peer, std::string_view writes) {
+Rope Receiver::WritesFor(const NodeStep& step, std::string_view writes,
+                         absl::FunctionRef<bool(uint16_t slot)> wants) {
   Rope own;
   ForEachWritten(writes, [&](const Written& write) {
-    if (!context_->Holds(context_->SlotOf(write.key), peer)) return;
+    if (!wants(FirstSlotBeside(write))) return;
     std::string_view encoded = write.encoded;
     if (IsOffer(encoded)) {
       const auto head = context_->offers.Encoded(context_->Locate(write.key.db, write.key.bytes),
@@ -112,11 +151,17 @@ Rope Receiver::WritesFor(const NodeStep& step, NodeId peer, std::string_view wri
 }
 
 bool Receiver::OnMergeResponse(const NodeStep& step, NodeId from, const MergeResponse& response) {
-  const auto found = pending_.find(response.request);
-  if (found == pending_.end()) return false;
-  Storing& storing = found->second;
-  if (!response.stored || Contains(storing.stored, from)) return true;
-  storing.stored.push_back(from);
+  auto found = pending_.upper_bound(response.request);
+  if (found == pending_.begin()) return false;
+  auto& [first_request, storing] = *--found;
+  const uint64_t number = response.request - first_request;
+  if (number > storing.stand_ins.size()) return false;
+  if (!response.stored) return true;
+  if (number > 0) {
+    storing.stand_ins[number - 1].has_stored = true;
+  } else if (!Contains(storing.stored, from)) {
+    storing.stored.push_back(from);
+  }
   Check(step, found);
   return true;
 }
@@ -124,13 +169,18 @@ bool Receiver::OnMergeResponse(const NodeStep& step, NodeId from, const MergeRes
 void Receiver::Check(const NodeStep& step, Pending::iterator at) {
   Storing& storing = at->second;
   const auto has_quorum = [&](uint16_t slot) {
-    return context_->HasQuorum(slot, [&](NodeId node) { return Contains(storing.stored, node); });
+    return context_->HasQuorum(slot, [&](NodeId node) {
+      const auto stands_in = [&](const StandIn& one) {
+        return one.has_stored && one.hint_for == node && std::ranges::count(one.slots, slot) > 0;
+      };
+      return Contains(storing.stored, node) || std::ranges::any_of(storing.stand_ins, stands_in);
+    });
   };
   if (!storing.is_answered && std::ranges::all_of(storing.slots, has_quorum)) {
     storing.is_answered = true;
     step.Respond(storing.from, SiteStored{storing.request}, storing.after);
   }
-  if (storing.stored.size() > storing.awaited) pending_.erase(at);
+  if (storing.is_answered && storing.stored.size() > storing.awaited) pending_.erase(at);
 }
 
 void Receiver::Expire(int64_t mono_us) {

@@ -1,7 +1,9 @@
 // Receiver takes the writes of other sites. It stores a message in this node's copies, passes it to
 // the other replicas of its own site, and answers when W of them have each write. It answers
-// nothing else: the sender repeats the message. It keeps no hints.
+// nothing else: the sender repeats the message. Fallbacks get hints only where W needs them.
 #pragma once
+
+#include <absl/functional/function_ref.h>
 
 #include <cstdint>
 #include <map>
@@ -11,6 +13,7 @@
 
 #include "base/compression.h"
 #include "cluster/context/node_context.h"
+#include "cluster/messages/written.h"
 #include "cluster/requests/replica_service.h"
 
 namespace cartwheel::sites {
@@ -27,6 +30,13 @@ class Receiver {
   void Expire(int64_t mono_us);
 
  private:
+  // A fallback that keeps the writes of these partitions for a replica.
+  struct StandIn {
+    NodeId node = 0;
+    NodeId hint_for = 0;
+    std::vector<uint16_t> slots = {};
+    bool has_stored = false;
+  };
   struct Storing {
     NodeId from = 0;
     uint64_t request = 0;
@@ -34,7 +44,8 @@ class Receiver {
     int64_t until_us = 0;
     std::vector<uint16_t> slots = {};  // one of each partition
     NodeList stored = {};
-    size_t awaited = 0;
+    std::vector<StandIn> stand_ins = {};  // their requests follow that of the replicas
+    size_t awaited = 0;                   // replicas
     bool is_answered = false;
   };
   using Pending = std::map<uint64_t, Storing>;
@@ -42,7 +53,10 @@ class Receiver {
   // Returns the number of peers.
   size_t PassOn(const NodeStep& step, const WritesRequest& request,
                 const std::vector<uint16_t>& slots, bool has_offers);
-  Rope WritesFor(const NodeStep& step, NodeId peer, std::string_view writes);
+  std::vector<StandIn> FindStandIns(const std::vector<uint16_t>& slots) const;
+  Rope WritesFor(const NodeStep& step, std::string_view writes,
+                 absl::FunctionRef<bool(uint16_t slot)> wants);
+  uint16_t FirstSlotBeside(const Written& write) const;
   void Check(const NodeStep& step, Pending::iterator at);
 
   NodeContext* context_;

@@ -182,8 +182,26 @@ void Sites::On(const NodeStep& step, NodeId from, const SiteStored& m) {
   held_.Release(step);
 }
 
+void Sites::SayIfFull(const NodeStep& step, NodeId to, uint64_t request) const {
+  if (context_->replica.Refuses(true)) step.Respond(to, SiteFull{request});
+}
+
+void Sites::On(const NodeStep& step, NodeId from, const SiteFull& /*m*/) {
+  Link* const link = LinkOf(from);
+  if (link == nullptr || !link->site.NoteFull(from, step.now.mono_us)) return;
+  link->queue.OnPeerLost(from);
+  link->comparer.OnPeerLost(from);
+  if (step.now.mono_us < link->next_full_warning_us) return;
+  link->next_full_warning_us = step.now.mono_us + kWarningUs;
+  step.effects->log.push_back(
+      {LogLevel::kWarning,
+       fmt::format("node {} of site {} is full: that site gets writes only while W nodes have room",
+                   FormatNodeId(from), link->site.name())});
+}
+
 // A new site completes no comparison before it has its copies of the strict databases.
 void Sites::On(const NodeStep& step, NodeId from, const SiteQuestion& m) {
+  SayIfFull(step, from, m.request);
   if (joins_ && !uses_.strict->HaveFetched()) return step.Respond(from, SiteAnswer{m.request});
   answerer_.OnQuestion(step, from, m);
 }
@@ -231,6 +249,7 @@ void Sites::Look(const NodeStep& step) {
   caller_.Tick(step);
   MoveWaitingClients(step);
   for (auto& [number, link] : links_) {
+    link.site.ForgetFull(now_us);
     fences_.Watch(step, link.site);
     LogChanges(step, &link);
   }

@@ -62,8 +62,10 @@ class Sites final : public OtherSites {
     return receiver_.OnMergeResponse(step, from, response);
   }
   void On(const NodeStep& step, NodeId from, const SiteWrites& m) {
+    SayIfFull(step, from, m.request);
     receiver_.OnWrites(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const SiteFull& m);
   void On(const NodeStep& step, NodeId from, const SiteStored& m);
   void On(const NodeStep& step, NodeId from, const SiteQuestion& m);
   void On(const NodeStep& step, NodeId from, const SiteAnswer& m);
@@ -106,6 +108,7 @@ class Sites final : public OtherSites {
   }
 
   Link* LinkOf(NodeId member);
+  void SayIfFull(const NodeStep& step, NodeId to, uint64_t request) const;
   bool Refuses(const NodeStep& step, const ClientOp& op) const;
   void Look(const NodeStep& step);
   void LogChanges(const NodeStep& step, Link* link) const;

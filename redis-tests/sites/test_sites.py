@@ -3,10 +3,13 @@
 
 import os
 import shutil
+import tempfile
 import unittest
 
+from certificates import Authority
 from chaos import ProxiedCluster
 from cluster import Cluster, ReplyError, pairs, wait_until
+from ctl import run_ctl
 
 
 def sites_of(connection):
@@ -68,6 +71,16 @@ class InMemory(WithTwoSites):
             port = client.call("SENTINEL", "get-master-addr-by-name", "mymaster")[1]
             self.assertIn(int(port), [node.port for node in nodes])
 
+    def test_a_full_node_holds_up_no_writes(self):
+        self.a.call("DYN.QUORUM", "SITES", 2)
+        self.a.call("SET", "large", os.urandom(2 << 20))
+        for node in self.ring.nodes[3:]:
+            with node.connect() as full:
+                full.call("CONFIG", "SET", "maxmemory", "1mb")
+                wait_until(lambda: self.a.ask("SET", "k", node.port) == "OK", "two sites store")
+                full.call("CONFIG", "SET", "maxmemory", 0)
+        self.ring.nodes[1].await_log("of site b is full")
+
 
 class TwoSites(WithTwoSites):
 
@@ -96,6 +109,8 @@ class TwoSites(WithTwoSites):
         self.shows(1, "XLEN", "stream")
         self.shows(7, "EVALSHA", sha, 0)
         self.shows(4, "DBSIZE")
+        backup = os.path.join(self.ring.directory, "b.rdb")
+        run_ctl("-p", self.ring.nodes[4].port, "backup", backup)
 
         with self.ring.nodes[5].connect() as waiter, self.ring.nodes[3].connect() as listener:
             listener.call("SUBSCRIBE", "news")
@@ -108,6 +123,9 @@ class TwoSites(WithTwoSites):
         self.assertIn(b"app", self.b.call("ACL", "USERS"))
         self.b.call("FLUSHALL")
         self.shows(0, "DBSIZE")
+        run_ctl("-p", self.ring.nodes[1].port, "restore", backup)
+        self.shows(40_000, "SCARD", "set")
+        self.shows(large, "GET", "large")
 
         own = {node.port for node in self.ring.nodes[3:]}
         slots = self.b.call("CLUSTER", "SLOTS")
@@ -152,6 +170,9 @@ class TwoSites(WithTwoSites):
         self.assertIsNone(self.b.call("SET", "lock", "b", "NX"))
         commands = [("INCR", "n")] * 50 + [("GET", "n"), ("DEL", "n"), ("SET", "n", 1)]
         self.assertEqual(self.b.pipeline(commands), [*range(1, 51), b"50", 1, "OK"])
+        large = os.urandom(5 << 20)
+        self.assertEqual(self.b.pipeline([("SET", "large", large), ("SET", "small", "v"),
+                                          ("GET", "large")]), ["OK", "OK", large])
         self.b.call("WATCH", "n")
         self.a.call("INCR", "n")
         self.assertIsNone(self.b.pipeline([("MULTI",), ("SET", "n", 0), ("EXEC",)])[-1])
@@ -216,6 +237,41 @@ class TwoSites(WithTwoSites):
         self.assertEqual(self.b.call("GET", "k"), b"v")
         self.a.call("FLUSHDB")
         self.assertEqual(self.b.read()[1][0], b"invalidate")
+
+
+class WithoutAProxy(unittest.TestCase):
+    SITES = {"site": list("aaabbb"), "bootstrap": ["yes"] + ["no"] * 5, "gossip_interval": 200}
+
+    def test_sites_talk_with_certificates(self):
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        with (Cluster(6, tls=authority.client(), tls_cluster="yes", cluster_secret="",
+                      **authority.options(), **self.SITES) as ring,
+              ring.nodes[0].connect() as a, ring.nodes[3].connect() as b):
+            a.call("SET", "k", "v")
+            wait_until(lambda: b.ask("GET", "k") == b"v", "the write arrives")
+
+    def test_a_node_is_replaced_while_the_other_site_is_away(self):
+        with Cluster(6, **self.SITES) as ring, ring.nodes[0].connect() as a:
+            a.call("MSET", "{k}count", 5, "{k}doomed", "v")
+            away = ring.nodes[3:]
+            with away[0].connect() as b:
+                wait_until(lambda: b.ask("GET", "{k}doomed") == b"v", "the write arrives")
+            wait_until(lambda: sites_of(a)["b"]["state"] == b"normal", "the site votes")
+            for node in away:
+                node.kill()
+            wait_until(lambda: a.ask("DYN.SITES", "AWAY", "b", "FORCE") == "OK", "a long silence")
+            a.call("DEL", "{k}doomed")
+            a.call("INCR", "{k}count")
+            lost = ring.nodes.pop(1)
+            lost_id = lost.id()
+            lost.kill()
+            wait_until(ring.add(site="a", replace=lost_id).serves, "the replacement serves")
+            for node in away:
+                node.start()
+            ring.wait_ready()
+            with away[0].connect() as b:
+                wait_until(lambda: b.call("MGET", "{k}count", "{k}doomed") == [b"6", None])
+                wait_until(lambda: sites_of(a)["b"]["state"] == b"normal", "the site votes")
 
 
 class Names(unittest.TestCase):

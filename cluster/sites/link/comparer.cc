@@ -68,9 +68,21 @@ bool Comparer::MayBegin(int64_t mono_us) {
   return mono_us >= due_us_ + (has_backlog && demanded_.empty() ? kPassUs : 0);
 }
 
+// A full disk lacks its site's latest writes, so it leads only if all are full.
+bool Comparer::Leads(uint16_t slot) const {
+  const FullDisks& disks = context_->full_disks;
+  for (const NodeId node : context_->ring->Replicas(slot)) {
+    const bool is_self = node == context_->self();
+    if (context_->liveness.IsAlive(node) && !(is_self ? disks.IsOwnFull() : disks.IsFull(node))) {
+      return is_self;
+    }
+  }
+  return context_->IsFirstLiveReplica(slot);
+}
+
 bool Comparer::Covers(uint32_t partition) const {
   const uint16_t slot = context_->ring->FirstSlot(partition);
-  if (demanded_.empty()) return context_->IsFirstLiveReplica(slot) && !context_->IsBehind(slot);
+  if (demanded_.empty()) return Leads(slot) && !context_->IsBehind(slot);
   return demanded_.contains(partition) && context_->ring->HasFetched(slot, context_->self());
 }
 
@@ -119,7 +131,7 @@ void Comparer::End(const NodeStep& step, const Pass& pass, bool is_stored) {
     if (!descent.IsDone()) continue;
     for (const uint32_t partition : descent.partitions()) {
       // Another replica may lack what the home has just written.
-      if (!context_->IsFirstLiveReplica(context_->ring->FirstSlot(partition))) continue;
+      if (!Leads(context_->ring->FirstSlot(partition))) continue;
       char& bits = complete[partition / 8];
       bits = static_cast<char>(static_cast<uint8_t>(bits) | 1U << (partition % 8));
     }

@@ -1,6 +1,6 @@
 // Comparer decides when this node compares with one other site, and which partitions. A *pass*
-// covers those whose first live replica it is. It is complete when the site has stored all that its
-// descents have queued. The node then tells the members of both sites of the new marks.
+// covers those whose first live replica with room it is. It is complete when the site has stored
+// all that its descents have queued. The node then tells both sites' members of the new marks.
 #pragma once
 
 #include <cstdint>
@@ -50,6 +50,7 @@ class Comparer {
   };
 
   bool MayBegin(int64_t mono_us);
+  bool Leads(uint16_t slot) const;
   bool Covers(uint32_t partition) const;
   void Begin(const NodeStep& step);
   void GoOn(const NodeStep& step, Pass* pass);

@@ -28,19 +28,24 @@ size_t FarSite::DownOf(uint16_t slot) const {
       ring_->Replicas(slot), [this](NodeId node) { return !context_->liveness.IsAlive(node); }));
 }
 
-NodeId FarSite::FirstLive(uint16_t slot) const {
-  for (const NodeId node : ring_->Replicas(slot)) {
-    if (context_->liveness.IsAlive(node)) return node;
+NodeId FarSite::FirstOf(std::span<const NodeId> nodes, uint16_t slot) const {
+  const auto replicas = ring_->Replicas(slot);
+  NodeId full = 0;
+  for (const NodeId node : nodes) {
+    if (!Contains(replicas, node) || !context_->liveness.IsAlive(node)) continue;
+    if (!full_until_us_.contains(node)) return node;
+    if (full == 0) full = node;
   }
-  return 0;
+  return full;
 }
 
-NodeId FarSite::Receiver(uint16_t slot) const {
-  const auto replicas = ring_->Replicas(slot);
-  for (const NodeId node : members_) {
-    if (Contains(replicas, node) && context_->liveness.IsAlive(node)) return node;
-  }
-  return 0;
+bool FarSite::NoteFull(NodeId node, int64_t mono_us) {
+  constexpr int64_t kFullUs = 10'000'000;
+  return full_until_us_.insert_or_assign(node, mono_us + kFullUs).second;
+}
+
+void FarSite::ForgetFull(int64_t mono_us) {
+  std::erase_if(full_until_us_, [mono_us](const auto& entry) { return entry.second < mono_us; });
 }
 
 uint64_t FarSite::Shape() const {
@@ -49,6 +54,7 @@ uint64_t FarSite::Shape() const {
   for (const NodeId node : members_) {
     shape = shape * kOdd + (context_->liveness.IsAlive(node) ? node : 0);
   }
+  for (const auto& [node, until_us] : full_until_us_) shape = shape * kOdd + node;
   return shape;
 }
 

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -26,20 +28,27 @@ class FarSite {
   bool IsSilent() const;
   // How many of the slot's replicas are down.
   size_t DownOf(uint16_t slot) const;
-  // These return 0 if no replica lives. A sender prefers the same replica for all slots, so that
-  // its writes share messages.
-  NodeId FirstLive(uint16_t slot) const;
-  NodeId Receiver(uint16_t slot) const;
+  // These return 0 if no replica lives, and a full one only if all are full. A sender prefers the
+  // same replica for all slots, so that its writes share messages.
+  NodeId FirstLive(uint16_t slot) const { return FirstOf(ring_->Replicas(slot), slot); }
+  NodeId Receiver(uint16_t slot) const { return FirstOf(members_, slot); }
   // Changes whenever Receiver may.
   uint64_t Shape() const;
 
+  // The node counts as full for ten seconds. Returns whether that is news.
+  bool NoteFull(NodeId node, int64_t mono_us);
+  void ForgetFull(int64_t mono_us);
+
  private:
+  NodeId FirstOf(std::span<const NodeId> nodes, uint16_t slot) const;
+
   const NodeContext* context_;
   uint8_t number_ = 0;
   std::string name_;
   SiteStatus status_ = SiteStatus::kJoining;
   bool takes_writes_ = false;
   std::vector<NodeId> members_;  // in the order of this node's preference
+  std::map<NodeId, int64_t> full_until_us_;
   const Ring* ring_ = nullptr;
 };
 

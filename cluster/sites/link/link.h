@@ -29,6 +29,7 @@ struct Link {
   bool was_silent = false;    // at the last look
   uint64_t logged_drops = 0;  // Queue::dropped_bytes at the last warning
   int64_t next_warning_us = 0;
+  int64_t next_full_warning_us = 0;
 };
 
 using Links = std::map<uint8_t, Link>;  // by the site's number

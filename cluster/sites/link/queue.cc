@@ -16,8 +16,7 @@ namespace {
 constexpr int64_t kGatherUs = 10'000;
 constexpr int64_t kLookUs = 100'000;
 constexpr int64_t kLongestParcelUs = 1'000'000;
-constexpr size_t kParcelBytes = 64 << 10;
-constexpr size_t kWindowBytes = 2 << 20;
+constexpr size_t kMostWindowBytes = 2 << 20;
 constexpr int kMostSends = 4;
 
 // Leaves out each cell that a later one of its key replaces. So a hot counter costs one write.
@@ -148,12 +147,14 @@ void Queue::DropOldest() {
   parcels.pop_front();
 }
 
-// The receiver would refuse these.
+// The receiver refuses old writes, and a slow link makes them older still.
+bool Queue::IsOld(const Parcel& parcel, int64_t mono_us) const {
+  return parcel.first_us < mono_us - context_->timeouts.OldestDataUs() / 2;
+}
+
 void Queue::DropOld(int64_t mono_us) {
-  const int64_t oldest_us = mono_us - context_->timeouts.OldestDataUs();
   for (auto& [node, line] : lines_) {
-    for (; !line.unsent.empty() && line.unsent.front().first_us < oldest_us;
-         line.unsent.pop_front()) {
+    for (; !line.unsent.empty() && IsOld(line.unsent.front(), mono_us); line.unsent.pop_front()) {
       NoteDropped(line.unsent.front());
     }
   }
@@ -171,12 +172,17 @@ void Queue::Tick(const NodeStep& step) {
   }
 }
 
+int64_t Queue::TookUs(const Parcel& parcel, int64_t mono_us) const {
+  return std::min(mono_us - parcel.first_sent_us, context_->options.node_timeout_ms * 1000);
+}
+
 // If a later parcel has its answer, the first one is lost. Otherwise the link may just be slow.
 int64_t Queue::RepeatUs(const Line& line) const {
   const Parcel& first = line.sent.front();
-  const int64_t patience_us = (2 * context_->timeouts.ReplicaUs() << (first.sends - 1)) +
-                              4 * TransferUs(first.writes.size() + first.offered_bytes);
   const bool is_overtaken = line.answered_sent_us > first.sent_us;
+  const int64_t patience_us = 2 * std::max(context_->timeouts.ReplicaUs() << (first.sends - 1),
+                                           is_overtaken ? 0 : line.took_us) +
+                              4 * TransferUs(first.writes.size() + first.offered_bytes);
   return (is_overtaken ? first.sent_us : std::max(first.sent_us, line.answered_us)) + patience_us;
 }
 
@@ -186,7 +192,7 @@ bool Queue::HasRoom(const Line& line, int64_t mono_us) const {
   const int64_t sent_us = line.sent.front().sent_us;
   const bool is_slow =
       line.answered_sent_us <= sent_us && mono_us > sent_us + context_->timeouts.ReplicaUs();
-  return line.sent_bytes < kWindowBytes && !is_slow;
+  return line.sent_bytes < line.window_bytes && !is_slow;
 }
 
 void Queue::Pump(const NodeStep& step, NodeId to, Line* line) {
@@ -195,7 +201,12 @@ void Queue::Pump(const NodeStep& step, NodeId to, Line* line) {
     Parcel parcel = std::move(line->sent.front());
     line->sent.pop_front();
     line->sent_bytes -= parcel.writes.size();
-    parcel.sends == kMostSends ? NoteDropped(parcel) : Transmit(step, to, line, std::move(parcel));
+    line->window_bytes = kParcelBytes;
+    line->took_us = std::max(line->took_us, TookUs(parcel, now_us));
+    // A pull renews the age of an offer.
+    const bool is_vain =
+        parcel.sends == kMostSends || (parcel.offered_bytes == 0 && IsOld(parcel, now_us));
+    is_vain ? NoteDropped(parcel) : Transmit(step, to, line, std::move(parcel));
   }
   for (; !line->unsent.empty() && HasRoom(*line, now_us); line->unsent.pop_front()) {
     Parcel& parcel = line->unsent.front();
@@ -214,6 +225,7 @@ void Queue::Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel)
       parcel.writes.is_flat() && parcel.writes.size() <= SiteWrites::kMostExpandedBytes;
   if (parcel.sends++ == 0) {
     parcel.request = ++last_request_;
+    parcel.first_sent_us = step.now.mono_us;
     bytes_ -= parcel.writes.size();
     if (compresses) DropReplaced(parcel.writes.tail());
     bytes_ += parcel.writes.size();
@@ -239,8 +251,17 @@ void Queue::OnStored(const NodeStep& step, NodeId from, const SiteStored& stored
   if (parcel == line.sent.end()) return;
   line.answered_us = step.now.mono_us;
   line.answered_sent_us = std::max(line.answered_sent_us, parcel->sent_us);
-  line.sent_bytes -= parcel->writes.size();
-  bytes_ -= parcel->writes.size();
+  line.took_us = TookUs(*parcel, step.now.mono_us);
+  const size_t bytes = parcel->writes.size();
+  // The window is what the link carries in about replica-timeout. It grows only while it
+  // holds parcels back.
+  if (step.now.mono_us - parcel->first_sent_us > context_->timeouts.ReplicaUs()) {
+    line.window_bytes -= std::min(bytes, line.window_bytes - kParcelBytes);
+  } else if (line.sent_bytes >= line.window_bytes) {
+    line.window_bytes = std::min(line.window_bytes + bytes, kMostWindowBytes);
+  }
+  line.sent_bytes -= bytes;
+  bytes_ -= bytes;
   line.sent.erase(parcel);
   Pump(step, from, &line);
 }

@@ -1,6 +1,6 @@
 // Queue: the writes that wait in this node's memory for one other site. It has a *line* for each
 // receiver there. A line's writes leave in their order, in compressed messages, and stay until the
-// receiver has answered. If a receiver is down, its writes go to another replica.
+// receiver has answered. If a receiver is down or full, its writes go to another replica.
 //
 // The queue drops what is too old or too much. A comparison makes up for that
 // (cluster/sites/link/comparer.h).
@@ -43,6 +43,8 @@ class Queue {
   uint64_t dropped_bytes() const { return dropped_bytes_; }
 
  private:
+  static constexpr size_t kParcelBytes = 64 << 10;
+
   // The writes of one message.
   struct Parcel {
     Rope writes = {};
@@ -52,6 +54,7 @@ class Queue {
     bool takes_more = true;
     size_t offered_bytes = 0;  // of the collections that its receiver must pull
     uint64_t request = 0;
+    int64_t first_sent_us = 0;
     int64_t sent_us = 0;
     int sends = 0;
   };
@@ -59,7 +62,9 @@ class Queue {
     std::deque<Parcel> sent;  // by the time of sending
     std::deque<Parcel> unsent;
     size_t sent_bytes = 0;
+    size_t window_bytes = kParcelBytes;  // the bound of sent_bytes
     int64_t answered_us = 0;
+    int64_t took_us = 0;           // how long a parcel takes at present
     int64_t answered_sent_us = 0;  // when the latest answered parcel had left
     uint64_t addition = 0;         // the last one that had a write for this line
   };
@@ -67,10 +72,12 @@ class Queue {
   void Route(const Rope& writes, uint16_t first_slot, int64_t first_us, int64_t last_us);
   Parcel& ParcelFor(Line* line, int64_t first_us, int64_t last_us);
   void FollowSite();
+  bool IsOld(const Parcel& parcel, int64_t mono_us) const;
   void DropOld(int64_t mono_us);
   void DropOldest();
   void NoteDropped(const Parcel& parcel);
   void Pump(const NodeStep& step, NodeId to, Line* line);
+  int64_t TookUs(const Parcel& parcel, int64_t mono_us) const;
   int64_t RepeatUs(const Line& line) const;
   bool HasRoom(const Line& line, int64_t mono_us) const;
   void Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel);

@@ -144,6 +144,7 @@ class Forger {
   void Fill(HomeAnswer* m);
   void Fill(HomeRenewal* m);
   void Fill(DrainReport* m);
+  void Fill(SiteFull* m);
 
   void Fill(Digest* m);
   void Fill(StatePush* m);

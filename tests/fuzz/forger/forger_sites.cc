@@ -63,4 +63,6 @@ void Forger::Fill(HomeAnswer* m) {
 void Forger::Fill(HomeRenewal* m) { *m = {Epoch(), Bytes()}; }
 void Forger::Fill(DrainReport* m) { *m = {Epoch(), Small(DrainReport::Stage::kDrained)}; }
 
+void Forger::Fill(SiteFull* m) { *m = {Request()}; }
+
 }  // namespace cartwheel

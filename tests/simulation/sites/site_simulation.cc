@@ -103,7 +103,8 @@ FaultSet SiteRun::DrawFaults() {
   for (const FaultKind kind :
        {FaultKind::kDelay, FaultKind::kLoss, FaultKind::kDuplicate, FaultKind::kReorder,
         FaultKind::kOneWayCut, FaultKind::kTwoWayCut, FaultKind::kClog, FaultKind::kHalfOpen,
-        FaultKind::kPause, FaultKind::kCrash, FaultKind::kRestart, FaultKind::kCommitCrash}) {
+        FaultKind::kPause, FaultKind::kCrash, FaultKind::kRestart, FaultKind::kCommitCrash,
+        FaultKind::kDiskFull}) {
     if (!is_calm_ && random_.Chance(1, 3)) faults.Add(kind);
   }
   return faults;

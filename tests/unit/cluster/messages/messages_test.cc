@@ -111,6 +111,7 @@ std::vector<DataMessage> Samples() {
       HomeAnswer{4, HomeAnswer::Status::kMoved, 5, "result"},
       HomeRenewal{5, "calls"},
       DrainReport{5, DrainReport::Stage::kDrained},
+      SiteFull{4},
       SameResponse{4, 5, std::string_view("\0\1", 2)},
       MissesRequest{4, {5, 6}, 7, "notes"},
       MissesResponse{{5, 6}, 7, "notes", 8, "lapses", "keys", 9},
