@@ -46,7 +46,7 @@ SITE_MUTANTS = [
     mutant("a database opens without its old home site", "cluster/ring/sites.cc",
            "(state.IsStrict(db) || Site", "(true || Site",
            "ADatabaseStaysClosed*"),
-    mutant("the last site goes on leaving", "cluster/ring/state_changes.cc",
+    mutant("the last site goes on leaving", "cluster/ring/sites.cc",
            "if (site.status == SiteStatus::kLeaving) site.status = SiteStatus::kNormal;",
            "(void)site;", "ALeavingSiteStays*"),
     mutant("a strict write does not wait for its sites", "cluster/strict/home/feed.cc",

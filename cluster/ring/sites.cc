@@ -71,6 +71,15 @@ Result<void> IsNoHomeSite(const ClusterState& state, const Site& site) {
   return {};
 }
 
+void EndEmptySites(ClusterState* state) {
+  std::erase_if(state->sites,
+                [state](const Site& site) { return MembersOfSite(*state, site.number).empty(); });
+  if (std::ranges::count(state->sites, SiteStatus::kNormal, &Site::status) > 0) return;
+  for (Site& site : state->sites) {
+    if (site.status == SiteStatus::kLeaving) site.status = SiteStatus::kNormal;
+  }
+}
+
 bool PlaceAlike(const ClusterState& a, const ClusterState& b) {
   const auto are_alike = [](const auto& one, const auto& other) {
     return one.serving == other.serving && one.target == other.target && one.phase == other.phase;

@@ -31,6 +31,8 @@ uint8_t VotingSiteOf(const ClusterState& state, uint32_t db);
 bool IsDraining(const ClusterState& state, uint32_t db);
 // A database's home site cannot be removed.
 Result<void> IsNoHomeSite(const ClusterState& state, const Site& site);
+// Drops the sites without members. A leaving site stays if no other is left to take its data.
+void EndEmptySites(ClusterState* state);
 // Whether all sites have the same placements and phases in both states.
 bool PlaceAlike(const ClusterState& a, const ClusterState& b);
 

@@ -62,18 +62,11 @@ void ReplanOneSite(ClusterState* state) {
   state->phase = MotionPhase::kFetch;
 }
 
-// Plans the targets after a change of members, zones, weights or N. A site without members ends.
+// Plans the targets after a change of members, zones, weights or N.
 void Replan(ClusterState* state) {
   state->placement_version += 1;
   if (state->sites.empty()) return ReplanOneSite(state);
-  std::erase_if(state->sites,
-                [state](const Site& site) { return MembersOfSite(*state, site.number).empty(); });
-  // A leaving site stays if no other is left to take its data.
-  if (std::ranges::count(state->sites, SiteStatus::kNormal, &Site::status) == 0) {
-    for (Site& site : state->sites) {
-      if (site.status == SiteStatus::kLeaving) site.status = SiteStatus::kNormal;
-    }
-  }
+  EndEmptySites(state);
   for (size_t i = 0; i < state->sites.size(); ++i) {
     ClusterState view = ViewOfSite(*state, state->sites[i]);
     const Placement& planned = view.in_motion() ? view.target : view.serving;

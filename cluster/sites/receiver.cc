@@ -86,18 +86,16 @@ uint16_t Receiver::FirstSlotBeside(const Written& write) const {
 
 // One partition without W copies would hold up all others of the sender's line.
 std::vector<Receiver::StandIn> Receiver::FindStandIns(const std::vector<uint16_t>& slots) const {
-  const auto can_store = [this](NodeId node) {
-    return context_->liveness.IsAlive(node) && !context_->full_disks.IsFull(node);
-  };
+  const auto lives = [this](NodeId node) { return context_->liveness.IsAlive(node); };
   std::vector<StandIn> stand_ins;
   for (const uint16_t slot : slots) {
-    if (context_->HasQuorum(slot, can_store)) continue;
+    if (context_->HasQuorum(slot, lives)) continue;
     const auto list = context_->ring->PreferenceList(slot);
     auto next = list.begin();
     for (const NodeId replica : context_->HoldersOf(slot)) {
-      if (can_store(replica)) continue;
+      if (lives(replica)) continue;
       next = std::find_if(next, list.end(), [&](NodeId node) {
-        return node != context_->self() && !context_->Holds(slot, node) && can_store(node);
+        return node != context_->self() && !context_->Holds(slot, node) && lives(node);
       });
       if (next == list.end()) break;
       const NodeId fallback = *next++;

@@ -78,6 +78,16 @@ void Caller::SendUnsent(const NodeStep& step, uint32_t db) {
   }
 }
 
+// They must not overtake a call that has come back.
+void Caller::HoldUnsent(const NodeStep& step, uint32_t db) {
+  while (HasCalls(db) && !gateways_.at(db).unsent.empty()) {
+    const int64_t order = gateways_.at(db).unsent.front();
+    Call call = Close(calls_.find(order));
+    call.since_us = step.now.mono_us;
+    paused_[db].held.emplace(order, std::move(call));
+  }
+}
+
 Caller::Call Caller::Close(Calls::iterator at) {
   const int64_t order = at->first;
   Call call = std::move(calls_.extract(at).mapped());
@@ -103,12 +113,14 @@ void Caller::OnAnswer(const NodeStep& step, const HomeAnswer& answer) {
     if (std::exchange(call.stage, CallStage::kBlocked) == CallStage::kSent) {
       --gateways_.at(call.db).sent;
     }
+    call.renew_us = std::min(call.renew_us, step.now.mono_us + context_->timeouts.ReplicaUs());
     step.effects->blocked.push_back(call.op.id);
     return SendUnsent(step, call.db);
   }
   const int64_t order = found->first;
   Call call = Close(found);
-  SendUnsent(step, call.db);
+  answer.status == HomeAnswer::Status::kMoved ? HoldUnsent(step, call.db)
+                                              : SendUnsent(step, call.db);
   if (answer.status == HomeAnswer::Status::kUnknown) {
     Fail(step, call, true);
   } else if (answer.status == HomeAnswer::Status::kDone) {

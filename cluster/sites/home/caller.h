@@ -63,6 +63,7 @@ class Caller {
 
   void Send(const NodeStep& step, Call call);
   void SendUnsent(const NodeStep& step, uint32_t db);
+  void HoldUnsent(const NodeStep& step, uint32_t db);
   Call Close(Calls::iterator at);
   void Fail(const NodeStep& step, const Call& call, bool may_have_run);
   void Renew(const NodeStep& step);

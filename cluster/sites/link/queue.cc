@@ -117,6 +117,9 @@ void Queue::FollowSite() {
   for (auto& [node, line] : std::exchange(lines_, {})) {
     std::ranges::move(line.sent, std::back_inserter(parcels));
     std::ranges::move(line.unsent, std::back_inserter(parcels));
+    if (!Contains(site_->members(), node)) continue;
+    lines_[node].window_bytes = line.window_bytes;
+    lines_[node].trip_us = line.trip_us;
   }
   std::ranges::stable_sort(parcels, {}, &Parcel::first_us);
   bytes_ = 0;
@@ -243,6 +246,20 @@ void Queue::Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel)
   line->sent.push_back(std::move(parcel));
 }
 
+// The window follows what the link carries in a round trip and replica-timeout. It grows only while
+// it holds parcels back, and fastest while they meet no delay.
+void Queue::FitWindow(NodeId peer, int64_t took_us, size_t bytes, Line* line) const {
+  const int64_t trip_us = context_->liveness.UsualUs(peer);
+  if (trip_us != 0 && (line->trip_us == 0 || trip_us < line->trip_us)) line->trip_us = trip_us;
+  const int64_t delay_us = took_us - line->trip_us;
+  if (delay_us > context_->timeouts.ReplicaUs()) {
+    line->window_bytes -= std::min(bytes, line->window_bytes - kParcelBytes);
+  } else if (line->sent_bytes >= line->window_bytes) {
+    const size_t more = delay_us < context_->timeouts.ReplicaUs() / 4 ? 3 * bytes : bytes;
+    line->window_bytes = std::min(line->window_bytes + more, kMostWindowBytes);
+  }
+}
+
 void Queue::OnStored(const NodeStep& step, NodeId from, const SiteStored& stored) {
   const auto found = lines_.find(from);
   if (found == lines_.end()) return;
@@ -253,13 +270,7 @@ void Queue::OnStored(const NodeStep& step, NodeId from, const SiteStored& stored
   line.answered_sent_us = std::max(line.answered_sent_us, parcel->sent_us);
   line.took_us = TookUs(*parcel, step.now.mono_us);
   const size_t bytes = parcel->writes.size();
-  // The window is what the link carries in about replica-timeout. It grows only while it
-  // holds parcels back.
-  if (step.now.mono_us - parcel->first_sent_us > context_->timeouts.ReplicaUs()) {
-    line.window_bytes -= std::min(bytes, line.window_bytes - kParcelBytes);
-  } else if (line.sent_bytes >= line.window_bytes) {
-    line.window_bytes = std::min(line.window_bytes + bytes, kMostWindowBytes);
-  }
+  FitWindow(from, step.now.mono_us - parcel->first_sent_us, bytes, &line);
   line.sent_bytes -= bytes;
   bytes_ -= bytes;
   line.sent.erase(parcel);

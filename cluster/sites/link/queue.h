@@ -63,6 +63,7 @@ class Queue {
     std::deque<Parcel> unsent;
     size_t sent_bytes = 0;
     size_t window_bytes = kParcelBytes;  // the bound of sent_bytes
+    int64_t trip_us = 0;                 // the shortest of its pings; 0: unknown
     int64_t answered_us = 0;
     int64_t took_us = 0;           // how long a parcel takes at present
     int64_t answered_sent_us = 0;  // when the latest answered parcel had left
@@ -80,6 +81,7 @@ class Queue {
   int64_t TookUs(const Parcel& parcel, int64_t mono_us) const;
   int64_t RepeatUs(const Line& line) const;
   bool HasRoom(const Line& line, int64_t mono_us) const;
+  void FitWindow(NodeId peer, int64_t took_us, size_t bytes, Line* line) const;
   void Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel);
 
   NodeContext* context_;

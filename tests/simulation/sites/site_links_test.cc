@@ -108,6 +108,17 @@ TEST_F(SiteLinks, ALinkThatIsSlowerThanTheWritesCarriesEachOnceAndInTime) {
   Rest();
 }
 
+TEST_F(SiteLinks, TheWindowGrowsOnALongLink) {
+  for (int near = kA; near < kB; ++near) {
+    for (int far = kB; far < kB + 3; ++far) world_.network().SetDistance(near, far, 150 * kMs);
+  }
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_TRUE(ring_.Set(kA, std::to_string(i), std::string(10'000, 'v')));
+  }
+  ring_.Run(1200);
+  EXPECT_EQ(ReportOfB().waiting_bytes, 0U);
+}
+
 TEST_F(SiteLinks, ALargeCallKeepsItsPlace) {
   ASSERT_EQ(Home(kA, "a"), "done");
   ring_.Run(500);
