@@ -78,9 +78,10 @@ LOADS = [
          lambda i: ("EVALSHA", SCRIPT_SHA, 1, key("scripted", i)), lambda i: i // KEYS + 1),
     unpipelined("SET-unpipelined", lambda name: ("SET", name, VALUE), lambda visit: "OK", "lone"),
     unpipelined("INCR-unpipelined", lambda name: ("INCR", name), lambda visit: visit + 1, "tally"),
-    Load("EXPIRE", [("SET", key("session", i), VALUE) for i in range(KEYS)],
-         lambda i: ("EXPIRE", key("session", i), 3600 + i // KEYS), lambda i: 1),
 ]
+# It has its own ring, because keys that expire make the other loads' writes dearer.
+EXPIRE = Load("EXPIRE", [("SET", key("session", i), VALUE) for i in range(KEYS)],
+              lambda i: ("EXPIRE", key("session", i), 3600 + i // KEYS), lambda i: 1)
 
 
 class Shape(NamedTuple):
@@ -91,5 +92,6 @@ class Shape(NamedTuple):
 
 RINGS = {"one": Shape(1, LOADS), "three": Shape(3, LOADS),
          "strict": Shape(3, [load for load in LOADS if load.name in ("GET", "INCR")],
-                         ("--redis-mode", "standalone", "--strict", "0"))}
+                         ("--redis-mode", "standalone", "--strict", "0")),
+         "expiring": Shape(3, [EXPIRE])}
 NAMES = [f"{ring}/{load.name}" for ring, shape in RINGS.items() for load in shape.loads]
