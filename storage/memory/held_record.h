@@ -25,6 +25,7 @@
 
 #include "base/bytes.h"
 #include "storage/collection/open_record.h"
+#include "storage/record.h"
 
 namespace cartwheel {
 
