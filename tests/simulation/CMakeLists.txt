@@ -61,8 +61,11 @@ add_test(NAME simulation_stuck_round
 add_test(NAME simulation_stuck_copy COMMAND cartwheel-sim --upgrade --seed 4000915 --seconds 20)
 # The same while the third replica answers first, and lacks the stuck round's write.
 add_test(NAME simulation_stuck_write COMMAND cartwheel-sim --upgrade --seed 8102752 --seconds 20)
+# A home finds its copy damaged while it merges an older one. Its own answer must not count then.
+add_test(NAME simulation_damage_in_a_round
+         COMMAND cartwheel-sim --upgrade --seed 9102564 --seconds 20)
 list(APPEND simulation_tests simulation_upgrade simulation_refused_program simulation_stuck_round
-     simulation_stuck_copy simulation_stuck_write)
+     simulation_stuck_copy simulation_stuck_write simulation_damage_in_a_round)
 # Random records are on a slow disk, so rounds and messages wait for them.
 add_test(NAME simulation_cold
          COMMAND cartwheel-sim --cold --seed 400000 --seeds ${upgrade_seeds} --seconds 15)

@@ -60,6 +60,12 @@ uint8_t ReadOp::answered() const {
   return replica ? all : with_version;
 }
 
+void ReadOp::SetBehind(NodeId node) {
+  for (Replied& replied : replied_) {
+    if (replied.node == node && !replied.fallback) replied.behind = true;
+  }
+}
+
 bool ReadOp::CountBehind() {
   behind_count_ = true;
   return std::any_of(replied_.begin(), replied_.end(),

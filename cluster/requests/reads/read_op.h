@@ -32,6 +32,8 @@ class ReadOp {
   void Add(const Replied& replied, Object&& object);
   // Adds a node that answered "same". Its hash is that of the merge so far, or of another answer.
   void AddSame(const Replied& replied) { replied_.push_back(replied); }
+  // The replica has lost data since its answer.
+  void SetBehind(NodeId node);
   // No other answers will come, so from now on the nodes that are behind count, too. Returns true
   // if such a node has answered.
   bool CountBehind();

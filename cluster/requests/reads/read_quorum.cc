@@ -307,6 +307,11 @@ bool ReadQuorum::AwaitsPromptReplicas(const NodeStep& step, Operation* op) {
 
 ReadProgress ReadQuorum::Check(const NodeStep& step, Operation* op) {
   if (operations_->IsHeld(*op)) return ReadProgress::kWaits;
+  // A round loads its keys only when it runs. So a loss since this node's own answer counts.
+  if (op->is_round() && (context_->replica.HasSetAside() ||
+                         (context_->catch_up.may_have_lost() && context_->IsBehind(op->slot())))) {
+    op->read.SetBehind(context_->self());
+  }
   const auto settled = [&] {
     size_t count = op->read.replied().size();
     for (const NodeId node : op->failed) count += op->read.HasReplied(node) ? 0 : 1;
