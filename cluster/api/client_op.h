@@ -24,6 +24,9 @@ namespace cartwheel {
 
 // The id of an operation whose answer is not needed.
 inline constexpr uint64_t kNobody = UINT64_MAX;
+// A guest is an operation of another site's client (cluster/sites/home/gateway.h).
+inline constexpr uint64_t kFirstGuest = uint64_t{1} << 63;
+constexpr bool IsGuest(uint64_t client) { return client != kNobody && client >= kFirstGuest; }
 
 // An r or w of 0 means the ring's default. The server refuses values above N.
 

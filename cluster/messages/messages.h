@@ -414,7 +414,7 @@ using DataMessage = std::variant<
     SerialRequest, SerialResponse, FeedRequest, FeedResponse, CallsRequest, CallsResponse,
     PieceRequest, PieceResponse, SwitchRequest, SwitchResponse, SiteWrites, SiteStored,
     SiteQuestion, SiteAnswer, SiteMarks, SitesRequest, SitesResponse, BirthRequest, BirthResponse,
-    HomeCall, HomeAnswer, HomeRenewal, DrainReport, SiteFull>;
+    HomeCall, HomeAnswer, HomeRenewal, DrainReport, SiteFull, StopNotice, StopHeard>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

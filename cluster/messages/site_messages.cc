@@ -60,6 +60,12 @@ bool Layout(auto& frame, Is<DrainReport> auto& m) {
 
 bool Layout(auto& frame, Is<SiteFull> auto& m) { return frame.Number(m.request).End(); }
 
+bool Layout(auto& frame, Is<StopNotice> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).End();
+}
+
+bool Layout(auto& frame, Is<StopHeard> auto& m) { return frame.Number(m.request).End(); }
+
 }  // namespace coding
 
 template struct Codec<SiteWrites>;
@@ -76,5 +82,7 @@ template struct Codec<HomeAnswer>;
 template struct Codec<HomeRenewal>;
 template struct Codec<DrainReport>;
 template struct Codec<SiteFull>;
+template struct Codec<StopNotice>;
+template struct Codec<StopHeard>;
 
 }  // namespace cartwheel

@@ -96,7 +96,7 @@ struct HomeAnswer {
   enum class Status : uint8_t {
     kDone,
     kBlocked,  // it waits for keys, and another answer follows
-    kMoved,    // the database has another home site: nothing was done
+    kMoved,    // the database has another home site or gateway: nothing was done
     kUnknown,  // no such call is under way here
   };
   uint64_t request = 0;
@@ -128,7 +128,19 @@ struct SiteFull {
   uint64_t request = 0;
 };
 
+// "My process is about to end: use my site's other nodes." (cluster/sites/planned_stop.h)
+struct StopNotice {
+  static constexpr uint8_t kType = 184;
+  uint64_t request = 0;
+  uint64_t epoch = 0;
+};
+// "I have no call at you any more."
+struct StopHeard {
+  static constexpr uint8_t kType = 185;
+  uint64_t request = 0;
+};
+
 template <typename Message>
-concept SiteMessage = Message::kType >= SiteWrites::kType&& Message::kType <= SiteFull::kType;
+concept SiteMessage = Message::kType >= SiteWrites::kType&& Message::kType <= StopHeard::kType;
 
 }  // namespace cartwheel

@@ -236,7 +236,7 @@ void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, eff
 
 bool Node::MayEnd() const {
   return !ready() || (parts_->duty.HasLeft() && parts_->coordinator.keeper().HasToldAll() &&
-                      parts_->strict.MayEnd());
+                      parts_->strict.MayEnd() && parts_->sites.MayEnd());
 }
 
 std::string Node::Opening(const Now& now) const {

@@ -239,6 +239,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Ending&) {
   coordinator.waiting_clients().EndAll();
   context.slicer.End();
   strict.OnEnding(step);
+  sites.OnEnding(step);
   duty.Leave(step);
 }
 

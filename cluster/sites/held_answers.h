@@ -35,6 +35,8 @@ class HeldAnswers {
   // Gives the answers that need wait no longer.
   void Release(const NodeStep& step);
   int64_t NextDeadline() const { return next_us_; }
+  // Whether a client of any node waits to hear of this node's writes.
+  bool OwesReports() const { return !spreads_.empty(); }
 
  private:
   struct Held {

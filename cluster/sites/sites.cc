@@ -44,12 +44,12 @@ bool Sites::Take(const NodeStep& step, ClientOp* op) {
     caller_.EndWait(step, *end);
   }
   const std::optional<uint32_t> db = DatabaseOf(*op);
-  if (db && Gateway::IsGuest(op->id) && !gateway_.Hosts(*db)) {
+  if (db && IsGuest(op->id) && !gateway_.Hosts(*db)) {
     held_.Forget(op->id);
     gateway_.SendBack(step, *op);
     return true;
   }
-  if (db && !joins_ && !Gateway::IsGuest(op->id) && caller_.Takes(*db)) {
+  if (db && !joins_ && !IsGuest(op->id) && caller_.Takes(*db)) {
     op->sites = std::max(op->sites, held_.Forget(op->id));
     caller_.Start(step, *db, std::move(*op));
     return true;
@@ -167,6 +167,7 @@ Link* Sites::LinkOf(NodeId member) {
 
 void Sites::OnPeerLost(const NodeStep& step, NodeId peer) {
   if (Link* const link = LinkOf(peer)) {
+    link->site.OnPeerLost(peer);
     link->queue.OnPeerLost(peer);
     link->comparer.OnPeerLost(peer);
   }
@@ -218,6 +219,18 @@ void Sites::On(const NodeStep& /*step*/, NodeId from, const SiteMarks& m) {
   }
 }
 
+void Sites::On(const NodeStep& step, NodeId from, const StopNotice& m) {
+  if (Link* const link = LinkOf(from)) link->site.NoteStopping(from, step.now.mono_us);
+  if (!caller_.HasCallsAt(from)) step.Respond(from, StopHeard{m.request});
+}
+
+void Sites::OnEnding(const NodeStep& step) {
+  if (stop_ || !is_in_use_) return;
+  stop_.emplace(context_, &links_, &held_, step.now.mono_us);
+  gateway_.Close();
+  look_us_ = step.now.mono_us;
+}
+
 // --- time ---
 
 void Sites::Tick(const NodeStep& step) {
@@ -242,14 +255,18 @@ int64_t Sites::NextDeadline() const {
 
 void Sites::Look(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
-  const bool is_busy = drain_.NextDeadline() != INT64_MAX || !gateway_.Strays().empty();
+  const bool is_busy = stop_ || drain_.NextDeadline() != INT64_MAX || !gateway_.Strays().empty();
   look_us_ = now_us + (is_busy ? kBusyLookUs : kCalmLookUs);
+  if (stop_) {
+    stop_->Tell(step);
+    caller_.EndAllWaits(step);
+  }
   receiver_.Expire(now_us);
   gateway_.Expire(now_us);
   caller_.Tick(step);
   MoveWaitingClients(step);
   for (auto& [number, link] : links_) {
-    link.site.ForgetFull(now_us);
+    link.site.ForgetOldNotes(now_us);
     fences_.Watch(step, link.site);
     LogChanges(step, &link);
   }
@@ -279,7 +296,7 @@ void Sites::LogChanges(const NodeStep& step, Link* link) const {
            name, dropped)});
 }
 
-// Clients that wait for keys follow their database to its home site.
+// Clients that wait for keys follow their database to its home site, or to another gateway.
 void Sites::MoveWaitingClients(const NodeStep& step) {
   std::vector<uint32_t> databases = gateway_.Strays();
   for (const auto& [db, home] : context_->state->home_sites) {
@@ -289,7 +306,7 @@ void Sites::MoveWaitingClients(const NodeStep& step) {
     std::vector<ClientOp> waiting;
     std::vector<ClientOp> own;
     uses_.coordinator->waiting_clients().GiveUp(step, db, &waiting);
-    for (ClientOp& op : waiting) (Gateway::IsGuest(op.id) ? ready_ : own).push_back(std::move(op));
+    for (ClientOp& op : waiting) (IsGuest(op.id) ? ready_ : own).push_back(std::move(op));
     caller_.HoldFirst(step, db, std::move(own));
   }
 }

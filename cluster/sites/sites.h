@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "cluster/sites/home/gateway.h"
 #include "cluster/sites/link/link.h"
 #include "cluster/sites/link/question.h"
+#include "cluster/sites/planned_stop.h"
 #include "cluster/sites/receiver.h"
 
 namespace cartwheel::sites {
@@ -93,6 +95,14 @@ class Sites final : public OtherSites {
   void On(const NodeStep& step, NodeId from, const DrainReport& m) {
     drain_.OnReport(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const StopNotice& m);
+  void On(const NodeStep& /*step*/, NodeId from, const StopHeard& m) {
+    if (stop_) stop_->OnHeard(from, m);
+  }
+
+  // The process is about to end.
+  void OnEnding(const NodeStep& step);
+  bool MayEnd() const { return !stop_ || stop_->IsOver(); }
 
   void Tick(const NodeStep& step);
   int64_t NextDeadline() const;
@@ -129,6 +139,7 @@ class Sites final : public OtherSites {
   Drain drain_{
       context_,
       {uses_.membership, uses_.coordinator, uses_.handoff, uses_.strict, &caller_, &links_}};
+  std::optional<PlannedStop> stop_;
   std::vector<NodeId> members_;  // of the last state
   bool is_in_use_ = false;
   bool joins_ = false;

@@ -53,7 +53,8 @@ std::optional<WaitingClients::Try> WaitingClients::NextTry(const NodeStep& step,
   if (client->end == WaitEnd::kNot && client->until_us <= step.now.mono_us) {
     client->end = WaitEnd::kTimeout;
   }
-  const bool is_over = ends_ || client->end == WaitEnd::kGone || client->end == WaitEnd::kUnblocked;
+  const bool is_over = (ends_ && !IsGuest(client->id)) || client->end == WaitEnd::kGone ||
+                       client->end == WaitEnd::kUnblocked;
   // The slots are tried in order.
   const auto is_tried = [](const auto& other) { return other.state != SlotWaitState::kUntried; };
   auto wait = is_over ? client->waits.end() : std::ranges::partition_point(client->waits, is_tried);

@@ -39,7 +39,7 @@ class WaitingClients {
   void EndWait(const EndWaitOperation& operation);
   // As if their timeouts were over.
   void EndPresent();
-  // The process ends, and so do all waits.
+  // The process ends, and so do the waits of its own clients. Guests go on elsewhere.
   void EndAll();
   // Takes out the clients of a database that stays together, unless their programs are under way.
   void GiveUp(const NodeStep& step, uint32_t db, std::vector<ClientOp>* operations);

@@ -24,6 +24,11 @@ bool Caller::Takes(uint32_t db) const {
          (context_->IsHomedElsewhere(db) && !context_->state->strict.contains(db));
 }
 
+bool Caller::HasCallsAt(NodeId gateway) const {
+  return std::ranges::any_of(
+      gateways_, [gateway](const auto& entry) { return entry.second.gateway == gateway; });
+}
+
 void Caller::Start(const NodeStep& step, uint32_t db, ClientOp&& op) {
   Call call{db, std::move(op), step.now.mono_us};
   if (!paused_.contains(db)) return Send(step, std::move(call));
@@ -42,7 +47,7 @@ void Caller::Send(const NodeStep& step, Call call) {
   const auto way = gateways_.find(call.db);
   NodeId gateway = way != gateways_.end() ? way->second.gateway : 0;
   if (gateway == 0 && link != links_->end()) {
-    gateway = link->second.site.FirstLive(context_->SlotOf({call.db, {}}));
+    gateway = link->second.site.Gateway(context_->SlotOf({call.db, {}}));
   }
   if (gateway == 0) return Fail(step, call, false);
   ++context_->counters.site_calls;
@@ -159,6 +164,20 @@ void Caller::EndWait(const NodeStep& step, const EndWaitOperation& operation) {
     return AnswerEndedWait(step, Close(open).op, operation.how);
   }
   open->second.end = operation.how;
+  Renew(step);
+}
+
+void Caller::EndAllWaits(const NodeStep& step) {
+  for (auto& [db, pause] : paused_) {
+    std::erase_if(pause.held, [&step](const auto& entry) {
+      if (!MayBlock(entry.second.op)) return false;
+      AnswerEndedWait(step, entry.second.op, WaitEnd::kGone);
+      return true;
+    });
+  }
+  for (auto& [request, call] : calls_) {
+    if (call.stage == CallStage::kBlocked && call.end == WaitEnd::kNot) call.end = WaitEnd::kGone;
+  }
   Renew(step);
 }
 

@@ -26,6 +26,8 @@ class Caller {
   // For clients that have waited for keys. They go before all others.
   void HoldFirst(const NodeStep& step, uint32_t db, std::vector<ClientOp> operations);
   void EndWait(const NodeStep& step, const EndWaitOperation& operation);
+  // The process is about to end. Ends the waits that have begun so far.
+  void EndAllWaits(const NodeStep& step);
 
   void OnAnswer(const NodeStep& step, const HomeAnswer& answer);
   void OnPeerLost(const NodeStep& step, NodeId peer);
@@ -34,7 +36,7 @@ class Caller {
   void Tick(const NodeStep& step);
 
   bool HasCalls(uint32_t db) const { return gateways_.contains(db); }
-  bool IsIdle() const { return calls_.empty() && paused_.empty(); }
+  bool HasCallsAt(NodeId gateway) const;
 
  private:
   enum class CallStage : uint8_t { kUnsent, kSent, kBlocked };

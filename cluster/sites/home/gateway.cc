@@ -5,6 +5,7 @@
 
 #include "cluster/sites/home/coding.h"
 #include "cluster/sites/home/operations.h"
+#include "cluster/sites/link/far_site.h"
 
 namespace cartwheel::sites {
 
@@ -82,6 +83,7 @@ void Gateway::Expire(int64_t mono_us) {
 }
 
 bool Gateway::Hosts(uint32_t db) const {
+  if (is_closed_ || !MayBeGateway(context_->whole(), context_->self())) return false;
   const auto home = context_->state->home_sites.find(db);
   return home != context_->state->home_sites.end() && home->second == HomeSite{context_->site} &&
          !context_->state->strict.contains(db);
@@ -98,6 +100,10 @@ std::vector<uint32_t> Gateway::Strays() const {
 }
 
 void Gateway::SendBack(const NodeStep& step, const ClientOp& op) {
+  // A sender of another ring never learns that this node leaves.
+  if (guests_.contains(op.id) && !MayBeGateway(context_->whole(), context_->self())) {
+    step.Request(guests_.at(op.id).call.first, StopNotice{0, context_->epoch()});
+  }
   const auto* const program = std::get_if<ProgramOperation>(&op.operation);
   const bool has_waited = program != nullptr && program->asked_us != 0;
   Finish(step, op.id,

@@ -23,19 +23,19 @@ class Gateway {
   void OnState();
   // Ends the waits that nobody renews. Call it regularly.
   void Expire(int64_t mono_us);
+  // The process is about to end, so guests must go to another node.
+  void Close() { is_closed_ = true; }
 
-  static bool IsGuest(uint64_t client) { return client != kNobody && client >= kFirstGuest; }
-  // Whether this site runs the guests of the database.
+  // Whether this node runs the guests of the database.
   bool Hosts(uint32_t db) const;
   // The other databases in which guests are under way.
   std::vector<uint32_t> Strays() const;
-  // The guest has not run, and its sender must find the new home site.
+  // The guest has not run, and its sender must find another gateway.
   void SendBack(const NodeStep& step, const ClientOp& op);
   // Takes the guests' answers out of the effects, and sends them.
   void Collect(const NodeStep& step);
 
  private:
-  static constexpr uint64_t kFirstGuest = uint64_t{1} << 63;
   using Call = std::pair<NodeId, uint64_t>;  // a sender and its request
   struct Guest {
     Call call;
@@ -56,6 +56,7 @@ class Gateway {
   std::map<std::pair<NodeId, uint32_t>, std::pair<uint64_t, uint64_t>> latest_;
   std::deque<std::pair<uint64_t, ClientOp>> early_;  // they wait for the sender's epoch
   uint64_t last_id_ = kFirstGuest;
+  bool is_closed_ = false;
 };
 
 }  // namespace cartwheel::sites

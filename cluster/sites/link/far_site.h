@@ -1,5 +1,5 @@
 // FarSite: another site of the ring, as this node knows it. It says which of that site's nodes take
-// a partition's writes and questions. It sends nothing.
+// a partition's writes, questions and calls. It sends nothing.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,9 @@
 #include "cluster/context/node_context.h"
 
 namespace cartwheel::sites {
+
+// A member that leaves the ring would take its open calls with it.
+bool MayBeGateway(const ClusterState& whole, NodeId node);
 
 class FarSite {
  public:
@@ -32,14 +35,20 @@ class FarSite {
   // same replica for all slots, so that its writes share messages.
   NodeId FirstLive(uint16_t slot) const { return FirstOf(ring_->Replicas(slot), slot); }
   NodeId Receiver(uint16_t slot) const { return FirstOf(members_, slot); }
+  // The node for calls: a replica if possible. Returns 0 if there is none.
+  NodeId Gateway(uint16_t slot) const;
   // Changes whenever Receiver may.
   uint64_t Shape() const;
 
   // The node counts as full for ten seconds. Returns whether that is news.
   bool NoteFull(NodeId node, int64_t mono_us);
-  void ForgetFull(int64_t mono_us);
+  // The node is not chosen for a second, or until its process has ended.
+  void NoteStopping(NodeId node, int64_t mono_us);
+  void OnPeerLost(NodeId node) { stopping_until_us_.erase(node); }
+  void ForgetOldNotes(int64_t mono_us);
 
  private:
+  bool Stays(NodeId node) const;
   NodeId FirstOf(std::span<const NodeId> nodes, uint16_t slot) const;
 
   const NodeContext* context_;
@@ -49,6 +58,7 @@ class FarSite {
   bool takes_writes_ = false;
   std::vector<NodeId> members_;  // in the order of this node's preference
   std::map<NodeId, int64_t> full_until_us_;
+  std::map<NodeId, int64_t> stopping_until_us_;
   const Ring* ring_ = nullptr;
 };
 

@@ -299,6 +299,12 @@ Queue::Fate Queue::FateOf(int64_t from_us, int64_t to_us) const {
   return waits ? Fate::kWaits : Fate::kStored;
 }
 
+bool Queue::IsSending() const {
+  return std::ranges::any_of(lines_, [](const auto& entry) {
+    return entry.first != 0 && !(entry.second.sent.empty() && entry.second.unsent.empty());
+  });
+}
+
 std::optional<int64_t> Queue::OldestUs() const {
   std::optional<int64_t> oldest_us;
   const auto note = [&oldest_us](const Parcel& parcel) {

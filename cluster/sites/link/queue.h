@@ -36,6 +36,8 @@ class Queue {
   enum class Fate : uint8_t { kStored, kWaits, kDropped };
   Fate FateOf(int64_t from_us, int64_t to_us) const;
   size_t bytes() const { return bytes_; }
+  // Whether any waiting write has a receiver.
+  bool IsSending() const;
   // When the oldest waiting write was added.
   std::optional<int64_t> OldestUs() const;
   // No dropped write is later. A start counts as a drop.

@@ -145,6 +145,8 @@ class Forger {
   void Fill(HomeRenewal* m);
   void Fill(DrainReport* m);
   void Fill(SiteFull* m);
+  void Fill(StopNotice* m);
+  void Fill(StopHeard* m);
 
   void Fill(Digest* m);
   void Fill(StatePush* m);

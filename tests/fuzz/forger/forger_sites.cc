@@ -65,4 +65,7 @@ void Forger::Fill(DrainReport* m) { *m = {Epoch(), Small(DrainReport::Stage::kDr
 
 void Forger::Fill(SiteFull* m) { *m = {Request()}; }
 
+void Forger::Fill(StopNotice* m) { *m = {Request(), Epoch()}; }
+void Forger::Fill(StopHeard* m) { *m = {Request()}; }
+
 }  // namespace cartwheel

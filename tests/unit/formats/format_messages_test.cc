@@ -386,6 +386,8 @@ void CheckSites(Frames* frames) {
   frames->Check("HomeRenewal", HomeRenewal{kEpoch, "calls"});
   frames->Check("DrainReport", DrainReport{kEpoch, DrainReport::Stage::kDrained});
   frames->Check("SiteFull", SiteFull{kRequest});
+  frames->Check("StopNotice", StopNotice{kRequest, kEpoch});
+  frames->Check("StopHeard", StopHeard{kRequest});
   frames->Check("ReapRequest_of_sites", ReapRequest{kRequest, kEpoch, "entries", kRing, 6, "actors"});
   frames->Check("SeedProbe_with_site", SeedProbe{"asked", kNodeA, 17001, "host", kRing, 3, false,
       false, 0, {2, 0x300}, "site"});

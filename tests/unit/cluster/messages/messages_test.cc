@@ -112,6 +112,8 @@ std::vector<DataMessage> Samples() {
       HomeRenewal{5, "calls"},
       DrainReport{5, DrainReport::Stage::kDrained},
       SiteFull{4},
+      StopNotice{4, 5},
+      StopHeard{4},
       SameResponse{4, 5, std::string_view("\0\1", 2)},
       MissesRequest{4, {5, 6}, 7, "notes"},
       MissesResponse{{5, 6}, 7, "notes", 8, "lapses", "keys", 9},
