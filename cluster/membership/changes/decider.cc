@@ -160,6 +160,10 @@ void Decider::Propose(ControlStep step) {
 
 Register::Change Decider::ChangeOf(const Wish& wish, int64_t wall_ms) const {
   return [this, wish, wall_ms](uint64_t clock) -> std::optional<std::string> {
+    // Another site hears of a flush late. Its EXPIREs and INCRs until then must save no value.
+    if (ring_.state().has_several_sites()) {
+      clock = std::max(clock, HybridClock::FromWall(step_wall_ms_ + options_.replica_timeout_ms));
+    }
     // A member whose clock is far ahead must not flush future writes.
     const uint64_t latest = HybridClock::FromWall(wall_ms + options_.max_clock_skew_ms);
     const Result<ClusterState> next = WithWish(ring_, wish, std::min(clock, latest), wall_ms);
@@ -173,6 +177,7 @@ Register::Change Decider::ChangeOf(const Wish& wish, int64_t wall_ms) const {
 // --- the register ---
 
 Register::At Decider::At(ControlStep step) {
+  step_wall_ms_ = step.now.wall_ms;
   return {step.now.mono_us, clock_.Tick(step.now.wall_ms)};
 }
 
@@ -221,8 +226,13 @@ void Decider::Decided(ControlStep step, const Register::Decision& decision) {
   const bool flush = decision.own && !wishes_.empty() &&
                      wishes_.front().serial == proposed_serial_ && wishes_.front().must_spread();
   if (flush) {
+    // With several sites the flush lies ahead, so it also takes the next writes of a cut-off node.
+    const bool lies_ahead =
+        state->has_several_sites() && state->flushed_before != ring_.state().flushed_before;
+    std::vector<NodeId> unaware = lies_ahead ? state->MemberIds() : ring_.LivePeers();
+    std::erase(unaware, ring_.self());
     flush_waits_.Add({*wishes_.front().client_op_id, state->epoch,
-                      step.in_ms(options_.replica_timeout_ms), ring_.LivePeers()});
+                      step.in_ms(options_.replica_timeout_ms), std::move(unaware)});
     wishes_.pop_front();
   }
   std::vector<NodeId> told = ring_.state().MemberIds();  // removed members must hear of it too

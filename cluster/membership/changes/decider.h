@@ -95,6 +95,7 @@ class Decider {
   std::deque<Wish> wishes_;
   uint64_t next_serial_ = 1;
   uint64_t proposed_serial_ = 0;
+  int64_t step_wall_ms_ = 0;  // of the register's latest step
 };
 
 }  // namespace cartwheel
