@@ -56,7 +56,27 @@ bool RingClock::NoticeJump(const Now& now) {
   return jumped;
 }
 
-bool RingClock::Judge(std::span<const NodeId> members, size_t live) {
+int64_t RingClock::Median(std::span<const NodeId> members, const Weights& weights) const {
+  constexpr double kRounding = 1e-9;
+  std::vector<std::pair<int64_t, double>> ahead;
+  if (is_set_ || clocks_.empty()) ahead.emplace_back(0, weights.own);
+  for (const Clock& clock : clocks_) {
+    const auto index =
+        static_cast<size_t>(std::ranges::lower_bound(members, clock.node) - members.begin());
+    ahead.emplace_back(clock.ahead_ms,
+                       weights.members.empty() ? weights.own : weights.members[index]);
+  }
+  std::ranges::sort(ahead);
+  double half = 0;
+  for (const auto& [ms, weight] : ahead) half += weight / 2;
+  for (const auto& [ms, weight] : ahead) {
+    half -= weight;
+    if (half < kRounding) return ms;
+  }
+  return ahead.back().first;
+}
+
+bool RingClock::Judge(std::span<const NodeId> members, size_t live, const Weights& weights) {
   std::erase_if(clocks_, [members](const Clock& clock) {
     return !std::binary_search(members.begin(), members.end(), clock.node);
   });
@@ -64,12 +84,7 @@ bool RingClock::Judge(std::span<const NodeId> members, size_t live) {
   const size_t awaited = awaits_all_ ? std::clamp<size_t>(live, 1, kEnoughClocks) : 1;
   if (!is_alone_ && clocks_.size() < awaited) return false;
   follows_peers_ = !is_alone_;
-  std::vector<int64_t> ahead;
-  if (is_set_ || clocks_.empty()) ahead.push_back(0);
-  for (const Clock& clock : clocks_) ahead.push_back(clock.ahead_ms);
-  const auto middle = ahead.begin() + static_cast<ptrdiff_t>((ahead.size() - 1) / 2);
-  std::nth_element(ahead.begin(), middle, ahead.end());
-  median_ms_ = *middle;
+  median_ms_ = Median(members, weights);
   if (std::abs(median_ms_) <= (judged_ms_ == 0 ? kTolerableMs : kTolerableMs / 2)) {
     correction_ms_ = 0;
   } else if (std::abs(median_ms_ - correction_ms_) > kFollowMs) {

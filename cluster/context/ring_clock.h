@@ -37,9 +37,14 @@ class RingClock {
   // Call it a few times a second. Returns true if this machine's clock has jumped. Earlier answers
   // are then void, and the caller must ask all peers again.
   bool NoticeJump(const Now& now);
+  // How much each clock counts in the median.
+  struct Weights {
+    double own;
+    std::vector<double> members;  // in their order; empty: each counts as the own
+  };
   // Computes the median once enough of the `live` peers have answered. Returns true if the
   // correction changed.
-  bool Judge(std::span<const NodeId> members, size_t live);
+  bool Judge(std::span<const NodeId> members, size_t live, const Weights& weights = {1, {}});
 
   // Whether this machine's clock may be hours ahead, and no peer has told this node yet.
   bool may_be_ahead() const { return !is_alone_ && !follows_peers_ && !is_early_; }
@@ -58,6 +63,7 @@ class RingClock {
   };
 
   static int64_t OffsetOf(const Now& own) { return own.own_wall_ms() - own.mono_ms(); }
+  int64_t Median(std::span<const NodeId> members, const Weights& weights) const;
 
   std::vector<Clock> clocks_;      // by node
   std::optional<int64_t> offset_;  // this machine's wall clock minus its monotonic clock

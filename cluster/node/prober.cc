@@ -4,9 +4,33 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <vector>
 
+#include "cluster/ring/sites.h"
+
 namespace cartwheel {
+namespace {
+
+// The clocks of one site often go wrong together. So each site counts alike, whatever its size. A
+// lone clock counts as half a site, and a joining site only breaks a tie.
+RingClock::Weights WeighClocks(const ClusterState& whole, const NodeContext& context) {
+  constexpr double kOfJoiningSite = 0.001;
+  RingClock::Weights weights{1, {}};
+  if (!whole.has_several_sites()) return weights;
+  std::map<uint8_t, int> heard;
+  for (const Member& member : whole.members) {
+    if (member.id == context.self() || context.ring_clock.SkewOf(member.id)) ++heard[member.site];
+  }
+  for (const Member& member : whole.members) {
+    const bool joins = SiteNumbered(whole, member.site)->status == SiteStatus::kJoining;
+    weights.members.push_back((joins ? kOfJoiningSite : 1) / std::max(heard[member.site], 2));
+    if (member.id == context.self()) weights.own = weights.members.back();
+  }
+  return weights;
+}
+
+}  // namespace
 
 Ping Prober::MakePing(const Now& now) {
   Ping ping = context_.MakePing(now);
@@ -63,7 +87,8 @@ void Prober::JudgeClock(const NodeStep& step) {
   const auto live = std::count_if(members.begin(), members.end(), [this](NodeId member) {
     return member != context_.self() && context_.liveness.IsAlive(member);
   });
-  const bool changed = context_.ring_clock.Judge(members, static_cast<size_t>(live));
+  const bool changed = context_.ring_clock.Judge(members, static_cast<size_t>(live),
+                                                 WeighClocks(membership_.state(), context_));
   context_.replica.set_knows_time(!context_.ring_clock.may_be_ahead() &&
                                   doubted_epoch_ != membership_.state().epoch);
   if (!changed) return;
