@@ -55,11 +55,11 @@ void Gossip::MeetOtherRing(ControlStep step, NodeId from, const Digest& digest) 
       ring_.IsForcedFromOurs(digest.parent, digest.epoch) && !state.WasRemoved(from);
   if (from_ours || ring_.IsNewerSibling(digest.ring, digest.parent, digest.epoch)) {
     AskState(step, from, !digest.response);  // made by force
-  } else if (ring_.ready() && digest.ring == state.parent_ring_id &&
-             (ring_.HasMember(from) || state.WasRemoved(from))) {
-    PushState(step, from, !digest.response, false);
   } else {
     AskStranger(step, from, !digest.response);
+  }
+  if (ring_.ready() && (digest.ring == state.parent_ring_id || state.WasRemoved(from))) {
+    PushState(step, from, !digest.response, false);
   }
 }
 

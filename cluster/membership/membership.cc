@@ -161,6 +161,7 @@ void Membership::Route(ControlStep step, NodeId from, const ControlMessage& mess
 
 void Membership::On(ControlStep step, NodeId from, const Digest& digest) {
   if (ring_.IsOurs(digest.ring)) flush_waits_.HearOfEpoch(step, from, digest.epoch);
+  if (ring_.HasMember(from)) sightings_.NoteRing(step, from, digest.ring);
   gossip_.Receive(step, from, digest);
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "cluster/ring/sites.h"
+#include "cluster/ring/state_rules.h"
 
 namespace cartwheel {
 namespace {
@@ -74,7 +75,8 @@ bool OwnRing::IsNewerSibling(uint64_t ring, uint64_t parent, uint64_t epoch) con
 
 bool OwnRing::GoesOnIn(const ClusterState& state) const {
   return IsOurs(state.ring_id) || IsForcedFromOurs(state.parent_ring_id, state.epoch) ||
-         IsNewerSibling(state.ring_id, state.parent_ring_id, state.epoch);
+         IsNewerSibling(state.ring_id, state.parent_ring_id, state.epoch) ||
+         DescendsFrom(state_, state) || RemovesFromSites(state_, state, self_);
 }
 
 }  // namespace cartwheel

@@ -83,8 +83,8 @@ bool StateJudge::StaysApartFrom(ControlStep step, const ClusterState& state) {
   other_rings_->Log(
       step, fmt::format("another site has made ring {:016x} by AWAY with FORCE, and this site has "
                         "changed ring {:016x} meanwhile, so they stay two rings. Writes still pass "
-                        "between them. At the site that you keep, remove the other with DYN.SITES "
-                        "REMOVE and FORCE, and let it join anew",
+                        "between them. Move the clients to the site that you keep. There, remove "
+                        "the other with DYN.SITES REMOVE and FORCE, and let it join anew",
                         state.ring_id, ours.ring_id));
   return true;
 }
@@ -99,7 +99,8 @@ bool StateJudge::IsForUs(ControlStep step, const ClusterState& state) {
   if (is_member && ring_.IsNewerSibling(state.ring_id, state.parent_ring_id, state.epoch)) {
     return true;
   }
-  if (ring_.IsForcedFromOurs(state.parent_ring_id, state.epoch)) {
+  if (ring_.IsForcedFromOurs(state.parent_ring_id, state.epoch) || DescendsFrom(ours, state) ||
+      RemovesFromSites(ours, state, ring_.self())) {
     // If our majority has removed one of its members, the two rings must stay apart.
     return std::none_of(state.members.begin(), state.members.end(),
                         [&](const Member& member) { return ours.WasRemoved(member.id); });

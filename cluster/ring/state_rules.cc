@@ -129,7 +129,8 @@ Result<void> CheckHistory(const ClusterState& state) {
 
 bool AreRelated(const ClusterState& known, const ClusterState& next) {
   return next.ring_id == known.ring_id || next.parent_ring_id == known.ring_id ||
-         (next.parent_ring_id != 0 && next.parent_ring_id == known.parent_ring_id);
+         (next.parent_ring_id != 0 && next.parent_ring_id == known.parent_ring_id) ||
+         DescendsFrom(known, next);
 }
 
 // Checks only new flushes. An accepted flush stays valid, whatever the clock shows now.
@@ -241,6 +242,16 @@ Result<void> CheckSound(const ClusterState& state) {
   }
   if (sound) sound = CheckHistory(state);
   return sound;
+}
+
+bool DescendsFrom(const ClusterState& known, const ClusterState& next) {
+  return known.has_several_sites() && next.epoch > known.epoch && !known.history.empty() &&
+         std::ranges::count(next.history, known.history.front()) > 0;
+}
+
+bool RemovesFromSites(const ClusterState& known, const ClusterState& other, NodeId node) {
+  return known.has_several_sites() && other.context_key == known.context_key &&
+         other.WasRemoved(node);
 }
 
 Result<void> CheckFollows(const ClusterState& known, const ClusterState& next, int64_t latest_ms) {

@@ -16,6 +16,12 @@ namespace cartwheel {
 // state. DecodeState returns only sound states.
 Result<void> CheckSound(const ClusterState& state);
 
+// AWAY with FORCE keeps silent nodes as members, so they may miss several forced rings. Returns
+// whether `next` is a later state of such a ring: its history has the last change of `known`.
+bool DescendsFrom(const ClusterState& known, const ClusterState& next);
+// Whether `other` has removed the node from a ring of several sites, even if both have gone apart.
+bool RemovesFromSites(const ClusterState& known, const ClusterState& other, NodeId node);
+
 // Checks that a node may go from `known` (ring_id 0: no ring) to `next`. Both must be sound. Within
 // one ring and the rings forced from it, valid changes must lead from `known` to `next`. An
 // unrelated ring cannot be checked that way. A new flush may name no time after `latest_ms`.

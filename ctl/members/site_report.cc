@@ -25,6 +25,7 @@ struct SiteRow {
   uint64_t waiting_bytes = 0;
   int64_t lag_ms = 0;
   std::vector<int64_t> databases;
+  std::vector<std::string> down;  // its members
 };
 
 std::vector<SiteRow> SiteRowsOf(const RingReport& ring) {
@@ -40,6 +41,9 @@ std::vector<SiteRow> SiteRowsOf(const RingReport& ring) {
     row.waiting_bytes = static_cast<uint64_t>(ValueOf(map, "waiting-bytes").integer);
     row.lag_ms = ValueOf(map, "lag-ms").integer;
     for (const Reply& db : ValueOf(map, "home-of").elements) row.databases.push_back(db.integer);
+    for (const MemberReport& member : ring.MembersOf(row.name)) {
+      if (!member.is_alive()) row.down.push_back(member.Name());
+    }
   }
   std::ranges::sort(rows, {}, &SiteRow::name);
   return rows;
@@ -68,6 +72,10 @@ std::string AdviceForSilent(const SiteRow& row) {
                      row.name);
 }
 
+bool HasGoneApart(const RingReport& ring) {
+  return ring.has_several_sites() && ValueOf(ring.status, "foreign-rings").integer > 0;
+}
+
 // Empty if the site has none.
 std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
   if (row.is_silent) return AdviceForSilent(row);
@@ -76,6 +84,17 @@ std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
         "Site {0} is new, and has {1} of the {2} nodes that it needs: start more. If its name is "
         "misspelt, run `cartwheelctl sites remove {0}`, and start its nodes with the right `site` "
         "and empty directories.",
+        row.name, row.nodes, nodes_per_site);
+  }
+  if (row.state == "leaving" && !row.down.empty()) {
+    return fmt::format(
+        "Site {} cannot leave without {}: start each, or take it out with `cartwheelctl remove`.",
+        row.name, fmt::join(row.down, ", "));
+  }
+  if (row.state == "normal" && row.nodes < nodes_per_site) {
+    return fmt::format(
+        "Site {} has {} of the {} nodes that it needs for all copies: start more, or remove the "
+        "site.",
         row.name, row.nodes, nodes_per_site);
   }
   if (row.state != "normal" || row.lag_ms <= kLargeLagMs) return {};
@@ -112,13 +131,14 @@ std::vector<JsonObject> SiteJsonOf(const RingReport& ring) {
 }
 
 int64_t AskNodesPerSite(const AskedNode& node) {
-  if (std::ranges::count(SiteRowsOf(node.ring), "joining", &SiteRow::state) == 0) return 0;
+  if (!node.ring.has_several_sites()) return 0;
   const Reply settings = node.connection->Call({"DYN.SETTINGS"}).value_or(Reply());
   return ValueOf(settings, "n").integer;
 }
 
 std::vector<std::string> SiteChangesOf(const RingReport& ring, int64_t nodes_per_site) {
   std::vector<std::string> changes;
+  if (HasGoneApart(ring)) return changes;
   for (const SiteRow& row : SiteRowsOf(ring)) {
     if (row.state == "normal" || !ProblemOfSite(row, nodes_per_site).empty()) continue;
     const char* const doing = row.state == "joining"   ? "serves once it has the ring's data"
@@ -135,6 +155,12 @@ std::vector<std::string> SiteProblemsOf(const RingReport& ring, int64_t nodes_pe
   for (const SiteRow& row : SiteRowsOf(ring)) {
     std::string problem = ProblemOfSite(row, nodes_per_site);
     if (!problem.empty()) problems.push_back(std::move(problem));
+  }
+  if (HasGoneApart(ring)) {
+    problems.emplace_back(
+        "This node has met another ring of this name: its log has the addresses. If they are a "
+        "site's, move its clients away, run `cartwheelctl sites remove SITE --force`, and add it "
+        "anew. Replace a single member. Otherwise correct the seeds.");
   }
   return problems;
 }

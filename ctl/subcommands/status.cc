@@ -159,7 +159,7 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
         "import` again with --follow, or end it with --detach.",
         Quoted(source.text)));
   }
-  if (ValueOf(ring.status, "foreign-rings").integer > 0) {
+  if (ValueOf(ring.status, "foreign-rings").integer > 0 && !ring.has_several_sites()) {
     problems.push_back(fmt::format(
         "{} has met another ring of this name: its log has the address. Correct the seeds.",
         asked));

@@ -197,7 +197,8 @@ groups:
           summary: >-
             {{ $labels.instance }} has met another ring with its name. Clients may write to both.
           action: >-
-            Its log has the address. Stop the wrong ring, or correct the seeds.
+            Its log has the address. Stop the wrong ring, or correct the seeds. If two sites have
+            gone apart, remove one.
 
       - alert: CartwheelClockWrong
         expr: >-

@@ -162,6 +162,24 @@ class TwoSites(WithTwoSites):
         self.shows(4001, "DBSIZE")
         wait_until(lambda: sites_of(self.a)["b"]["lag-ms"] == 0, "no lag")
 
+    def test_two_rings_are_reported_and_the_removed_one_ends(self):
+        self.cut()
+        for client, other, changes in ((self.a, "b", "3"), (self.b, "a", "323")):
+            wait_until(lambda: client.ask("DYN.SITES", "AWAY", other, "FORCE") == "OK", "a silence")
+            for r in changes:
+                client.call("DYN.SETTINGS", "R", r)
+        self.b.call("SET", "k", "v")
+        self.set_link("heal")
+        for node in self.ring.nodes:
+            node.await_log("stays in another ring")
+        for subcommand in ("status", "sites"):
+            said = run_ctl("-p", self.ring.nodes[0].port, subcommand, status=1).stdout
+            self.assertIn("sites remove SITE --force", " ".join(said.split()))
+        self.shows(b"v", "GET", "k")
+        self.a.call("DYN.SITES", "REMOVE", "b", "FORCE")
+        self.assertEqual([node.wait_end() for node in self.ring.nodes[3:]], [1, 1, 1])
+        self.assertEqual(self.a.call("GET", "k"), b"v")
+
     def test_a_database_follows_its_home_site_and_the_old_site_leaves(self):
         self.a.call("DYN.SITES", "HOME", 1, "a")
         for client in (self.a, self.b):
@@ -249,6 +267,19 @@ class WithoutAProxy(unittest.TestCase):
               ring.nodes[0].connect() as a, ring.nodes[3].connect() as b):
             a.call("SET", "k", "v")
             wait_until(lambda: b.ask("GET", "k") == b"v", "the write arrives")
+
+    def test_a_site_that_is_too_small_or_cannot_leave_is_named(self):
+        with Cluster(6, **self.SITES) as ring, ring.nodes[0].connect() as a:
+            def says(text):
+                return text in run_ctl("-p", ring.nodes[0].port, "sites", status=1).stdout
+            with ring.nodes[5].connect() as leaver:
+                leaver.call("DYN.LEAVE")
+            wait_until(lambda: sites_of(a)["b"]["nodes"] == 2, "the node has left")
+            self.assertTrue(says("Site b has 2 of the 3 nodes"))
+            ring.nodes[4].kill()
+            a.call("DYN.SITES", "REMOVE", "b")
+            wait_until(lambda: not all(pairs(node)["alive"] for node in a.call("DYN.NODES")))
+            self.assertTrue(says(f"cannot leave without 127.0.0.1:{ring.nodes[4].port}"))
 
     def test_a_node_is_replaced_while_the_other_site_is_away(self):
         with Cluster(6, **self.SITES) as ring, ring.nodes[0].connect() as a:

@@ -116,7 +116,7 @@ void Joiner::ProbeAll(ControlStep step) {
 void Joiner::LookAround(ControlStep step) {
   const bool has_moved = sightings_.HasMoved();
   const bool is_amiss =
-      has_moved || ring_.IsAlone() || !ring_.down().empty() || sightings_.foreign_rings() > 0;
+      has_moved || ring_.IsAlone() || !ring_.down().empty() || sightings_.HasStrangers();
   if (!is_amiss && calm_intervals_-- > 0) return;
   calm_intervals_ = kCalmIntervals - 1;
   const std::vector<Address> seeds = seeds_.Others(step.now.mono_us);
@@ -124,7 +124,9 @@ void Joiner::LookAround(ControlStep step) {
   for (const Member& member : ring_.state().members) {
     if (member.id == ring_.self()) continue;
     Address address = *sightings_.AddressOf(member.id);
-    if (has_moved) step.Say(member.id, false, MakeProbe(ToString(address)));
+    if (has_moved || sightings_.IsStranger(member.id)) {
+      step.Say(member.id, false, MakeProbe(ToString(address)));
+    }
     const bool is_seed = std::ranges::find(seeds, address) != seeds.end();
     if (ring_.IsDown(member.id) && !is_seed) silent.push_back(std::move(address));
   }

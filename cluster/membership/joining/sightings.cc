@@ -1,5 +1,7 @@
 #include "cluster/membership/joining/sightings.h"
 
+#include <fmt/format.h>
+
 #include <set>
 #include <string>
 #include <utility>
@@ -46,18 +48,40 @@ void Sightings::NoteProbe(ControlStep step, NodeId from, const SeedProbe& probe)
   move.last_us = step.now.mono_us;
 }
 
-// A member may show another id for a moment, when its ring is made anew by force.
+// Only AWAY with FORCE can leave a member in another ring for good.
+bool Sightings::IsForeign(NodeId node, uint64_t ring) const {
+  return ring != 0 && !ring_.IsOurs(ring) &&
+         (!ring_.HasMember(node) || ring_.state().has_several_sites());
+}
+
 void Sightings::NoteRing(ControlStep step, NodeId from, uint64_t ring) {
-  strangers_.erase(from);
-  const bool is_foreign =
-      ring_.ready() && ring != 0 && !ring_.IsOurs(ring) && !ring_.HasMember(from);
-  if (is_foreign && strangers_.size() < kMostStrangers) strangers_[from] = {ring, step.now.mono_us};
+  const int64_t now_us = step.now.mono_us;
+  if (!ring_.ready() || !IsForeign(from, ring)) {
+    strangers_.erase(from);
+  } else if (IsStranger(from) || strangers_.size() < kMostStrangers) {
+    Stranger& stranger = strangers_[from];
+    if (stranger.ring != ring) stranger = {ring, now_us};
+    stranger.last_us = now_us;
+    const bool stays =
+        now_us > stranger.first_us + kFollowsIntervals * options_.gossip_interval_ms * 1000;
+    if (!ring_.HasMember(from)) {
+      stranger.counts = true;
+    } else if (stays && !std::exchange(stranger.counts, true)) {
+      step.Log(LogLevel::kWarning,
+               fmt::format("member {} at {} stays in another ring since an AWAY with FORCE. Move "
+                           "the clients to the side that you keep. There, remove the other side's "
+                           "site with DYN.SITES REMOVE and FORCE, or replace its single node",
+                           FormatNodeId(from), ToString(*StatedAddressOf(from))));
+    }
+  }
   CountRings();
 }
 
 void Sightings::CountRings() {
   std::set<uint64_t> rings;
-  for (const auto& [node, stranger] : strangers_) rings.insert(stranger.ring);
+  for (const auto& [node, stranger] : strangers_) {
+    if (stranger.counts) rings.insert(stranger.ring);
+  }
   foreign_rings_ = rings.size();
 }
 
@@ -66,7 +90,7 @@ void Sightings::Tick(ControlStep step) {
   const int64_t old_us = step.now.mono_us - kHoldsIntervals * interval_us;
   std::erase_if(strangers_, [&](const auto& entry) {
     const Stranger& stranger = entry.second;
-    return stranger.last_us < old_us || ring_.HasMember(entry.first) || ring_.IsOurs(stranger.ring);
+    return stranger.last_us < old_us || !IsForeign(entry.first, stranger.ring);
   });
   CountRings();
   std::erase_if(moves_, [&](const auto& entry) {

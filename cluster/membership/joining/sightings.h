@@ -36,11 +36,16 @@ class Sightings {
   // Whether the state has another address for this node than the one that it announces.
   bool HasMoved() const;
   size_t foreign_rings() const { return foreign_rings_; }
+  // Whether the node has last named another ring as its own.
+  bool IsStranger(NodeId node) const { return strangers_.contains(node); }
+  bool HasStrangers() const { return !strangers_.empty(); }
 
  private:
   static constexpr size_t kMostStrangers = 256;
   static constexpr size_t kMostMoves = 128;  // in one change
   static constexpr int64_t kHoldsIntervals = 15;
+  // A member may show another id for this long, when its ring is made anew by force.
+  static constexpr int64_t kFollowsIntervals = 3;
 
   struct Move {
     Address from;  // as in the state
@@ -50,10 +55,13 @@ class Sightings {
   };
   struct Stranger {
     uint64_t ring = 0;
+    int64_t first_us = 0;
     int64_t last_us = 0;
+    bool counts = false;
   };
 
   std::optional<Address> StatedAddressOf(NodeId member) const;
+  bool IsForeign(NodeId node, uint64_t ring) const;
   void CountRings();
 
   const NodeOptions& options_;
