@@ -5,6 +5,7 @@ from strict_mutants import Mutant
 REAPER = "cluster/repair/reaper.cc"
 SITES = "cluster/sites/sites.cc"
 DRAIN = "cluster/sites/drain.cc"
+DECIDER = "cluster/membership/changes/decider.cc"
 
 
 def mutant(name: str, file: str, text: str, becomes: str, test: str) -> Mutant:
@@ -49,6 +50,25 @@ SITE_MUTANTS = [
     mutant("the last site goes on leaving", "cluster/ring/sites.cc",
            "if (site.status == SiteStatus::kLeaving) site.status = SiteStatus::kNormal;",
            "(void)site;", "ALeavingSiteStays*"),
+    mutant("a node stops with writes in its queue", "cluster/sites/planned_stop.cc",
+           "entry.second.queue.IsSending() ||", "", "AStoppingNodeSendsItsQueue"),
+    mutant("a stopping gateway keeps its guests", SITES,
+           "gateway_.Close();", "", "AnUpgradeRefusesNothing*"),
+    mutant("a stopping node lets its far clients wait", SITES,
+           "caller_.EndAllWaits(step);", "", "AStoppingNodeEndsTheWaits*"),
+    mutant("a leaving node stays a gateway", "cluster/sites/link/far_site.cc",
+           "member != nullptr && member->status != MemberStatus::kLeaving", "true",
+           "AGatewayLeavesWithoutARefusal*"),
+    mutant("a flush does not lie ahead", DECIDER,
+           "if (ring_.state().has_several_sites())", "if (false)", "*UndoesAFlush"),
+    mutant("a flush is answered before its time", DECIDER,
+           "lies_ahead ?", "false ?", "AFlushTakesNoWrite*"),
+    mutant("the larger site sets the time", "cluster/node/prober.cc",
+           "if (!whole.has_several_sites())", "if (true)", "TheWrongClocksOfALargerSite*"),
+    mutant("one clock counts as a site", "cluster/node/prober.cc",
+           "heard[member.site], 2)", "heard[member.site], 1)", "TheOnlyClockThatIsHeard*"),
+    mutant("a node follows one forced ring only", "cluster/ring/state_rules.cc",
+           "next.epoch > known.epoch && !known", "false && !known", "ANodeFollowsSeveral*"),
     mutant("a strict write does not wait for its sites", "cluster/strict/home/feed.cc",
            "return peer.stored >= mark.number;", "return peer.stored + mark.number > 0;",
            "ForceKeepsWhatHasWaitedForTwoSitesAndDiscardsTheRest"),

@@ -142,6 +142,53 @@ TEST_F(TwoSites, ASiteWhoseClocksAreAnHourAheadEndsNoKeyEarly) {
   }
 }
 
+TEST_F(TwoSites, TheWrongClocksOfALargerSiteEndNoKeyEarly) {
+  constexpr int64_t kHourMs = 3'600'000;
+  world_.Start(world_.size() - 1);
+  Rest();
+  ASSERT_TRUE(ring_.Set(kB, "session", "v", kHourMs / 2));
+  for (const int node : NodesOfSite(world_, 0)) {
+    world_.clock(node).JumpWall(world_.now_us(), kHourMs * 1000);
+    world_.ClockChanged(node);
+  }
+  ring_.Run(10'000);
+  for (const int node : {kA, kB + 1}) world_.Crash(node, Loss::kNothing);
+  world_.Start(kA);
+  ring_.Run(10'000);
+  for (const int node : {kA, kB}) EXPECT_EQ(ring_.Get(node, "session"), "v");
+}
+
+TEST_F(TwoSites, TheOnlyClockThatIsHeardOfASiteDoesNotSetTheTime) {
+  for (const int node : {kA, kB + 1, kB + 2}) world_.Crash(node, Loss::kNothing);
+  world_.clock(kB).JumpWall(world_.now_us(), -3'600'000'000);
+  world_.ClockChanged(kB);
+  world_.Start(kA);
+  ring_.Run(10'000);
+  EXPECT_EQ(world_.NowOf(kA).correction_ms, 0);
+}
+
+TEST_F(TwoSites, NoExpiryOrIncrementOfAnotherSiteUndoesAFlush) {
+  ASSERT_EQ(Ask(kB, {"set", "n", "1000000"}), "OK");
+  ring_.Begin(kA, {0, FlushOperation{0}});
+  for (int i = 0; i < 50; ++i) {
+    Ask(kB, {"expire", "old", std::to_string(500 + i)});
+    Ask(kB, {"incr", "n"});
+  }
+  Rest();
+  EXPECT_EQ(Ask(kA, {"exists", "old"}), "0");
+  EXPECT_LT(std::stoi(Ask(kA, {"incr", "n"})), 50);
+}
+
+TEST_F(ThreeSites, AFlushTakesNoWriteThatFollowsItsAnswer) {
+  for (const bool is_cut : {false, true}) {
+    if (is_cut) Cut();
+    ASSERT_EQ(Await(kA, {0, FlushOperation{0}}), "done");
+    ASSERT_TRUE(ring_.Set(kB, "k", "v"));
+    Meet();
+    EXPECT_EQ(ring_.Get(kA, "k"), "v") << is_cut;
+  }
+}
+
 TEST_F(TwoSites, StreamIdsDiffer) {
   const std::string one = Ask(kA, {"xadd", "s", "*", "f", "v"});
   const std::string other = Ask(kB, {"xadd", "s", "*", "f", "v"});
@@ -237,6 +284,24 @@ TEST_F(TwoSites, TwoChangedRingsStayApartAndShareTheirWrites) {
   ASSERT_TRUE(ring_.Set(kA, "k", "v"));
   ring_.Run(100);
   EXPECT_EQ(ring_.Get(kB, "k"), "v");
+  for (int i = 0; i < 10; ++i) {
+    ring_.Run(5000);
+    EXPECT_EQ(Sum(&StatusCounters::foreign_rings), 6U);
+  }
+}
+
+TEST_F(TwoSites, ANodeFollowsSeveralForcedRings) {
+  world_.Crash(kB + 2, Loss::kNothing);
+  for (int i = 0; i < 2; ++i) {
+    Cut();
+    ASSERT_EQ(Order(kA, {SiteChange::kAway, "b", {}, 0, true}), "done");
+    SetCutOff(&world_, 1, false);
+    ASSERT_TRUE(RunUntil([this] { return ReportOfB().state == SiteReport::State::kNormal; }));
+  }
+  world_.Start(kB + 2);
+  Rest();
+  ring_.Run(5000);
+  EXPECT_EQ(Sum(&StatusCounters::foreign_rings), 0U);
 }
 
 TEST_F(TwoSites, ALeavingSiteHandsOverWhatItsQueueHasDropped) {
