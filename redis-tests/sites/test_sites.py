@@ -175,7 +175,7 @@ class TwoSites(WithTwoSites):
         for subcommand in ("status", "sites"):
             said = run_ctl("-p", self.ring.nodes[0].port, subcommand, status=1).stdout
             self.assertIn("sites remove SITE --force", " ".join(said.split()))
-        self.shows(b"v", "GET", "k")
+        wait_until(lambda: sites_of(self.b)["a"]["lag-ms"] == 0, "no lag")
         self.a.call("DYN.SITES", "REMOVE", "b", "FORCE")
         self.assertEqual([node.wait_end() for node in self.ring.nodes[3:]], [1, 1, 1])
         self.assertEqual(self.a.call("GET", "k"), b"v")
