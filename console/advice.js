@@ -70,7 +70,8 @@ const ringAdvice = (health, status) => [
     `The import from ${source} is silent, and no key of its databases expires: ` +
       "run that `cartwheelctl import` again with `--follow`, or end it with `--detach`.",
   ]),
-  [status["foreign-rings"], "This node has met another ring of this name: its log has the address. Correct the seeds, unless the log names another way out."],
+  [status["foreign-rings"],
+    "This node has met another ring of this name: see its log. Correct the seeds, or remove a site that is apart."],
 ];
 
 let shownAdvice = "";
