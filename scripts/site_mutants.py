@@ -69,6 +69,8 @@ SITE_MUTANTS = [
            "heard[member.site], 2)", "heard[member.site], 1)", "TheOnlyClockThatIsHeard*"),
     mutant("a node follows one forced ring only", "cluster/ring/state_rules.cc",
            "next.epoch > known.epoch && !known", "false && !known", "ANodeFollowsSeveral*"),
+    mutant("a leaving site pops until its end", DRAIN,
+           "uses_.strict->EndAllWaits(step);", "", "ALeavingSiteEndsItsWaitsFirst"),
     mutant("a strict write does not wait for its sites", "cluster/strict/home/feed.cc",
            "return peer.stored >= mark.number;", "return peer.stored + mark.number > 0;",
            "ForceKeepsWhatHasWaitedForTwoSitesAndDiscardsTheRest"),

@@ -235,8 +235,10 @@ void Node::SetUnsentSince(std::function<int64_t()> unsent_since_us) {
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
 
 bool Node::MayEnd() const {
-  return !ready() || (parts_->duty.HasLeft() && parts_->coordinator.keeper().HasToldAll() &&
-                      parts_->strict.MayEnd() && parts_->sites.MayEnd());
+  if (!serves()) return true;
+  // A node that has left its ring must settle its pops, too. Otherwise their elements go back.
+  if (!parts_->coordinator.keeper().HasToldAll() || !parts_->strict.MayEnd()) return false;
+  return !ready() || (parts_->duty.HasLeft() && parts_->sites.MayEnd());
 }
 
 std::string Node::Opening(const Now& now) const {

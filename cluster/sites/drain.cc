@@ -44,6 +44,7 @@ bool Drain::IsQuiet(const NodeStep& step) {
   if (leaves_) {
     // Reads go on, so this waits for the deadline of the last write.
     uses_.coordinator->waiting_clients().EndPresent();
+    uses_.strict->EndAllWaits(step);
     // While a strict database has no home, this site may have its best copy.
     const auto has_home = [](const StrictStatus& database) { return database.home != 0; };
     return step.now.mono_us > began_us_ + 3 * context_->timeouts.ReplicaUs() &&

@@ -29,7 +29,7 @@ class Drain {
     Membership* membership;
     Coordinator* coordinator;
     const Handoff* handoff;
-    const strict::Databases* strict;
+    strict::Databases* strict;
     const Caller* caller;
     Links* links;
   };

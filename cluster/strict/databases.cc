@@ -194,6 +194,10 @@ void Databases::OnPeerLost(const NodeStep& step, NodeId peer) {
 void Databases::OnEnding(const NodeStep& step) {
   common_.ends = true;
   common_.ends_us = common_.now_us;
+  EndAllWaits(step);
+}
+
+void Databases::EndAllWaits(const NodeStep& step) {
   for (const auto& [db, database] : databases_) Wake(step, db)->desk()->blocked()->EndAll();
 }
 

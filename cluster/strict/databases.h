@@ -77,6 +77,7 @@ class Databases {
   bool HaveFetched();
   bool HaveSwitched() const;
   bool MayEnd() const;
+  void EndAllWaits(const NodeStep& step);
   // Returns nullptr if the database is not strict. Otherwise it works at the end of this turn.
   Database* Wake(const NodeStep& step, uint32_t db);
 

@@ -163,6 +163,17 @@ TEST_F(TwoStrictSites, ABlockingPopKeepsItsElementWithoutTheOtherSite) {
   EXPECT_EQ(TextOfAnswer(ring_.Take().at(pop)), "q job");
 }
 
+// A pop in its last moment could not be settled, so the element would come twice.
+TEST_F(TwoStrictSites, ALeavingSiteEndsItsWaitsFirst) {
+  const uint64_t waiter =
+      ring_.Begin(kA, {0, MakeProgram({1, "jobs"}, {"blpop", "jobs", "0"}, true)});
+  ASSERT_EQ(Order(kB, {SiteChange::kRemove, "a"}), "done");
+  ring_.Run(500);
+  EXPECT_TRUE(ring_.Take().contains(waiter));
+  ASSERT_EQ(Ask(kB, {"rpush", "jobs", "job"}, 1), "1");
+  EXPECT_EQ(Ask(kB, {"llen", "jobs"}, 1), "1");
+}
+
 TEST_F(TwoStrictSites, AMoveThatWaitsForItsNewSiteShowsNoMajority) {
   const auto state = [this] { return world_.node(kB).StrictDatabases().at(0).state; };
   ring_.Begin(kB, {0, SitesOperation{SiteChange::kHome, "a", {}, 1}});
