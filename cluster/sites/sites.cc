@@ -175,6 +175,13 @@ void Sites::OnPeerLost(const NodeStep& step, NodeId peer) {
   caller_.OnPeerLost(step, peer);
 }
 
+// The reaper no longer asks a former member, so its copies could bring deleted keys back.
+void Sites::On(const NodeStep& step, NodeId from, const SiteWrites& m) {
+  if (context_->whole().Find(from) == nullptr) return;
+  SayIfFull(step, from, m.request);
+  receiver_.OnWrites(step, from, m);
+}
+
 void Sites::On(const NodeStep& step, NodeId from, const SiteStored& m) {
   Link* const link = LinkOf(from);
   if (link == nullptr) return;

@@ -63,10 +63,7 @@ class Sites final : public OtherSites {
   bool OnMergeResponse(const NodeStep& step, NodeId from, const MergeResponse& response) {
     return receiver_.OnMergeResponse(step, from, response);
   }
-  void On(const NodeStep& step, NodeId from, const SiteWrites& m) {
-    SayIfFull(step, from, m.request);
-    receiver_.OnWrites(step, from, m);
-  }
+  void On(const NodeStep& step, NodeId from, const SiteWrites& m);
   void On(const NodeStep& step, NodeId from, const SiteFull& m);
   void On(const NodeStep& step, NodeId from, const SiteStored& m);
   void On(const NodeStep& step, NodeId from, const SiteQuestion& m);
