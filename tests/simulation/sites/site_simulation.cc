@@ -262,6 +262,8 @@ void SiteRun::Settle() {
     why = clients_.IsIdle() ? WhySitesDiffer(world_) : "a client has no answer";
   } while (why && IsWell() && world_.now_us() < until_us);
   if (why && IsWell()) failure_ = why;
+  // A cut leaves dead connections behind, until their nodes notice the silence.
+  if (!is_calm_) Work(5 * kSecond);
   for (int site = 0; site < sites_ && IsWell(); ++site) {
     const std::vector<int> nodes = NodesOfSite(world_, site);
     if (nodes.empty()) continue;
