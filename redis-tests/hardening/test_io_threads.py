@@ -65,6 +65,28 @@ class Cache(unittest.TestCase):
             self.assertEqual(client.call("DBSIZE"), 50)
 
 
+class Broadcast(unittest.TestCase):
+    """The copies of a message exceed the bounds, but the sockets take them at once."""
+
+    def check_that_nothing_is_evicted(self, threads):
+        with (Cluster(1, io_threads=threads, engine="memory", maxmemory="32mb",
+                      maxmemory_policy="allkeys-lru", maxmemory_clients="8mb") as ring,
+              ring.nodes[0].connect() as client):
+            subscribers = [self.enterContext(ring.nodes[0].connect()) for _ in range(300)]
+            for subscriber in subscribers:
+                subscriber.call("SUBSCRIBE", "news")
+            for key in range(1400):
+                client.call("SET", key, "v" * 10_000)
+            message = b"n" * 50_000
+            for _ in range(3):
+                self.assertEqual(client.call("PUBLISH", "news", message), 300)
+                self.assertTrue(all(each.read()[1][2] == message for each in subscribers))
+            self.assertEqual(client.call("DBSIZE"), 1400)
+
+    def test_it_costs_no_key_and_no_client(self):
+        self.check_that_nothing_is_evicted(threads=1)
+
+
 class Plain(unittest.TestCase):
     def options(self):
         return {}

@@ -5,10 +5,21 @@
 namespace cartwheel {
 namespace {
 
-// An idle connection keeps no more of its output buffer than this.
+// An idle connection keeps no more of an output buffer than this.
 constexpr size_t kKeptOutputBytes = 32 << 10;
 
+void ClearOutputBuffer(std::string* buffer) {
+  buffer->clear();
+  if (buffer->capacity() > kKeptOutputBytes) buffer->shrink_to_fit();
+}
+
 }  // namespace
+
+void ClientOutput::MovePushes() {
+  if (replies_.empty() && pushes_.size() > kKeptOutputBytes) return replies_.swap(pushes_);
+  replies_.append(pushes_);
+  ClearOutputBuffer(&pushes_);
+}
 
 std::string_view ClientOutput::Writable(uint64_t stored) {
   mark_open_ = false;
@@ -29,8 +40,7 @@ void ClientOutput::Consume(size_t bytes) {
   CHECK(bytes <= replies_.size());
   consumed_ += bytes;
   if (bytes == replies_.size()) {
-    replies_.clear();
-    if (replies_.capacity() > kKeptOutputBytes) replies_.shrink_to_fit();
+    ClearOutputBuffer(&replies_);
   } else {
     replies_.erase(0, bytes);
   }

@@ -42,9 +42,7 @@ class ClientOutput {
   void CloseArray() { --open_arrays_; }
   // Call this between two replies. Appends the pushes to the replies, unless an array is open.
   void ReleasePushes() {
-    if (open_arrays_ > 0 || pushes_.empty()) return;
-    replies_.append(pushes_);
-    pushes_.clear();
+    if (open_arrays_ == 0 && !pushes_.empty()) MovePushes();
   }
 
   // --- taking bytes out ---
@@ -61,6 +59,8 @@ class ClientOutput {
     size_t end;
     uint64_t after;
   };
+
+  void MovePushes();
 
   std::string replies_;
   uint64_t consumed_ = 0;
