@@ -26,6 +26,8 @@ class ByteStream {
     virtual void OnRead(std::string_view bytes) = 0;
     // No more bytes come. The error is UV_EOF if the peer has only closed its side.
     virtual void OnReadEnd(int error) = 0;
+    // kept_bytes has grown after Keep had returned.
+    virtual void OnSocketFull() {}
     // The stream is no longer busy.
     virtual void OnWritten(int error) = 0;
     // The loop has let go of the stream. The owner may destroy or reopen it.
@@ -60,7 +62,7 @@ class ByteStream {
   virtual ssize_t TryWrite(std::string_view bytes) = 0;
   // Keeps `bytes` from `offset` on until they are written. Returns 0 or an error.
   virtual int Keep(std::string bytes, size_t offset) = 0;
-  // The memory of the kept bytes.
+  // The memory of the kept bytes, once the socket has refused some.
   virtual size_t kept_bytes() const = 0;
   // Falls whenever the socket takes kept bytes. The news may take until the next call.
   virtual size_t UnsentBytes() const = 0;

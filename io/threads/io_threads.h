@@ -45,6 +45,9 @@ class IoThreads {
   void ResumeSoon(ThreadStream* stream);
   void Forget(ThreadStream* stream) { std::erase(resuming_, stream); }
 
+  // The memory of large replies on their way to a thread, whose sockets may take them at once.
+  size_t passing_bytes = 0;
+
  private:
   void Deliver();
 

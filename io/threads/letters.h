@@ -24,6 +24,7 @@ enum class ToLoop : uint8_t {
   kSecured,
   kRead,     // the bytes
   kReadEnd,  // `number` is the error, and the bytes explain it
+  kFull,     // the socket is full, so kWritten comes later
   kWritten,  // the kernel has all bytes, or `number` is the error
   kUnsent,   // `number` bytes still wait for the socket
   kClosed,   // the last letter

@@ -18,7 +18,11 @@ void SocketEnd::Receive(ToSocket kind, int64_t number, std::string_view bytes) {
     case ToSocket::kOpen: return Open();
     case ToSocket::kCredit: credit_ += number; return FollowCredit();
     case ToSocket::kWrite: return Write(bytes);
-    case ToSocket::kConfirm: must_confirm_ = true; return GoOnWriting();
+    case ToSocket::kConfirm:
+      must_confirm_ = true;
+      GoOnWriting();
+      if (must_confirm_) Tell(ToLoop::kFull);
+      return;
     case ToSocket::kAskUnsent: {
       const size_t unsent = stream_->UnsentBytes() + (must_confirm_ ? kept.size() : 0);
       return Tell(ToLoop::kUnsent, static_cast<int64_t>(unsent + waiting_.size()));

@@ -81,9 +81,14 @@ void ThreadStream::Receive(ToLoop kind, int64_t number, std::string_view bytes) 
       failure_ = bytes;
       if (held_.empty()) HandOverHeld();
       return;
+    case ToLoop::kFull:
+      kept_bytes_ = handed_bytes_;
+      SetPassing(0);
+      return owner_.OnSocketFull();
     case ToLoop::kWritten:
+      SetPassing(0);
       writing_ = false;
-      kept_bytes_ = unsent_bytes_ = 0;
+      handed_bytes_ = kept_bytes_ = unsent_bytes_ = 0;
       return owner_.OnWritten(static_cast<int>(number));
     case ToLoop::kUnsent: unsent_bytes_ = writing_ ? static_cast<size_t>(number) : 0; return;
     case ToLoop::kClosed: return End();
@@ -102,10 +107,15 @@ ssize_t ThreadStream::TryWrite(std::string_view bytes) {
 int ThreadStream::Keep(std::string bytes, size_t offset) {
   CHECK(!writing_ && !closing_);
   bytes.erase(0, offset);
-  kept_bytes_ = unsent_bytes_ = bytes.size();
+  handed_bytes_ = unsent_bytes_ = bytes.size();
+  SetPassing(bytes.capacity());
   other_end_->kept = std::move(bytes);
   Confirm();
   return 0;
+}
+
+void ThreadStream::SetPassing(size_t bytes) {
+  threads_.passing_bytes += bytes - std::exchange(passing_bytes_, bytes);
 }
 
 void ThreadStream::Confirm() {
@@ -134,6 +144,7 @@ void ThreadStream::Close() {
 }
 
 void ThreadStream::End() {
+  SetPassing(0);
   if (resumes_) threads_.Forget(this);
   --thread_.streams;
   owner_.OnClosed();

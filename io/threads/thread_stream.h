@@ -54,6 +54,7 @@ class ThreadStream final : public ByteStream {
   void HandOverHeld();
   void RenewCredit();
   void Confirm();
+  void SetPassing(size_t bytes);
   void End();
 
   IoThreads& threads_;
@@ -71,8 +72,10 @@ class ThreadStream final : public ByteStream {
   int read_end_ = 0;  // the error that follows held_
   std::string failure_;
 
-  int64_t unconfirmed_ = 0;  // bytes since the last kConfirm
-  size_t kept_bytes_ = 0;
+  int64_t unconfirmed_ = 0;   // bytes since the last kConfirm
+  size_t handed_bytes_ = 0;   // by Keep
+  size_t passing_bytes_ = 0;  // their memory, until the thread answers
+  size_t kept_bytes_ = 0;     // their number, from kFull on
   size_t unsent_bytes_ = 0;
 };
 

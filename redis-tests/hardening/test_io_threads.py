@@ -86,6 +86,9 @@ class Broadcast(unittest.TestCase):
     def test_it_costs_no_key_and_no_client(self):
         self.check_that_nothing_is_evicted(threads=1)
 
+    def test_the_same_with_threads(self):
+        self.check_that_nothing_is_evicted(threads=4)
+
 
 class Plain(unittest.TestCase):
     def options(self):
@@ -116,6 +119,15 @@ class Plain(unittest.TestCase):
                 self.assertEqual(late.read()[1][0], b"message")
             self.assertEqual(late.read()[1], "OK")
             self.assertTrue(late.closed_by_server())
+
+    def test_maxmemory_clients_closes_one_that_does_not_read(self):
+        self.client.call("SET", "large", "v" * (30 << 20))
+        self.client.call("CLIENT", "NO-EVICT", "ON")
+        self.client.call("CONFIG", "SET", "maxmemory-clients", "10mb")
+        with self.node.connect() as deaf:
+            address = "%s:%d" % deaf.socket.getsockname()
+            deaf.send("GET", "large")
+            self.assertIn("past maxmemory-clients", self.node.await_log(f"{address} closed"))
 
     def test_no_element_goes_to_a_client_that_has_left(self):
         for number in range(300):

@@ -107,6 +107,7 @@ class Client final : ByteStream::Owner {
   std::span<char> Room() override { return spools_ ? spool_.Prepare() : pipeline_.Prepare(); }
   void OnRead(std::string_view bytes) override;
   void OnReadEnd(int error) override;
+  void OnSocketFull() override { session().kept_bytes = stream_->kept_bytes(); }
   void OnWritten(int error) override;
   void OnClosed() override { events_->closed(this); }
   void OnSecured() override;

@@ -142,6 +142,7 @@ void Clients::Wake(Client* client) {
 }
 
 void Clients::Closed(Client* client) {
+  evicted_.erase(client->session().id);
   if (server_->sessions.Remove(client->session().id)) --served_;
   if (!client->Replaying()) return Forget(client);
   client->RunOut();
@@ -262,27 +263,26 @@ bool Clients::OverLimit(Client* client) {
   return true;
 }
 
-bool Clients::EvictLargest() {
+void Clients::EvictLargest() {
   // A lower bound would close the client that wants to raise it.
   constexpr uint64_t kLeastBytes = 128 << 10;
   const uint64_t most = server_->options.MostClientBytes();
-  if (most == 0 || server_->now.mono_us < evict_us_) return false;
+  if (most == 0 || server_->now.mono_us < evict_us_) return;
   // A microsecond for each client: adding up then takes a small share of the time.
   evict_us_ = server_->now.mono_us + static_cast<int64_t>(served_);
   const auto evictable = [](const auto& entry) {
     return entry.second->no_evict ? 0 : entry.second->BufferBytes();
   };
-  const size_t served = served_;
   uint64_t bytes = server_->ClientBytes();
   while (bytes > std::max(most, kLeastBytes)) {
     const auto largest = *std::ranges::max_element(server_->sessions, {}, evictable);
     if (evictable(largest) == 0 || !CloseNow(largest.first)) break;
     bytes -= evictable(largest);
+    evicted_.insert(largest.first);
     ++server_->counters.evicted_clients;
     LogEvent(LogLevel::kWarning, "client {} closed: {} bytes of buffers, past maxmemory-clients",
              largest.second->address, evictable(largest));
   }
-  return served_ != served;
 }
 
 void Clients::Sweep() {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,7 @@ class Clients {
   void Flush(uint64_t stored);
   // For Node::SetUnsentSince.
   int64_t UnsentSinceUs() const { return threads_ ? threads_->UnsentSinceUs() : INT64_MAX; }
+  size_t PassingBytes() const { return threads_ ? threads_->passing_bytes : 0; }
   // Whether ProcessWoken or Flush has something to do.
   bool HasWork() const { return !woken_.empty() || (threads_ && threads_->has_outgoing()); }
   // Whether some client waits only for its next share.
@@ -44,8 +46,10 @@ class Clients {
   // For CLIENT KILL. Returns false if there is no such client.
   bool CloseNow(uint64_t id);
 
-  // maxmemory-clients: closes the clients with the largest buffers. Returns true if it closed any.
-  bool EvictLargest();
+  // maxmemory-clients: closes the clients with the largest buffers.
+  void EvictLargest();
+  // Whether such a client still holds its buffers.
+  bool Evicting() const { return !evicted_.empty(); }
   // Whether the node has evicted enough.
   void NoteRoom(bool has_room);
 
@@ -89,6 +93,7 @@ class Clients {
   size_t share_ = 0;                              // commands for each client
   int64_t evict_us_ = 0;                          // when the buffers are added up next
   std::map<std::string, int64_t> tls_logged_us_;  // by reason
+  std::set<uint64_t> evicted_;                    // ids, until their sockets have closed
   uint64_t next_id_ = 1;
   size_t served_ = 0;
   bool finishing_ = false;

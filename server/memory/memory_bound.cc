@@ -37,11 +37,13 @@ void MemoryBound::Configure(const Options& options, bool is_lifted) {
   engine_->set_max_bytes(max_bytes == 0 ? 0 : std::max(Room(), held));
 }
 
-uint64_t MemoryBound::Room() const {
+uint64_t MemoryBound::Room(uint64_t passing_bytes) const {
   if (max_bytes_ < kEmptyNodeBytes) return max_bytes_;  // it counts only the records
   const uint64_t records = engine_->stats().memory_bytes;
   const uint64_t used = AllocatedByLoop().value_or(kEmptyNodeBytes + records) + wasted_bytes_;
-  return std::max<uint64_t>(Excess(max_bytes_ + records, used), 1);
+  // A thread may have freed the passing bytes already. So they keep room, but never add any.
+  const uint64_t kept_room = std::min(room_, Excess(max_bytes_ + records + passing_bytes, used));
+  return std::max({Excess(max_bytes_ + records, used), kept_room, uint64_t{1}});
 }
 
 void MemoryBound::LookAtPages() {
@@ -53,23 +55,23 @@ void MemoryBound::LookAtPages() {
   wasted_bytes_ = Excess(memory.active, memory.allocated + UsualWaste(max_bytes_));
 }
 
-bool MemoryBound::Hold(int64_t now_us, const std::function<void()>& evict) {
+bool MemoryBound::Hold(int64_t now_us, uint64_t passing_bytes, const std::function<void()>& evict) {
   if (max_bytes_ == 0) return true;
   if (now_us >= look_us_ || EverAllocatedByLoop() >= look_bytes_) {
     look_bytes_ = EverAllocatedByLoop() + kLookAtPagesBytes + max_bytes_ / 128;
     look_us_ = now_us + kLookAtPagesUs;
     LookAtPages();
   }
-  const uint64_t room = Room();
+  room_ = Room(passing_bytes);
   const int64_t until_us = MonotonicUs() + (is_lowered_ ? kEvictionSliceUs : kMostEvictionUs);
-  while (engine_->stats().memory_bytes > room && engine_->CanEvict()) {
+  while (engine_->stats().memory_bytes > room_ && engine_->CanEvict()) {
     engine_->set_max_bytes(
-        std::max(room, Excess(engine_->stats().memory_bytes, kEvictionStepBytes)));
+        std::max(room_, Excess(engine_->stats().memory_bytes, kEvictionStepBytes)));
     evict();
     if (MonotonicUs() >= until_us) return false;
   }
   is_lowered_ = false;
-  engine_->set_max_bytes(room);
+  engine_->set_max_bytes(room_);
   return true;
 }
 

@@ -18,16 +18,17 @@ class MemoryBound {
   // With `is_lifted`, nothing is bounded until the next call.
   void Configure(const Options& options, bool is_lifted = false);
   // Call once in each turn. `evict` must make the node evict down to the engine's bound. Returns
-  // false if there is more to evict in the next turn.
-  bool Hold(int64_t now_us, const std::function<void()>& evict);
+  // false if there is more to evict in the next turn. No key has to make room for `passing_bytes`.
+  bool Hold(int64_t now_us, uint64_t passing_bytes, const std::function<void()>& evict);
 
  private:
   // The bytes that the engine's records may take now.
-  uint64_t Room() const;
+  uint64_t Room(uint64_t passing_bytes = 0) const;
   void LookAtPages();
 
   MemoryEngine* engine_;
   uint64_t max_bytes_ = 0;
+  uint64_t room_ = 0;  // at the last Hold
   Evicts evicts_ = Evicts::kNothing;
   uint64_t wasted_bytes_ = 0;  // in partly used pages, beyond the usual amount
   bool is_lowered_ = false;    // the bound has changed, and is not reached yet

@@ -150,9 +150,10 @@ void Driver::EndTurn() {
 }
 
 bool Driver::HoldMemory() {
-  // A closed client's buffers are free in the next turn. No key should be evicted because of them.
-  if (clients_->EvictLargest()) return false;
-  return !memory_bound_ || memory_bound_->Hold(server_.now.mono_us,
+  clients_->EvictLargest();
+  // A closed client's buffers are soon free. No key should be evicted because of them.
+  if (clients_->Evicting()) return false;
+  return !memory_bound_ || memory_bound_->Hold(server_.now.mono_us, clients_->PassingBytes(),
                                                [this] { node_->MakeRoom(server_.now, &effects_); });
 }
 
