@@ -71,11 +71,14 @@ class ByteStream {
 
   virtual void Close() = 0;
   bool closing() const { return closing_; }
+  // From OnClosed on: whether the kernel had all bytes at the end, and the peer had refused none.
+  bool has_sent_all() const { return has_sent_all_; }
   virtual std::string Explain(int error) const = 0;
 
  protected:
   bool writing_ = false;
   bool closing_ = false;
+  bool has_sent_all_ = false;
 };
 
 }  // namespace cartwheel

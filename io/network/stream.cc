@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "io/network/listener.h"
+#include "io/network/socket_buffers.h"
 
 namespace cartwheel {
 namespace {
@@ -207,6 +208,7 @@ size_t NetStream::UnsentBytes() const {
 
 void NetStream::Close(bool resets) {
   closing_ = true;
+  has_sent_all_ = !writing_ && CheckSentBytes(fd()) != SentBytes::kRefused;
   if (tls_ != nullptr && !writing_) {
     tls_->End();
     if (!tls_->output()->empty()) SendNow(*tls_->output());

@@ -27,7 +27,7 @@ enum class ToLoop : uint8_t {
   kFull,     // the socket is full, so kWritten comes later
   kWritten,  // the kernel has all bytes, or `number` is the error
   kUnsent,   // `number` bytes still wait for the socket
-  kClosed,   // the last letter
+  kClosed,   // the last letter; `number` is 1 if all bytes were sent
 };
 
 using SocketMail = Mail<SocketEnd, ToSocket>;

@@ -37,7 +37,9 @@ class SocketEnd final : NetStream::Owner {
   void OnRead(std::string_view bytes) override;
   void OnReadEnd(int error) override;
   void OnWritten(int error) override;
-  void OnClosed() override { Tell(ToLoop::kClosed); }
+  void OnClosed() override {
+    Tell(ToLoop::kClosed, write_error_ == 0 && stream_->has_sent_all() ? 1 : 0);
+  }
   void OnSecured() override { Tell(ToLoop::kSecured); }
 
   void Tell(ToLoop kind, int64_t number = 0, std::string_view bytes = {}) {

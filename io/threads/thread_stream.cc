@@ -91,7 +91,7 @@ void ThreadStream::Receive(ToLoop kind, int64_t number, std::string_view bytes) 
       handed_bytes_ = kept_bytes_ = unsent_bytes_ = 0;
       return owner_.OnWritten(static_cast<int>(number));
     case ToLoop::kUnsent: unsent_bytes_ = writing_ ? static_cast<size_t>(number) : 0; return;
-    case ToLoop::kClosed: return End();
+    case ToLoop::kClosed: has_sent_all_ = number == 1; return End();
   }
 }
 

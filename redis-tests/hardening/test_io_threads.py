@@ -7,6 +7,7 @@ import socket
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 
 from certificates import Authority
@@ -95,7 +96,8 @@ class Plain(unittest.TestCase):
         return {}
 
     def setUp(self):
-        self.node = self.enterContext(Cluster(1, io_threads=4, **self.options())).nodes[0]
+        ring = Cluster(1, io_threads=4, enable_debug_command="yes", **self.options())
+        self.node = self.enterContext(ring).nodes[0]
         self.client = self.enterContext(self.node.connect())
         for _ in range(16):  # later clients go to other threads
             self.enterContext(self.node.connect()).call("PING")
@@ -150,6 +152,28 @@ class Plain(unittest.TestCase):
                 self.assertIn(b"job", leaver.read()[0])
                 self.assertTrue(leaver.closed_by_server())
         self.assertEqual(self.client.call("EXISTS", *range(60)), 0)
+
+    def test_the_same_if_that_client_is_killed_as_its_reply_leaves(self):
+        staying = []
+        for key in (b"%d" % number for number in range(100)):
+            with self.node.connect() as worker:
+                number = worker.call("CLIENT", "ID")
+                worker.send("BLPOP", key, 0)
+                while b"blocked_clients:1" not in self.client.call("INFO", "clients"):
+                    pass
+                # The loop gets the push before it hears of the closed side.
+                self.client.send_bytes(encoded("DEBUG", "SLEEP", 0.002) + encoded("RPUSH", key, 1))
+                time.sleep(0.001)
+                socket.socket.shutdown(worker.socket, socket.SHUT_WR)
+                self.client.send("CLIENT", "KILL", "ID", number)
+                for _ in range(3):
+                    self.client.read()
+                try:
+                    self.assertEqual(worker.read()[1], [key, b"1"])
+                except OSError:
+                    staying.append(key)
+        wait_until(lambda: set(self.client.call("KEYS", "*")) >= set(staying), "no job is lost")
+        self.assertCountEqual(self.client.call("KEYS", "*"), staying)
 
     def test_one_that_sends_without_end_holds_up_nobody(self):
         stops = threading.Event()

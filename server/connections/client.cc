@@ -211,7 +211,6 @@ bool Client::Flush(uint64_t stored) {
     return true;
   }
   const bool is_done = stream_->busy() || Write(stored);
-  if (HasUnconfirmedPops() && !gone_) stream_->Drain();  // a forced Close cannot wait for that
   if (CanFeed()) events_->woken(this);
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
     CloseOnceSent();
@@ -268,14 +267,16 @@ void Client::Finish() {
 
 void Client::Close() {
   if (closing()) return;
-  if (HasUnconfirmedPops() && !gone_ && output_bytes() == 0 && stream_->Drain() &&
-      CheckSentBytes(session().fd) != SentBytes::kRefused) {
-    pipeline_.pops().Confirm();
-  }
+  if (!gone_ && pipeline_.output_bytes() == 0) pipeline_.pops().NoteWritten();
   pipeline_.pops().DoubtClient();
   reading_ = false;
   stream_->Close();
   pipeline_.AbandonWait();  // the socket closes only later
+}
+
+void Client::OnClosed() {
+  if (stream_->has_sent_all()) pipeline_.pops().ConfirmWritten();
+  events_->closed(this);
 }
 
 }  // namespace cartwheel

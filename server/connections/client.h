@@ -109,7 +109,7 @@ class Client final : ByteStream::Owner {
   void OnReadEnd(int error) override;
   void OnSocketFull() override { session().kept_bytes = stream_->kept_bytes(); }
   void OnWritten(int error) override;
-  void OnClosed() override { events_->closed(this); }
+  void OnClosed() override;
   void OnSecured() override;
 
   // The most that a turn reads.
