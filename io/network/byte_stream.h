@@ -26,7 +26,7 @@ class ByteStream {
     virtual void OnRead(std::string_view bytes) = 0;
     // No more bytes come. The error is UV_EOF if the peer has only closed its side.
     virtual void OnReadEnd(int error) = 0;
-    // kept_bytes has grown after Keep had returned.
+    // The kept bytes are no longer passing: they wait for the peer.
     virtual void OnSocketFull() {}
     // The stream is no longer busy.
     virtual void OnWritten(int error) = 0;
@@ -62,8 +62,10 @@ class ByteStream {
   virtual ssize_t TryWrite(std::string_view bytes) = 0;
   // Keeps `bytes` from `offset` on until they are written. Returns 0 or an error.
   virtual int Keep(std::string bytes, size_t offset) = 0;
-  // The memory of the kept bytes, once the socket has refused some.
+  // The memory of the kept bytes.
   virtual size_t kept_bytes() const = 0;
+  // Whether those are still on their way to the socket, which may take them at once.
+  virtual bool passing() const { return false; }
   // Falls whenever the socket takes kept bytes. The news may take until the next call.
   virtual size_t UnsentBytes() const = 0;
   // Whether the kernel has all that was written. If not, the stream is busy until it has.

@@ -27,6 +27,7 @@ class IoThread {
   SocketMail& outgoing() { return to_sockets_.outgoing(); }
   bool has_outgoing() const { return to_sockets_.has_outgoing(); }
   void Post(int64_t now_us) { to_sockets_.Post(now_us); }
+  size_t PassingBytes() { return to_sockets_.PassingBytes(); }
   int64_t UnsentSinceUs() { return to_sockets_.OldestStamp(); }
   // Hands the thread's letters to their streams.
   void Deliver() { to_loop_.Deliver(); }

@@ -46,6 +46,12 @@ int64_t IoThreads::UnsentSinceUs() {
   return since_us;
 }
 
+size_t IoThreads::PassingBytes() {
+  size_t bytes = passing_bytes_;
+  for (const auto& thread : threads_) bytes += thread->PassingBytes();
+  return bytes;
+}
+
 void IoThreads::Stop() {
   for (const auto& thread : threads_) thread->Stop();
   Deliver();

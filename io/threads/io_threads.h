@@ -37,6 +37,8 @@ class IoThreads {
   void Post(int64_t now_us);
   // The time of the first Post that a thread has not yet carried out, or INT64_MAX.
   int64_t UnsentSinceUs();
+  // The memory of the replies on their way to a thread. The sockets may take them at once.
+  size_t PassingBytes();
   // All streams must be closing. Ends the threads, and calls OnClosed of all owners.
   void Stop();
 
@@ -44,9 +46,7 @@ class IoThreads {
   // Calls Resume in the next turn.
   void ResumeSoon(ThreadStream* stream);
   void Forget(ThreadStream* stream) { std::erase(resuming_, stream); }
-
-  // The memory of large replies on their way to a thread, whose sockets may take them at once.
-  size_t passing_bytes = 0;
+  void NotePassing(size_t before, size_t now) { passing_bytes_ += now - before; }
 
  private:
   void Deliver();
@@ -54,6 +54,7 @@ class IoThreads {
   LoopWaker waker_;
   std::vector<std::unique_ptr<IoThread>> threads_;
   std::vector<ThreadStream*> resuming_;
+  size_t passing_bytes_ = 0;  // of the streams; the letters come on top
 };
 
 }  // namespace cartwheel

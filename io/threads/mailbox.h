@@ -21,6 +21,8 @@ template <typename Addressee, typename Kind>
 class Mail {
  public:
   bool empty() const { return letters_.empty(); }
+  // The memory that Deliver frees.
+  size_t passing_bytes() const { return bytes_.capacity() > kKeptBytes ? bytes_.capacity() : 0; }
   void Add(Addressee* to, Kind kind, int64_t number = 0, std::string_view bytes = {}) {
     letters_.push_back({to, number, static_cast<uint32_t>(bytes.size()), kind});
     bytes_.append(bytes);
@@ -89,12 +91,19 @@ class Mailbox {
     const std::lock_guard<std::mutex> lock(mutex_);
     return std::min(posted_stamp_, incoming_stamp_.load(std::memory_order_acquire));
   }
+  // The memory that is free once all posts are delivered.
+  size_t PassingBytes() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    const bool delivers = incoming_stamp_.load(std::memory_order_acquire) != INT64_MAX;
+    return posted_.passing_bytes() + (delivers ? incoming_bytes_ : 0);
+  }
 
   // --- the receiver, after each wake
   void Deliver() {
     std::unique_lock<std::mutex> lock(mutex_);
     if (posted_.empty()) return;
     incoming_.Append(&posted_);
+    incoming_bytes_ = incoming_.passing_bytes();
     incoming_stamp_.store(std::exchange(posted_stamp_, INT64_MAX), std::memory_order_relaxed);
     lock.unlock();
     incoming_.Deliver();
@@ -110,6 +119,7 @@ class Mailbox {
   alignas(kApart) std::mutex mutex_;
   Mail posted_;
   int64_t posted_stamp_ = INT64_MAX;
+  size_t incoming_bytes_ = 0;
   alignas(kApart) Mail incoming_;
   std::atomic<int64_t> incoming_stamp_ = INT64_MAX;
 };

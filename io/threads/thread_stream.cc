@@ -81,14 +81,11 @@ void ThreadStream::Receive(ToLoop kind, int64_t number, std::string_view bytes) 
       failure_ = bytes;
       if (held_.empty()) HandOverHeld();
       return;
-    case ToLoop::kFull:
-      kept_bytes_ = handed_bytes_;
-      SetPassing(0);
-      return owner_.OnSocketFull();
+    case ToLoop::kFull: SetPassing(0); return owner_.OnSocketFull();
     case ToLoop::kWritten:
       SetPassing(0);
       writing_ = false;
-      handed_bytes_ = kept_bytes_ = unsent_bytes_ = 0;
+      kept_bytes_ = unsent_bytes_ = 0;
       return owner_.OnWritten(static_cast<int>(number));
     case ToLoop::kUnsent: unsent_bytes_ = writing_ ? static_cast<size_t>(number) : 0; return;
     case ToLoop::kClosed: has_sent_all_ = number == 1; return End();
@@ -107,7 +104,7 @@ ssize_t ThreadStream::TryWrite(std::string_view bytes) {
 int ThreadStream::Keep(std::string bytes, size_t offset) {
   CHECK(!writing_ && !closing_);
   bytes.erase(0, offset);
-  handed_bytes_ = unsent_bytes_ = bytes.size();
+  kept_bytes_ = unsent_bytes_ = bytes.size();
   SetPassing(bytes.capacity());
   other_end_->kept = std::move(bytes);
   Confirm();
@@ -115,7 +112,7 @@ int ThreadStream::Keep(std::string bytes, size_t offset) {
 }
 
 void ThreadStream::SetPassing(size_t bytes) {
-  threads_.passing_bytes += bytes - std::exchange(passing_bytes_, bytes);
+  threads_.NotePassing(std::exchange(passing_bytes_, bytes), bytes);
 }
 
 void ThreadStream::Confirm() {

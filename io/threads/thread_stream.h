@@ -34,6 +34,7 @@ class ThreadStream final : public ByteStream {
   ssize_t TryWrite(std::string_view bytes) override;
   int Keep(std::string bytes, size_t offset) override;
   size_t kept_bytes() const override { return kept_bytes_; }
+  bool passing() const override { return passing_bytes_ > 0; }
   size_t UnsentBytes() const override;
   bool Drain() override;
   void Close() override;
@@ -72,10 +73,9 @@ class ThreadStream final : public ByteStream {
   int read_end_ = 0;  // the error that follows held_
   std::string failure_;
 
-  int64_t unconfirmed_ = 0;   // bytes since the last kConfirm
-  size_t handed_bytes_ = 0;   // by Keep
+  int64_t unconfirmed_ = 0;  // bytes since the last kConfirm
+  size_t kept_bytes_ = 0;
   size_t passing_bytes_ = 0;  // their memory, until the thread answers
-  size_t kept_bytes_ = 0;     // their number, from kFull on
   size_t unsent_bytes_ = 0;
 };
 

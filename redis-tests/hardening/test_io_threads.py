@@ -71,16 +71,16 @@ class Broadcast(unittest.TestCase):
 
     def check_that_nothing_is_evicted(self, threads):
         with (Cluster(1, io_threads=threads, engine="memory", maxmemory="32mb",
-                      maxmemory_policy="allkeys-lru", maxmemory_clients="8mb") as ring,
+                      maxmemory_policy="allkeys-lru", maxmemory_clients="16mb") as ring,
               ring.nodes[0].connect() as client):
-            subscribers = [self.enterContext(ring.nodes[0].connect()) for _ in range(300)]
+            subscribers = [self.enterContext(ring.nodes[0].connect()) for _ in range(600)]
             for subscriber in subscribers:
                 subscriber.call("SUBSCRIBE", "news")
             for key in range(1400):
                 client.call("SET", key, "v" * 10_000)
-            message = b"n" * 50_000
-            for _ in range(3):
-                self.assertEqual(client.call("PUBLISH", "news", message), 300)
+            for size in (15_000, 30_000, 50_000) * 2:
+                message = b"n" * size
+                self.assertEqual(client.call("PUBLISH", "news", message), 600)
                 self.assertTrue(all(each.read()[1][2] == message for each in subscribers))
             self.assertEqual(client.call("DBSIZE"), 1400)
 
@@ -159,8 +159,7 @@ class Plain(unittest.TestCase):
             with self.node.connect() as worker:
                 number = worker.call("CLIENT", "ID")
                 worker.send("BLPOP", key, 0)
-                while b"blocked_clients:1" not in self.client.call("INFO", "clients"):
-                    pass
+                wait_until(lambda: b"blocked_clients:1" in self.client.call("INFO", "clients"))
                 # The loop gets the push before it hears of the closed side.
                 self.client.send_bytes(encoded("DEBUG", "SLEEP", 0.002) + encoded("RPUSH", key, 1))
                 time.sleep(0.001)

@@ -249,7 +249,7 @@ bool Client::Write(uint64_t stored) {
     pipeline_.Consume(ready.size());
   }
   if (stream_->Keep(std::move(rest), all ? count : 0) != 0) NoteGone();
-  session().kept_bytes = stream_->kept_bytes();
+  session().kept_bytes = stream_->passing() ? 0 : stream_->kept_bytes();
   return true;
 }
 

@@ -37,7 +37,7 @@ class Clients {
   void Flush(uint64_t stored);
   // For Node::SetUnsentSince.
   int64_t UnsentSinceUs() const { return threads_ ? threads_->UnsentSinceUs() : INT64_MAX; }
-  size_t PassingBytes() const { return threads_ ? threads_->passing_bytes : 0; }
+  size_t PassingBytes() const { return threads_ ? threads_->PassingBytes() : 0; }
   // Whether ProcessWoken or Flush has something to do.
   bool HasWork() const { return !woken_.empty() || (threads_ && threads_->has_outgoing()); }
   // Whether some client waits only for its next share.

@@ -41,6 +41,7 @@ uint64_t MemoryBound::Room(uint64_t passing_bytes) const {
   if (max_bytes_ < kEmptyNodeBytes) return max_bytes_;  // it counts only the records
   const uint64_t records = engine_->stats().memory_bytes;
   const uint64_t used = AllocatedByLoop().value_or(kEmptyNodeBytes + records) + wasted_bytes_;
+  passing_bytes += passing_bytes / 4;  // the allocator rounds up by this much at most
   // A thread may have freed the passing bytes already. So they keep room, but never add any.
   const uint64_t kept_room = std::min(room_, Excess(max_bytes_ + records + passing_bytes, used));
   return std::max({Excess(max_bytes_ + records, used), kept_room, uint64_t{1}});

@@ -1,24 +1,31 @@
 #include "server/pipeline/client_output.h"
 
+#include <utility>
+
 #include "base/check.h"
 
 namespace cartwheel {
 namespace {
 
-// An idle connection keeps no more of an output buffer than this.
+// An empty buffer keeps no more room than this. One message fills those of all its subscribers.
 constexpr size_t kKeptOutputBytes = 32 << 10;
+constexpr size_t kKeptPushBytes = 1 << 10;
 
-void ClearOutputBuffer(std::string* buffer) {
+void ClearOutputBuffer(std::string* buffer, size_t kept_bytes) {
   buffer->clear();
-  if (buffer->capacity() > kKeptOutputBytes) buffer->shrink_to_fit();
+  if (buffer->capacity() > kept_bytes) buffer->shrink_to_fit();
 }
 
 }  // namespace
 
 void ClientOutput::MovePushes() {
-  if (replies_.empty() && pushes_.size() > kKeptOutputBytes) return replies_.swap(pushes_);
-  replies_.append(pushes_);
-  ClearOutputBuffer(&pushes_);
+  has_moved_pushes_ = true;
+  if (replies_.empty()) {
+    replies_.swap(pushes_);
+  } else {
+    replies_.append(pushes_);
+  }
+  ClearOutputBuffer(&pushes_, kKeptPushBytes);
 }
 
 std::string_view ClientOutput::Writable(uint64_t stored) {
@@ -40,7 +47,8 @@ void ClientOutput::Consume(size_t bytes) {
   CHECK(bytes <= replies_.size());
   consumed_ += bytes;
   if (bytes == replies_.size()) {
-    ClearOutputBuffer(&replies_);
+    const bool had_pushes = std::exchange(has_moved_pushes_, false);
+    ClearOutputBuffer(&replies_, had_pushes ? kKeptPushBytes : kKeptOutputBytes);
   } else {
     replies_.erase(0, bytes);
   }

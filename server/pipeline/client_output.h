@@ -67,6 +67,7 @@ class ClientOutput {
   std::vector<Mark> marks_;
   bool mark_open_ = false;  // the last mark is of this loop turn and may grow
   std::string pushes_;
+  bool has_moved_pushes_ = false;  // since Consume last emptied the replies
   size_t open_arrays_ = 0;
 };
 
