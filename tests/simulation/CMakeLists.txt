@@ -103,7 +103,9 @@ math(EXPR site_seeds "${simulation_seeds} / 2")
 add_test(NAME simulation_sites COMMAND cartwheel-sim --sites --seeds ${site_seeds} --seconds 20)
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 add_test(NAME simulation_former_site COMMAND cartwheel-sim --sites --seed 10207419 --seconds 20)
-list(APPEND simulation_tests simulation_sites simulation_former_site)
+# A strict database loses its home site while all other replicas copy.
+add_test(NAME simulation_partial_site COMMAND cartwheel-sim --sites --seed 10220212 --seconds 20)
+list(APPEND simulation_tests simulation_sites simulation_former_site simulation_partial_site)
 # This mutant shows only when two sides have written the same keys.
 add_test(NAME simulation_finds_times-apart
          COMMAND cartwheel-sim --mutant times-apart --faults two-way-cut --seeds 150)

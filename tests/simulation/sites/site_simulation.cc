@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "cluster/messages/frame.h"
+#include "cluster/messages/strict_messages.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/sites/site_clients.h"
 #include "tests/simulation/sites/site_worlds.h"
@@ -57,6 +60,7 @@ class SiteRun : public WorldObserver {
   }
   void InsistOn(const std::string& what, const std::function<Order()>& next);
   void MoveHome(int site);
+  void NoteCopying(const Delivery& delivery, Fields fields);
   void ForceHome();
   void SetStrict(bool on);
   void GoAway();
@@ -77,6 +81,7 @@ class SiteRun : public WorldObserver {
   SiteClients clients_{&world_, random_.Next(), DrawPromises()};
   Nemesis nemesis_{&world_, DrawFaults(), shape_, random_.Next()};
   std::map<uint64_t, bool> orders_;
+  std::set<int> copying_;  // replicas of the strict database that catch up
   uint64_t last_order_ = kFirstOrder;
   int home_ = -1;  // no client works without one
   bool has_faults_ = true;
@@ -165,13 +170,24 @@ void SiteRun::MoveHome(int site) {
   home_ = site;
 }
 
-// A strict database takes only the site with the best copy.
+void SiteRun::NoteCopying(const Delivery& delivery, Fields fields) {
+  if (FeedRequest request; delivery.Is(FeedRequest::kType) && Decode(fields, &request)) {
+    if (request.kind == FeedRequest::Kind::kCopy) copying_.insert(delivery.to);
+  } else if (FeedResponse fed; delivery.Is(FeedResponse::kType) && Decode(fields, &fed)) {
+    if (fed.counts) copying_.erase(delivery.from);
+  }
+}
+
+// A strict database takes only the site with the best copy. If all replicas there were still
+// catching up, docs/sites.md asks for one more order.
 void SiteRun::ForceHome() {
   InsistOn("HOME with FORCE", [this] {
     home_ = (home_ + 1) % sites_ % last_;
     return SitesOperation{
         SitesOperation::Change::kHome, World::SiteName(home_), {}, SiteClients::kHomedDb, true};
   });
+  const auto is_at_home = [this](int node) { return world_.SiteOf(node) == home_; };
+  if (std::ranges::count_if(copying_, is_at_home) >= shape_.settings.n) SetStrict(true);
 }
 
 void SiteRun::SetStrict(bool on) {
@@ -280,6 +296,7 @@ SimulationResult SiteRun::Play() {
   }
   world_.Trace("plot " + std::to_string(static_cast<int>(plot_)) + (is_calm_ ? ", calm" : "") +
                (is_strict_ ? ", strict" : ""));
+  world_.set_on_frame(std::bind_front(&SiteRun::NoteCopying, this));
   const int first_sites = plot_ == SitePlot::kJoinsLate ? last_ : sites_;
   for (int site = 0; site < first_sites; ++site) {
     StartSite(site);
