@@ -4,6 +4,7 @@
 import os
 import shutil
 import tempfile
+import time
 import unittest
 
 from certificates import Authority
@@ -52,6 +53,19 @@ class WithTwoSites(unittest.TestCase):
         reply = client.ask(*command)
         self.assertIsInstance(reply, ReplyError)
         self.assertIn(text, str(reply))
+
+
+class LongReplicaTimeout(WithTwoSites):
+    OPTIONS = {"replica_timeout": 20_000}
+
+    def test_a_far_client_waits_for_longer_than_node_timeout(self):
+        self.a.call("DYN.SITES", "HOME", 1, "a")
+        for client in (self.a, self.b):
+            client.call("SELECT", 1)
+        self.b.send("BLPOP", "jobs", 0)
+        time.sleep(5)
+        self.a.call("RPUSH", "jobs", "job")
+        self.assertEqual(self.b.read()[1], [b"jobs", b"job"])
 
 
 class InMemory(WithTwoSites):

@@ -118,7 +118,10 @@ void Caller::OnAnswer(const NodeStep& step, const HomeAnswer& answer) {
     if (std::exchange(call.stage, CallStage::kBlocked) == CallStage::kSent) {
       --gateways_.at(call.db).sent;
     }
-    call.renew_us = std::min(call.renew_us, step.now.mono_us + context_->timeouts.ReplicaUs());
+    // The gateway ends a wait that is not renewed within node-timeout.
+    const int64_t pause_us =
+        std::min(context_->timeouts.ReplicaUs(), context_->options.node_timeout_ms * 1000 / 3);
+    call.renew_us = std::min(call.renew_us, step.now.mono_us + pause_us);
     step.effects->blocked.push_back(call.op.id);
     return SendUnsent(step, call.db);
   }
