@@ -4,7 +4,8 @@
     PYTHONPATH=redis-tests redis-tests/upgrades/make_directories.py tests/formats/levelN
 
 For each engine, one node stops cleanly and one is killed. Beside each archive, a JSON file has what
-that node answered before its end. The script never overwrites a file. It needs level 1 or more."""
+that node answered before its end. parted_sites.py adds a whole ring. The script never overwrites a
+file. It needs level 2 or more."""
 
 import json
 import pathlib
@@ -13,6 +14,7 @@ import time
 from typing import Any
 
 import cluster
+import parted_sites
 import samples
 from samples import Call
 
@@ -132,6 +134,39 @@ def change_level1(call: Call) -> None:
     write_paged(call, "late")
 
 
+def write_level2(call: Call) -> None:
+    """Writes the forms that level 2 has added. The pages of write_level1 get compressed, too."""
+    call("SET", "compressed", "a few words " * 100)
+    call("SET", "compressed, with an outline", "a few words " * 1000)
+    call("MSET", "copied", "v", "reset", 5)
+    call("PEXPIREAT", "copied", FAR_MS)
+    call("INCR", "reset")
+    call("SET", "reset", 100)
+    call("ACL", "SETUSER", "later", "+vadd", "+@search")
+    call("DYN.IMPORT", "BEGIN", "sample", "owner", "source")
+    call("DYN.IMPORT", "USE", "sample", "owner", 4)
+    call("DYN.IMPORT", "NOTE", "sample", "offset", 1)
+    call("DYN.BACKUP", "STORED")
+    call("DYN.STRICT", 3, "ON")
+    call("SELECT", 3)
+    call("SET", "lock", "mine", "NX", "PXAT", FAR_MS)
+    write_collections(call)
+    call("SELECT", 0)
+
+
+def change_level2(call: Call) -> None:
+    """Changes what write_level2 wrote."""
+    call("PERSIST", "copied")
+    call("INCR", "reset")
+    call("HSET", "hash", "count", 70)
+    call("DYN.IMPORT", "NOTE", "sample", "offset", 2)
+    call("SELECT", 3)
+    call("MULTI")
+    change(call)
+    call("EXEC")
+    call("SELECT", 0)
+
+
 def write_first(call: Call) -> None:
     call("SELECT", 2)
     call("SET", "flushed", "v")
@@ -150,6 +185,7 @@ def write_second(call: Call) -> dict[str, Any]:
         call("SELECT", db)
         change(call)
     change_level1(call)
+    change_level2(call)
     call("SET", "in parts", "abcdefghij" * 500_000)  # too large for one record of the log
     return {
         "script": samples.plain(call("SCRIPT", "LOAD", SCRIPT)),
@@ -158,6 +194,7 @@ def write_second(call: Call) -> dict[str, Any]:
         "dumps": {key: call("DUMP", key).hex() for key in DUMPED},
         "keys": samples.read_keys(call),
         "level1": samples.read_level1(call),
+        "level2": samples.read_level2(call),
     }
 
 
@@ -168,6 +205,7 @@ def make(folder: pathlib.Path, engine: str, end: str) -> None:
         with node.connect() as connection:
             write_first(connection.call)
             write_level1(connection.call)
+            write_level2(connection.call)
         if engine == "lmdb":
             # The first writes are then in the tree, and the second ones in the log.
             node.stop()
@@ -196,6 +234,7 @@ def main() -> None:
     for engine in ("lmdb", "memory"):
         for end in ("stopped", "killed"):
             make(folder, engine, end)
+    parted_sites.make(folder / parted_sites.ARCHIVE)
 
 
 if __name__ == "__main__":

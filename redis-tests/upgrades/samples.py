@@ -92,6 +92,15 @@ def read_level1(call: Call) -> dict[str, Any]:
     return found
 
 
+def read_level2(call: Call) -> dict[str, Any]:
+    """What level 2 adds to the cluster state of a ring of one: strict databases and imports."""
+    def columns(command: str, *names: str) -> list[list[Any]]:
+        rows = (dict(zip(row[::2], row[1::2])) for row in plain(call(command)))
+        return [[row[name] for name in names] for row in rows]
+    return {"strict": columns("DYN.STRICT", "db"),
+            "imports": columns("DYN.IMPORT", "name", "owner", "source", "databases")}
+
+
 def read_keys(call: Call) -> dict[str, str]:
     """Describes every key, by database and name. Leaves database 0 selected."""
     keys = {}

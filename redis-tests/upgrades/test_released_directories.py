@@ -9,12 +9,13 @@ import pathlib
 import re
 import unittest
 
+import parted_sites
 import samples
-from cluster import Cluster, pairs
+from cluster import Cluster, pairs, wait_until
 from make_directories import PASSWORD
 
-# A level gets its directories just before it is sealed.
-LEVELS = sorted(seal.parent for seal in samples.FORMATS.glob("level*/SHA256SUMS"))
+# A level gets its directories before it is sealed.
+LEVELS = sorted({archive.parent for archive in samples.FORMATS.glob("level*/*.tar.xz")})
 
 
 def highest_layout(node):
@@ -71,6 +72,15 @@ class ReleasedDirectories(unittest.TestCase):
             self.assertEqual(call("APPEND", "chunked", "!"), 101_601)
             self.assertEqual(call("GETRANGE", "chunked", 49_999, 50_007), b"9spliced7")
 
+    def check_level2(self, call, answers):
+        self.assertEqual(samples.read_level2(call), answers["level2"])
+        self.assertEqual(call("DYN.IMPORT", "NOTES", "sample"), [b"offset", b"2"])
+        self.assertEqual(call("APPEND", "compressed", "!"), 1201)
+        self.assertEqual(call("INCR", "reset"), 102)
+        call("SELECT", 3)
+        self.assertIsNone(call("SET", "lock", "yours", "NX"))
+        self.assertEqual(call("LPOP", "list"), b"a")
+
     def check_lmdb(self, end):
         for level in LEVELS:
             with self.subTest(level.name), self.opened(level, "lmdb", end) as (ring, answers):
@@ -83,6 +93,8 @@ class ReleasedDirectories(unittest.TestCase):
                     self.check_work_goes_on(connection.call, answers)
                     if level.name != "level0":
                         self.check_level1(node, answers)
+                    if "level2" in answers:
+                        self.check_level2(connection.call, answers)
                     written = samples.read_keys(connection.call)
                 node.kill()
                 node.start()
@@ -96,11 +108,13 @@ class ReleasedDirectories(unittest.TestCase):
                 with ring.nodes[0].connect() as connection:
                     self.assertEqual(samples.read_keys(connection.call), {})
                     self.check_token_and_dumps(connection.call, answers)
+                    if "level2" in answers:
+                        self.assertEqual(samples.read_level2(connection.call), answers["level2"])
                 if level.name != "level0":
                     self.check_users(ring.nodes[0], answers)
 
     def test_the_released_levels_have_samples(self):
-        self.assertEqual([level.name for level in LEVELS[:2]], ["level0", "level1"])
+        self.assertEqual([level.name for level in LEVELS[:3]], ["level0", "level1", "level2"])
 
     def test_each_level_rises_to_the_highest_and_keeps_every_key(self):
         for level in LEVELS:
@@ -139,6 +153,37 @@ class ReleasedDirectories(unittest.TestCase):
 
     def test_a_killed_memory_node_keeps_its_identity_and_its_ring(self):
         self.check_memory("killed")
+
+
+class PartedSites(unittest.TestCase):
+    MERGED = {
+        "GET deleted": None,
+        "GET extended": "v",
+        "PEXPIRETIME extended": parted_sites.EXPIRY_MS,
+        "GET reset": "102",
+        "GET counter": "111",
+        "SMEMBERS set": ["new"],
+        "XRANGE stream - +": [["1-1", ["by", "both"]], ["2-1", ["by", "b"]], ["3-1", ["by", "a"]]],
+    }
+
+    def check_node(self, node):
+        with node.connect() as client:
+            def found():
+                return {read: samples.plain(client.ask(*read.split())) for read in self.MERGED}
+            wait_until(lambda: found() == self.MERGED, lambda: f"the sites merge: {found()}")
+            client.call("SELECT", parted_sites.STRICT_DB)
+            self.assertIsNone(client.call("SET", "lock", "yours", "NX"))
+            self.assertEqual(client.call("LRANGE", "jobs", 0, -1), [b"2", b"3", b"4"])
+
+    def test_they_merge_and_the_strict_database_moves_whole(self):
+        for level in LEVELS[2:]:
+            archive = level / parted_sites.ARCHIVE
+            with self.subTest(level.name), parted_sites.unpacked(archive) as ring:
+                for node in ring.nodes:
+                    self.check_node(node)
+                parted_sites.send(ring.nodes[3], 0, f"DYN.SITES HOME {parted_sites.STRICT_DB} b")
+                parted_sites.kill(ring.nodes[:3])
+                self.check_node(ring.nodes[3])
 
 
 if __name__ == "__main__":
