@@ -50,7 +50,7 @@ foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py
     ENVIRONMENT "CARTWHEEL=$<TARGET_FILE:cartwheel>;CARTWHEEL_SMOKE=$<TARGET_FILE:smoke>;CARTWHEEL_HIREDIS_ASYNC=$<TARGET_FILE:hiredis_async>;CARTWHEEL_CART=$<TARGET_FILE:cart>;CARTWHEEL_CHAOS=$<TARGET_FILE_DIR:chaos_client>;CARTWHEEL_POWER_LOSS=${shim};CARTWHEEL_BUILD=${CMAKE_BINARY_DIR};CARTWHEEL_SANITIZE=${SANITIZE};PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
   if(SANITIZE)
     # Its nodes compute all the time. Beside three other tests they would miss their deadlines.
-    set_tests_properties(${name} PROPERTIES PROCESSORS 2)
+    set_tests_properties(${name} PROPERTIES PROCESSORS 2 TIMEOUT 1500)
   endif()
 endforeach()
 # These lean on sockets, so they run once more with I/O threads. `make soak` does that with all.

@@ -68,7 +68,7 @@ class LargeStringsTest(unittest.TestCase):
 
     def test_a_change_costs_what_it_changes_and_survives_a_kill(self):
         value = bytearray(random.Random(1).randbytes(12 * MB))
-        with cluster.Cluster(3) as ring:
+        with cluster.Cluster(3, replica_timeout=cluster.BULK_TIMEOUT) as ring:
             with ring.nodes[0].connect() as client:
                 client.call("SET", "k", bytes(value))
                 client.call("EXPIRE", "k", 5000)

@@ -138,7 +138,7 @@ class PagesTest(unittest.TestCase):
                 cluster.wait_until(lambda: client.ask("SCARD", "set") == 10_001, "all are back")
 
     def test_a_ring_repairs_a_damaged_page(self):
-        with cluster.Cluster(3, compression="no") as ring:
+        with cluster.Cluster(3, compression="no", replica_timeout=cluster.BULK_TIMEOUT) as ring:
             home = ring.in_order_of("hash")[0]
             with home.connect() as client:
                 fill(client, "hash")

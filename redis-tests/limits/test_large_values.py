@@ -13,7 +13,7 @@ import time
 import unittest
 
 import speed
-from cluster import DEFAULT_REPLICA_TIMEOUT, Cluster, Connection, ReplyError
+from cluster import BULK_TIMEOUT, DEFAULT_REPLICA_TIMEOUT, Cluster, Connection, ReplyError
 
 LONGEST_WAIT = 0.5
 # A command's remaining work counts as well, such as copies for the last replica.
@@ -206,7 +206,7 @@ class LargeValues(unittest.TestCase):
     def test_a_large_value_stays_whole_through_any_node_and_on_the_disk(self):
         value = os.urandom(1_000_003) * 68  # over 64 MiB, and no two pieces are alike
         changed = value[:5] + b"changed" + value[12:]
-        with Cluster(2, n=1, r=1, w=1) as cluster:
+        with Cluster(2, n=1, r=1, w=1, replica_timeout=BULK_TIMEOUT) as cluster:
             for node in cluster.nodes:
                 with node.connect(timeout=120) as client:
                     client.call("SET", "big", value)

@@ -3,7 +3,7 @@
 import subprocess
 import unittest
 
-from cluster import BINARY, Cluster
+from cluster import BINARY, BULK_TIMEOUT, Cluster
 from configured import Configured
 from libraries import dump_of, library
 
@@ -85,7 +85,7 @@ class Users(Configured):
 class Libraries(Configured):
 
     def test_a_full_ring_keeps_all_loaded_and_may_replace_or_delete_one(self):
-        client = self.start(MEMORY)
+        client = self.start(MEMORY, "--replica-timeout", str(BULK_TIMEOUT))
         counter = ("#!lua name=count\nlocal n = 0 "
                    "redis.register_function('count', function() n = n + 1 return n end)")
         texts = [counter] + [library(f"l{number}") for number in range(10_000)]

@@ -3,11 +3,12 @@
 import os
 import unittest
 
-from cluster import PATIENT_SECONDS, Cluster, ReplyError, wait_until
+from cluster import BULK_TIMEOUT, PATIENT_SECONDS, Cluster, ReplyError, wait_until
 from configured import Configured
 from source_writes import FAR, LIBRARY
 
-SAVING = "maxmemory 200mb\nmaxmemory-policy volatile-lru\nsave 3600 1\nsave 1800 100\n"
+SAVING = ("maxmemory 200mb\nmaxmemory-policy volatile-lru\nsave 3600 1\nsave 1800 100\n"
+          f"replica-timeout {BULK_TIMEOUT}\n")
 SLOW_WRITE = "for i = 1, 3e7 do end return redis.call('SET', KEYS[1], 1)"
 
 
@@ -24,8 +25,8 @@ class RingOfOne(Configured):
 
     def test_each_stop_saves_unless_it_is_told_not_to(self):
         client = self.start(SAVING)
-        client.pipeline([("SET", "job", 1, "PXAT", FAR), ("FUNCTION", "LOAD", LIBRARY),
-                         ("RPUSH", "long", *range(40_000))])
+        client.pipeline([("SET", "job", 1, "PXAT", FAR), ("FUNCTION", "LOAD", LIBRARY)])
+        client.call("RPUSH", "long", *range(40_000))
         self.process.terminate()
         self.assertEqual(self.process.wait(PATIENT_SECONDS), 0)
         client = self.start(SAVING)
