@@ -19,6 +19,7 @@ namespace {
 //             the site of each member, { db site is_closed voting_site } away_epoch
 // body      = ring:8 parent:8 epoch context_key:32 settings lowest_w members
 //             serving:placement phase target:placement placement_version removed flushes history
+//             [ backup_ms imports [ strict_table ] ]      from level 2 on
 //                                       numbers are varints, lists begin with their length
 // member    = id:8 host:bytes port bus_port zone:bytes weight status
 // placement = n seats owners            without owners: none; an owner is the number of its seat

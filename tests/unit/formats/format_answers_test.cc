@@ -8,10 +8,12 @@
 #include "base/coding.h"
 #include "cluster/messages/messages.h"
 #include "cluster/node/node.h"
+#include "cluster/replica/strict_records.h"
 #include "cluster/requests/waiting/waiting_room.h"
 #include "commands/notification.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
+#include "tests/unit/cluster/replica/lone_replica.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
 
@@ -52,14 +54,16 @@ std::string Placed(const Position& position) {
 // Node A of the settled ring. Database 1 has a string and a set.
 class FormatOfAnswers : public testing::Test {
  protected:
-  void Start(Evicts evicts = Evicts::kNothing) {
+  void Start(Evicts evicts = Evicts::kNothing, const ClusterState& state = SettledRing()) {
     NodeOptions options;
     options.id = kNodeA;
     options.self = SettledRing().members[0];
     options.evicts = evicts;
+    options.shares_users = state.Has(Feature::kUsers);
+    const auto image =
+        ImageOf({.level = static_cast<uint8_t>(state.level), .state = BytesOf(state)});
     Effects effects;
-    auto node =
-        Node::Start(options, &engine_, ImageOf({.state = BytesOf(SettledRing())}), now_, &effects);
+    auto node = Node::Start(options, &engine_, image, now_, &effects);
     ASSERT_TRUE(node) << node.error().message;
     node_ = *std::move(node);
   }
@@ -212,6 +216,55 @@ TEST_F(FormatOfAnswers, OfACacheStayAsFrozen) {
   ASSERT_TRUE(Decode(answer.fields(), &response));
   samples.Check("miss_note", response.notes,
                 [&](const std::string& bytes) { return bytes == note; });
+}
+
+TEST_F(FormatOfAnswers, OfAStrictCopyStayAsFrozen) {
+  Samples samples(2, "answers_of_strict");
+  constexpr StrictName kName{1, 0x1010};
+  const Position hole = PlaceOf(1, "hole");
+  const std::string ballot = Varints({kSettledPlacement, 4}) + BytesOfNumbers({kNodeB});
+  const std::string lane = BytesOfNumbers({kNodeC, 0x1018});
+  Fill();
+  {
+    LoneReplica lone(&engine_);
+    StrictRecords records(&lone.replica, 1, slot_);
+    // One receipt stands in note 0, and the other one in note 1.
+    records.WriteNote(0, BytesOfNumbers({kName.life}) + ballot + Varints({300}) + ballot +
+                             Varints({299, 0, kWallMs, 0, 0, 1}) + lane + Varints({9, 8, 6, 1}) +
+                             Placed(hole) + BytesOfNumbers({7}) + Varints({2, 0}) + lane +
+                             Varints({6, 0, 0, 1}));
+    records.WriteNote(1, lane + Varints({7, 0, 0}));
+  }
+  std::string notes;
+  ASSERT_TRUE(engine_.Scan(HintPosition(0, {}), HintPosition(0, kLastPosition),
+                           [&notes](const Position& position, ScannedRecord& met) {
+                             notes += Placed(position) + WithLength(met.stored_image());
+                             return true;
+                           }));
+  ASSERT_NE(notes, "");
+  samples.Check("notes", notes);
+
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kStrict);
+  state.strict = {{1, {StrictMode::kOn, kName.life}}};
+  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
+  const PieceRequest request{kName, kSettledEpoch, 0, string_place_};
+  const FrameReader answer(Ask(request));
+  PieceResponse response;
+  ASSERT_TRUE(Decode(answer.fields(), &response));
+  ASSERT_EQ(response.serial.number, 300U) << "the node has not read its notes";
+  Check(&samples, "piece", request);
+  Check(&samples, "piece_with_hole", PieceRequest{kName, kSettledEpoch, 0, hole});
+}
+
+// Each node makes the same deletion of a user that is older than the mark.
+TEST_F(FormatOfAnswers, ToAResetOfUsersStayAsFrozen) {
+  Samples samples(2, "answers_of_users");
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kUsers);
+  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
+  const UserTable users = {{" reset", {1, 400, 0, "host:7001"}}, {"old", {2, 300, 200, "on"}}};
+  Check(&samples, "reset", UsersPush{.epoch = kSettledEpoch, .knows = true, .table = users});
 }
 
 }  // namespace

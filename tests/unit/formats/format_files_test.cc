@@ -198,6 +198,7 @@ TEST(FormatOfTree, HasCompressedRecordsAndPagesFromLevel2On) {
   check("string", records[0], CompressRecord, ExpandRecord);
   check("hash", records[1], CompressRecord, ExpandRecord);
   check("page", text, CompressPage, ExpandPage);
+  samples.Check("layout", BytesOfNumbers({kTreeLayout}));
 }
 
 // A change needs a new kDueFormat, which makes older tables begin anew. So none has to read.

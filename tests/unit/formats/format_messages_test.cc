@@ -396,6 +396,30 @@ void CheckSites(Frames* frames) {
   frames->Check("JoinRequest_with_site", JoinRequest{kRing, {kNodeA, "host", 7001, 17001}, 0,
       {2, 0x300}, "site"});
 }
+
+// The flags and ends that the samples above leave out, or cannot tell apart.
+void CheckFlagsOfLevel2(Frames* frames) {
+  constexpr StrictName kName{9, 0x1010};
+  frames->Check("BackupRequest.terms", BackupRequest{.backup = kHash, .ends = true,
+      .terms = BackupTerms::kEvenIfFull});
+  frames->Check("TreeResponse.lost", TreeResponse{.next = kPlace, .groups = "groups",
+      .may_have_lost = true});
+  for (const bool one : {false, true}) {
+    const std::string n = one ? ".1" : ".0";
+    frames->Check("BackupResponse" + n, BackupResponse{.is_behind = one, .is_full = !one});
+    frames->Check("SeedAnswer" + n, SeedAnswer{.asked = "asked", .settings = {}, .refusal = {},
+        .has_strict = one, .has_sites = !one});
+  }
+  frames->Check("SerialResponse.unwilling", SerialResponse{.name = kName, .promise = {},
+      .serial = {}, .is_unwilling = true, .is_doubtful = true});
+  frames->Check("FeedResponse.full", FeedResponse{.name = kName, .promise = {}, .received = {},
+      .lacks_memory = true});
+  frames->Check("CallsResponse.under_way", CallsResponse{.name = kName, .serial = {},
+      .is_under_way = true});
+  frames->Check("SwitchResponse.evicts", SwitchResponse{9, kRequest, 0x1021, false, true});
+  frames->Check("UsersPush.pauses", UsersPush{.epoch = kEpoch, .table = {}, .pauses = 300});
+  frames->Check("UsersHeard.pauses", UsersHeard{true, kHash, {}, 300});
+}
 // clang-format on
 
 template <typename... Messages>
@@ -418,6 +442,7 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckBatches(&level2);
   CheckStrict(&level2);
   CheckSites(&level2);
+  CheckFlagsOfLevel2(&level2);
 
   std::set<uint8_t> types = TypesOf(DataMessage());
   types.merge(TypesOf(ControlMessage()));

@@ -194,6 +194,16 @@ TEST(FormatOfRecords, OriginsAndCutsExistFromLevel2On) {
     return DecodeReplaces(frozen, &replaces, &cuts) && replaces.size() == 1 &&
            cuts == put.siblings[0].counter;
   });
+  Object long_cuts = put;
+  for (uint64_t birth = 2; birth < 14; ++birth) {
+    long_cuts.siblings[0].counter->TakeAsCut(
+        {CounterPart{{{kNodeGone, birth}, 2}, 9, AmountOf(7)}});
+  }
+  CheckRecord(&samples, "cuts_without_length", long_cuts);
+  const Copy scores =
+      After({{"zincrby", "k", "5", "a"}, {"zadd", "k", "1", "a"}, {"zincrby", "k", "2", "a"}},
+            {.level = 2});
+  CheckRecord(&samples, "sorted_set_with_cuts", scores.object);
 }
 
 // Every replica must merge the same objects into the same bytes.

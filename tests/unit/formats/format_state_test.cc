@@ -81,6 +81,21 @@ TEST(FormatOfStates, WithSitesStaysAsFrozen) {
   state.home_sites = {{1, {0, true}}, {15, {far.site, false}}};
   state.away_epoch = state.epoch;
   CheckState(&samples, "two_sites", state);
+  state.home_sites[15] = {far.site, true, 0};
+  CheckState(&samples, "home_moves", state);
+
+  std::string places = BytesOfNumbers({VotingSiteOf(state, 2), VotingSiteOf(state, 15)});
+  for (const NodeId node : VotersOf(state)) PutFixed64(&places, node);
+  for (const Site& site : state.sites) {
+    const ClusterState view = ViewOfSite(state, site);
+    const Ring ring(view);
+    for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
+      const Ring::Seats seats = ring.ServingSeats(ring.FirstSlot(partition));
+      PutVarint(&places, seats.count);
+      for (const NodeId node : seats.nodes) places.push_back(static_cast<char>(node));
+    }
+  }
+  samples.Check("voters_and_seats", places);
 }
 
 ClusterState InNextEpoch(ClusterState state) {
