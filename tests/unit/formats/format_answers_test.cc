@@ -2,6 +2,7 @@
 // spells such fields by the grammar, gives the requests to a node, and freezes the node's answers.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -10,6 +11,7 @@
 #include "cluster/node/node.h"
 #include "cluster/replica/strict_records.h"
 #include "cluster/requests/waiting/waiting_room.h"
+#include "cluster/strict/shared/calls.h"
 #include "commands/notification.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
@@ -74,9 +76,9 @@ class FormatOfAnswers : public testing::Test {
   }
 
   // Lets the node begin its background work.
-  void Wait() {
+  void Wait(int ms = 100) {
     Effects effects;
-    for (int i = 0; i < 100; ++i) {
+    for (int i = 0; i < ms; ++i) {
       now_.mono_us += 1000;
       node_->Step(now_, Tick(), &effects);
       node_->EndTurn(now_, &effects);
@@ -255,6 +257,49 @@ TEST_F(FormatOfAnswers, OfAStrictCopyStayAsFrozen) {
   ASSERT_EQ(response.serial.number, 300U) << "the node has not read its notes";
   Check(&samples, "piece", request);
   Check(&samples, "piece_with_hole", PieceRequest{kName, kSettledEpoch, 0, hole});
+}
+
+TEST_F(FormatOfAnswers, OfAStrictHomeStayAsFrozen) {
+  Samples samples(2, "answers_of_home");
+  constexpr StrictName kName{1, 0x1010};
+  // As the only replica, the node needs no vote.
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kStrict);
+  state.strict = {{1, {StrictMode::kOn, kName.life}}};
+  state.settings.n = state.settings.r = state.settings.w = 1;
+  state.serving.n = state.target.n = 1;
+  std::ranges::fill(state.serving.owners, 0);
+  Fill();
+  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
+  Wait(2000);  // until it does without the clocks of its peers
+  SerialResponse home;
+  ASSERT_TRUE(
+      Decode(FrameReader(Ask(SerialRequest{kName, kSettledEpoch, 1, 1, {}})).fields(), &home));
+  ASSERT_EQ(home.promise.node, kNodeA);
+
+  uint64_t number = 0;
+  const auto check = [&](const std::string& name, const strict::LaneCall& call) {
+    std::string calls;
+    call.AppendTo(&calls);
+    ++number;
+    const LaneMarks marks{1, number, number, number};
+    const FrameReader answer(
+        Ask(CallsRequest{kName, kSettledEpoch, kNodeB, home.promise, marks, number, 1, calls}));
+    CallsResponse response;
+    ASSERT_TRUE(Decode(answer.fields(), &response));
+    ASSERT_NE(response.replies, "") << name;
+    samples.Check(name, calls.append(response.replies));
+  };
+  using enum strict::CallKind;
+  std::string removal;
+  PutBytes(&removal, "string");
+  EncodeContext(string_.context, &removal);
+  check("read", {kRead, 0, 0, "string"});
+  check("watch", {kWatch, 0, 0, "string"});
+  check("scan", {kScan, CursorOfSlot(slot_), 10});
+  check("count", {kCount});
+  check("remove", {kRemove, 0, 0, removal});
+  check("count_after_remove", {kCount});
 }
 
 // Each node makes the same deletion of a user that is older than the mark.

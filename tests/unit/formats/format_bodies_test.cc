@@ -19,12 +19,6 @@
 namespace cartwheel::frozen {
 namespace {
 
-// Another release of zstd may write other bytes. So only the reading is frozen.
-void CheckCompressed(Samples* samples, const std::string& name, std::string_view written,
-                     const Samples::Reads& reads) {
-  samples->Has(name) ? samples->CheckReads(name, reads) : samples->Check(name, written, reads);
-}
-
 std::string Expanded(std::string_view compressed) {
   std::string bytes;
   EXPECT_TRUE(Compressor().Expand(compressed, 1 << 20, &bytes));
@@ -126,7 +120,7 @@ TEST(FormatOfStrictBodies, BundlesStayAsFrozen) {
     };
     const std::string written = writer.Finish(&compressor).Flatten();
     length == 1 ? samples.Check("plain", written, reads)
-                : CheckCompressed(&samples, "compressed", written, reads);
+                : samples.CheckCompressed("compressed", written, reads);
   }
 }
 
@@ -188,8 +182,8 @@ TEST(FormatOfSiteBodies, LinksStayAsFrozen) {
   std::string writes;
   AppendWrittenBy({1, "key"}, &writes,
                   [](std::string* out) { EncodeObject(StringOf(std::string(1000, 'v')), out); });
-  CheckCompressed(&samples, "writes", compressor.Compress(writes),
-                  [&](const std::string& frozen) { return Expanded(frozen) == writes; });
+  samples.CheckCompressed("writes", compressor.Compress(writes),
+                          [&](const std::string& frozen) { return Expanded(frozen) == writes; });
 }
 
 TEST(FormatOfPings, ImportsStayAsFrozen) {

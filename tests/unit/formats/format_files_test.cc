@@ -182,15 +182,13 @@ TEST(FormatOfTree, HasAnotherLayoutFromLevel1On) {
   Samples(1, "layout").Check("empty", RawTree(path).Tables(false), reads);
 }
 
-// Another release of zstd may write other bytes. So only the reading is frozen.
 TEST(FormatOfTree, HasCompressedRecordsAndPagesFromLevel2On) {
   const std::string text(1000, 't');
   const std::string records[] = {RecordOf(0, "k", StringOf(text)),
                                  RecordOf(0, "k", After({{"hset", "k", "f", text}}).object)};
   Samples samples(2, "compressed");
   const auto check = [&](const char* name, std::string_view plain, auto compress, auto expand) {
-    if (!samples.Has(name)) return samples.Check(name, compress(plain));
-    samples.CheckReads(name, [&](const std::string& frozen) {
+    samples.CheckCompressed(name, compress(plain), [&](const std::string& frozen) {
       std::string expanded;
       return expand(frozen, &expanded) && expanded == plain;
     });

@@ -152,6 +152,11 @@ void Samples::CheckReads(const std::string& name, const Reads& reads) {
   }
 }
 
+void Samples::CheckCompressed(const std::string& name, std::string_view written,
+                              const Reads& reads) {
+  Has(name) ? CheckReads(name, reads) : Check(name, written, reads);
+}
+
 void Samples::Add(const std::string& name, std::string_view written) {
   std::filesystem::create_directories(path_.parent_path());
   std::ofstream file(path_, std::ios::app);

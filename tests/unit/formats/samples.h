@@ -52,6 +52,8 @@ class Samples {
   void Check(const std::string& name, std::string_view written, const Reads& reads = {});
   // For a form that today's code reads, but no longer writes in the same way.
   void CheckReads(const std::string& name, const Reads& reads);
+  // Another release of zstd may write other bytes. So only the reading is frozen.
+  void CheckCompressed(const std::string& name, std::string_view written, const Reads& reads);
 
   bool Has(const std::string& name) const { return frozen_.contains(name); }
 
