@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Upgrades rings of the earlier releases node by node, while clients count with every type.
 
-    CARTWHEEL_LEVEL0=BINARY_OF_0.1.0 CARTWHEEL_LEVEL1=BINARY_OF_0.2.0 PYTHONPATH=redis-tests \\
+    CARTWHEEL_LEVEL0=BINARY_OF_0.1.0 CARTWHEEL_LEVEL1=BINARY_OF_0.2.0 \\
+        CARTWHEEL_LEVEL2=BINARY_OF_0.3.0 PYTHONPATH=redis-tests \\
         redis-tests/upgrades/rolling_upgrade.py
 
 `make soak` builds the old binaries, and runs this. Each ring also goes back before its level rises.
@@ -18,7 +19,7 @@ from typing import Any, Callable
 import make_directories
 import samples
 from cluster import BINARY, Cluster, Node, ReplyError, free_ports, pairs, wait_until
-from old_releases import LEVEL0, LEVEL1, Release, ask, start_in_vain
+from old_releases import LEVEL0, LEVEL1, LEVEL2, Release, ask, start_in_vain
 from relay import Relay
 
 CLIENTS = 8
@@ -110,14 +111,18 @@ def resting_keys(node: Node, level: int) -> dict[str, Any]:
 class RollingUpgrade(unittest.TestCase):
     maxDiff = None
 
-    def begin(self, old: Release) -> None:
-        """Starts a ring of the old release, and its load."""
+    def begin(self, old: Release, *setup: str, ring: Cluster | None = None) -> None:
+        """Starts a ring of the old release, sends it the commands `setup`, and starts its load."""
         self.old = old
-        self.ring = Cluster(3)
+        self.ring = ring or Cluster(3)
         for node in self.ring.nodes:
             node.binary = old.binary
         self.enterContext(self.ring)
         self.write(make_directories.write_first, make_directories.write_level1)
+        for command in setup:
+            self.assertEqual(ask(self.ring.nodes[0], *command.split()), "OK")
+        if setup:  # a database that becomes strict keeps one version of each key
+            self.resting = resting_keys(self.ring.nodes[0], old.level)
         self.clients = [Client(i, self.ring.nodes[i % 3]) for i in range(CLIENTS)]
         self.addCleanup(self.end_load)
         self.began = time.monotonic()
@@ -234,7 +239,7 @@ class RollingUpgrade(unittest.TestCase):
         self.assertEqual([error for client in self.clients for error in client.errors], [])
         self.check_counts()
         self.check_resting_keys()
-        self.assertEqual([node.status("states-refused") for node in self.ring.nodes], [0, 0, 0])
+        self.assertEqual({node.status("states-refused") for node in self.ring.nodes}, {0})
         requests = sum(client.requests for client in self.clients)
         print(f"{requests} requests in {seconds:.0f} s, {requests / seconds:.0f} a second: "
               f"none refused, every count exact, {len(self.resting)} resting keys equal")
@@ -253,6 +258,22 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_from_level_1(self) -> None:
         self.upgrade_from(LEVEL1)
+
+    def mix_with_level_2(self, *setup: str, ring: Cluster | None = None) -> None:
+        self.begin(LEVEL2, *setup, ring=ring)
+        for binary in (BINARY, LEVEL2.binary):
+            for node in self.ring.nodes:
+                self.restart(node, binary)
+                self.assertEqual(resting_keys(node, LEVEL2.level), self.resting)
+        self.finish()
+
+    def test_from_level_2_and_back_with_a_strict_database(self) -> None:
+        self.mix_with_level_2("DYN.STRICT 1 ON FORCE")
+
+    def test_from_level_2_and_back_in_two_sites(self) -> None:
+        ring = Cluster(6, site=list("ababab"), bootstrap=["yes"] + ["no"] * 5, together="0-1")
+        self.mix_with_level_2("DYN.SITES HOME 0 b", "DYN.SITES HOME 1 a", "DYN.STRICT 1 ON FORCE",
+                              ring=ring)
 
     def test_three_releases_serve_together_and_rise_as_far_as_the_oldest_can(self) -> None:
         self.begin(LEVEL0)
