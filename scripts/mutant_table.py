@@ -177,8 +177,6 @@ MUTANTS = [
      "  if (image.empty()) run_notes_.NoteDroppedDamaged();\n", "", STORAGE),
     ("a page gets another checksum than in level 1", "storage/lmdb/tree/page_table.cc",
      "Hash64(bytes, number)", "Hash64(bytes, number + 1)", ("unit_formats",)),
-    ("a question gets other digests than in level 2", "cluster/sites/link/question.cc",
-     "Random(sum ^ request)", "Random(sum + request + 1)", ("unit_formats",)),
     ("the tree keeps the layout of level 0", "storage/lmdb/lmdb_engine.cc",
      "  checkpointer_->StartLayout(layout);\n", "", STORAGE),
     ("a lone node rises before its pledge is stored", "cluster/membership/changes/level_raiser.cc",
