@@ -47,6 +47,7 @@ enum class Feature : uint32_t {
   kForcedBackups = 3,       // a backup may take one replica's copy of a strict database
   kOrderedScripts = 3,      // strict batches have scripts' messages; libraries have a short lease
   kMixedRuns = 3,           // batches carry any call of one slot, and serve caches
+  kSiteCopies = 3,          // a site may keep fewer copies than N; the state has sections
   kPlainTable = 3,          // the tree lists changing records, to compress them later
 };
 

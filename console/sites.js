@@ -16,7 +16,7 @@ function adviceFor(site) {
   }
   if (lags(site)) return "lags: check its nodes, and whether the link carries all writes.";
   return {
-    joining: `serves once it has N nodes and the ring's data. If its name is misspelt, run ${ctl("remove")}.`,
+    joining: `serves once it has a node for each copy, and the ring's data. ${ctl("copies", " N")} sets their number. If its name is misspelt, run ${ctl("remove")}.`,
     leaving: "hands its data over, and then exits.",
     away: "votes again once it has caught up.",
   }[site.state];
@@ -51,6 +51,7 @@ export function showSites(sites) {
     site.own ? `${site.name} (here)` : site.name,
     html("span", { class: toneOf(site) }, site.state),
     String(site.nodes),
+    String(site.copies),
     site.own ? "–" : time(site["lag-ms"]),
     site.own || site.isSilent ? "–" : time(site["round-trip-ms"]),
     site.own ? "–" : size(site["waiting-bytes"]),
@@ -58,7 +59,7 @@ export function showSites(sites) {
   ];
   byId("sites").hidden = sites.length === 0;
   byId("site-rows").replaceChildren(
-    tableRow(["Site", "State", "Nodes", "Lag", "Round trip", "Waiting", "Home of"], "th", { scope: "col" }),
+    tableRow(["Site", "State", "Nodes", "Copies", "Lag", "Round trip", "Waiting", "Home of"], "th", { scope: "col" }),
     ...sites.map((site) => tableRow(cellsOf(site))),
   );
 }

@@ -33,13 +33,16 @@ inline constexpr char kOfHomeSite = 'H';
 
 // DYN.SITES with a change. It answers Done, NoQuorum or a Status.
 struct SitesOperation {
-  enum class Change : uint8_t { kRename, kHome, kAway, kRemove };
+  enum class Change : uint8_t { kRename, kHome, kAway, kRemove, kCopies };
 
   Change change = Change::kRename;
   std::string site = {};
   std::string new_name = {};  // kRename
   uint32_t db = 0;            // kHome
   bool force = false;
+  uint8_t copies = 0;  // kCopies
+  // kHome: the site may keep fewer copies than N. Unlike `force`, this gives up no writes.
+  bool accepts_small_site = false;
 };
 
 // A site, as one node sees it.

@@ -58,7 +58,10 @@ struct KnownRing {
     return wanted != 0 ? std::min(wanted, ring->n()) : ring->r();
   }
   uint8_t WOf(uint8_t wanted) const {
-    return wanted != 0 ? std::min(wanted, ring->n()) : ring->nominal_w();
+    if (wanted == 0) return ring->nominal_w();
+    // In motion, the other placement may have more replicas.
+    return std::min(wanted,
+                    ring->in_motion() ? std::max(state->serving.n, state->target.n) : ring->n());
   }
 
   bool Replicates(uint16_t slot, NodeId node) const { return Contains(ring->Replicas(slot), node); }
@@ -87,7 +90,7 @@ struct KnownRing {
   bool HasQuorum(uint16_t slot, const Is& is) const {
     const auto has = [&](std::span<const NodeId> replicas) {
       const auto count = static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), is));
-      return count >= std::min<size_t>(ring->w(), replicas.size());
+      return count >= std::min<size_t>(ring->nominal_w(), replicas.size());
     };
     return has(ring->Replicas(slot)) && has(ring->OtherReplicas(slot));
   }

@@ -101,7 +101,11 @@ Health HealthWatch::Judge(std::span<const StrictStatus> strict) const {
   Health health;
   JudgeServing(&health);
   health.is_never_safe = !ring.in_motion() && ring.n() <= std::max(ring.r(), ring.w());
-  if (health.is_never_safe) {
+  if (health.is_never_safe && context_.state->copies() < context_.state->settings.n) {
+    health.why_not_safe =
+        "this site's quorums need all its copies: move its clients to another site before a stop, "
+        "or see DYN.SITES COPIES";
+  } else if (health.is_never_safe) {
     health.why_not_safe =
         context_.state->members.size() == 1
             ? "this node is the only one: add nodes, or accept an outage"

@@ -234,7 +234,7 @@ void AntiEntropy::OnDown(const NodeStep& step, NodeId peer) {
   missed_.OnLost(step, peer);
   std::vector<NodeId> down = context_->state->MemberIds();
   std::erase_if(down, [this](NodeId node) { return context_->liveness.IsAlive(node); });
-  if (down.size() < context_->state->settings.w) return;
+  if (down.size() < context_->ring->w()) return;
   for (const NodeId node : down) NoteAhead(step, node);
 }
 

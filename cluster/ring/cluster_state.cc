@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/ring/state_rules.h"
+#include "cluster/ring/state_sections.h"
 
 namespace cartwheel {
 namespace {
@@ -19,7 +20,8 @@ namespace {
 //             the site of each member, { db site is_closed voting_site } away_epoch
 // body      = ring:8 parent:8 epoch context_key:32 settings lowest_w members
 //             serving:placement phase target:placement placement_version removed flushes history
-//             [ backup_ms imports [ strict_table ] ]      from level 2 on
+//             [ backup_ms imports [ strict_table          from level 2 on
+//             [ sections ] ] ]          from level 3 on: cluster/ring/state_sections.h
 //                                       numbers are varints, lists begin with their length
 // member    = id:8 host:bytes port bus_port zone:bytes weight status
 // placement = n seats owners            without owners: none; an owner is the number of its seat
@@ -330,11 +332,14 @@ void EncodeState(const ClusterState& state, std::string* out) {
     PutFixed64(out, change.proposer);
     PutBytes(out, change.what);
   }
-  if (state.imports.empty() && state.backup_ms == 0 && state.strict.empty()) return;
+  const std::string sections = EncodeSections(state);
+  const bool has_table = !state.strict.empty() || !sections.empty();
+  if (state.imports.empty() && state.backup_ms == 0 && !has_table) return;
   CHECK(state.Has(Feature::kImports));
   PutVarint(out, static_cast<uint64_t>(state.backup_ms));
   EncodeImports(state.imports, out);
-  if (!state.strict.empty()) EncodeStrictTable(state.strict, out);
+  if (has_table) EncodeStrictTable(state.strict, out);
+  out->append(sections);
 }
 
 uint32_t LevelOfState(std::string_view bytes) {
@@ -368,7 +373,8 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
   state.placement_version = in.Varint();
   good = good && DecodeRemoved(&in, &state.removed) && DecodeFlushes(&in, &state.flushed_before) &&
          DecodeHistory(&in, &state.history) && DecodeToolNotes(&in, &state) &&
-         (!state.Has(Feature::kStrict) || in.done() || DecodeStrictTable(&in, &state.strict));
+         (!state.Has(Feature::kStrict) || in.done() || DecodeStrictTable(&in, &state.strict)) &&
+         DecodeSections(&in, &state);
   if (!good) return Error(ErrorCode::kInvalid, "malformed cluster state");
   state.lowest_w = static_cast<uint8_t>(lowest_w);
   if (const Result<void> sound = CheckSound(state); !sound) return tl::unexpected(sound.error());

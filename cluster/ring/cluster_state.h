@@ -3,6 +3,7 @@
 // (cluster/membership/register.h). The changes are pure functions (cluster/ring/state_changes.h).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -38,6 +39,8 @@ struct Member {
 
   bool operator==(const Member&) const = default;
 };
+
+inline constexpr uint8_t kMaxReplicas = 7;
 
 struct ClusterSettings {
   uint8_t n = 3;
@@ -79,6 +82,7 @@ struct Site {
   Placement serving = {};
   Placement target = {};
   MotionPhase phase = MotionPhase::kSettled;
+  uint8_t most_copies = kMaxReplicas;  // it keeps so many of each key, or N if that is lower
 
   const Placement& reading() const { return phase == MotionPhase::kSwitch ? target : serving; }
   bool votes() const { return status == SiteStatus::kNormal || status == SiteStatus::kLeaving; }
@@ -101,7 +105,6 @@ inline constexpr size_t kMaxMembers = 1024;
 inline constexpr size_t kMaxRemoved = 1024;
 inline constexpr uint32_t kMaxWeightThousandths = 1'000'000;
 inline constexpr uint32_t kMaxTokens = 1024;
-inline constexpr uint8_t kMaxReplicas = 7;
 inline constexpr uint32_t kMaxDbs = 65536;
 
 struct ClusterState {
@@ -131,7 +134,10 @@ struct ClusterState {
   std::vector<Site> sites;                  // by number
   std::map<uint32_t, HomeSite> home_sites;  // by database
   uint64_t away_epoch = 0;                  // if AWAY with FORCE has made this ring: that change
+  uint8_t most_copies = kMaxReplicas;       // lower only in a site's view, which is never encoded
 
+  // The N of the next placement. A view has the settings of the whole ring.
+  uint8_t copies() const { return std::min(settings.n, most_copies); }
   bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
   bool in_motion() const { return phase != MotionPhase::kSettled; }
   bool has_several_sites() const { return sites.size() > 1; }

@@ -7,7 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "cluster/ring/sites.h"
+#include "cluster/ring/strict_changes.h"
+#include "cluster/ring/targets.h"
 
 namespace cartwheel {
 namespace {
@@ -74,6 +77,66 @@ Result<ClusterState> WithName(const ClusterState& state, const Site& site, const
   return next;
 }
 
+// A site that is given N copies also follows a later rise of N.
+uint8_t MostCopiesFor(const ClusterState& state, uint8_t copies) {
+  return copies == state.settings.n ? kMaxReplicas : copies;
+}
+
+Result<void> MayLowerCopies(const ClusterState& state, const Site& site) {
+  for (const auto& [db, entry] : state.strict) {
+    const Site& voting = *SiteNumbered(state, VotingSiteOf(state, db));
+    const auto home = state.home_sites.find(db);
+    if (&voting == &site || (home != state.home_sites.end() && home->second.site == site.number)) {
+      return RefuseForSites(
+          fmt::format("site {0} is the home site of strict database {1}, which needs its copies: "
+                      "first move that with DYN.SITES HOME, or send DYN.STRICT {1} OFF",
+                      site.name, db));
+    }
+    if (voting.status == SiteStatus::kAway) {
+      return RefuseForSites(
+          fmt::format("site {} is away, so a surplus copy of its strict database {} may be the "
+                      "latest: wait for that site",
+                      voting.name, db));
+    }
+  }
+  return {};
+}
+
+Result<void> MaySetCopies(const ClusterState& state, const Site& site, uint8_t copies) {
+  if (copies < 1 || copies > state.settings.n) {
+    return RefuseForSites(
+        fmt::format("copies must be between 1 and N={}: DYN.SETTINGS changes N, and DYN.SITES "
+                    "REMOVE takes a site out",
+                    state.settings.n));
+  }
+  if (site.status == SiteStatus::kAway) {
+    return RefuseForSites(fmt::format("site {} is away: try again when it is back", site.name));
+  }
+  if (site.status == SiteStatus::kLeaving) {
+    return RefuseForSites(fmt::format("site {} is leaving the ring", site.name));
+  }
+  if (const size_t nodes = SeatsOf(ViewOfSite(state, site)).size(); nodes < copies) {
+    return RefuseForSites(
+        fmt::format("{0} copies need {0} nodes, and site {1} has {2}: start more nodes there "
+                    "first, or choose fewer copies",
+                    copies, site.name, nodes));
+  }
+  return copies < CopiesOf(state, site) ? MayLowerCopies(state, site) : Result<void>();
+}
+
+Result<ClusterState> WithCopies(const ClusterState& state, const Site& site, uint8_t copies,
+                                const Author& author) {
+  return MaySetCopies(state, site, copies).map([&] {
+    ClusterState next =
+        NextState(state, author, fmt::format("COPIES of site {}: {}", site.name, copies));
+    SiteIn(&next, site.number).most_copies = MostCopiesFor(state, copies);
+    if (copies != CopiesOf(state, site)) Replan(&next);
+    // Only the end of a motion may take a copy away.
+    CHECK(SiteIn(&next, site.number).serving.n == site.serving.n);
+    return next;
+  });
+}
+
 Result<void> MayMoveHome(const ClusterState& state, const SitesOperation& operation) {
   const TogetherSet& together = state.settings.keys.together;
   if (operation.db >= kSelectableDatabases || !together.Contains(operation.db)) {
@@ -116,6 +179,11 @@ Result<ClusterState> WithHome(const ClusterState& state, const Site* site,
   }
   if (site != nullptr && std::ranges::count(state.sites, SiteStatus::kLeaving, &Site::status) > 0) {
     return RefuseForSites("a site is leaving: try again when it has gone");
+  }
+  if (site != nullptr && state.IsStrict(operation.db) && !operation.force &&
+      !operation.accepts_small_site && site->number != VotingSiteOf(state, operation.db)) {
+    if (auto has = HasCopiesForStrict(state, site->number); !has)
+      return tl::unexpected(has.error());
   }
   ClusterState next = NextState(
       state, author, fmt::format("HOME of database {}: {}", operation.db, operation.site));
@@ -243,6 +311,9 @@ Result<ClusterState> WithNextPhaseOfSite(const ClusterState& state, uint64_t pla
 
 Result<ClusterState> WithSiteChange(const ClusterState& state, const SitesOperation& operation,
                                     const Author& author) {
+  if (operation.change == SitesOperation::Change::kCopies && !state.Has(Feature::kSiteCopies)) {
+    return RefuseForSites("COPIES needs feature level 3: upgrade all nodes, then send DYN.UPGRADE");
+  }
   if (!state.Has(Feature::kSites)) return RefuseForSites(kSitesNeedLevel);
   const ClusterState named = WithNamedSites(state);
   const Site* const site = SiteNamed(named, operation.site);
@@ -256,6 +327,8 @@ Result<ClusterState> WithSiteChange(const ClusterState& state, const SitesOperat
         return WithName(named, *site, operation.new_name, author);
       case SitesOperation::Change::kHome: return WithHome(named, site, operation, author);
       case SitesOperation::Change::kAway: return WithAway(named, *site, author);
+      case SitesOperation::Change::kCopies:
+        return WithCopies(named, *site, operation.copies, author);
       case SitesOperation::Change::kRemove: break;
     }
     return WithLeavingSite(named, *site, author);
@@ -275,6 +348,10 @@ bool HasSiteChange(const ClusterState& state, const SitesOperation& operation) {
       return site != nullptr && home->second.site == site->number &&
              (!operation.force || home->second.voting_site == site->number);
     case SitesOperation::Change::kAway: return site != nullptr && site->status == SiteStatus::kAway;
+    case SitesOperation::Change::kCopies:
+      if (state.sites.empty())
+        return operation.site == kDefaultSite && operation.copies == state.settings.n;
+      return site != nullptr && site->most_copies == MostCopiesFor(state, operation.copies);
     case SitesOperation::Change::kRemove: break;
   }
   return site == nullptr || site->status == SiteStatus::kLeaving;

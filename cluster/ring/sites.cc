@@ -44,8 +44,16 @@ std::vector<NodeId> VotersOf(const ClusterState& state) {
   return voters;
 }
 
+uint8_t CopiesOf(const ClusterState& state, const Site& site) {
+  return std::min(state.settings.n, site.most_copies);
+}
+
+bool IsSmallSite(const ClusterState& state, const Site& site) {
+  return site.most_copies < state.settings.n;
+}
+
 bool TakesWrites(const ClusterState& state, const Site& site) {
-  return site.status != SiteStatus::kJoining || site.serving.seats.size() >= state.settings.n;
+  return site.status != SiteStatus::kJoining || site.serving.seats.size() >= CopiesOf(state, site);
 }
 
 uint8_t VotingSiteOf(const ClusterState& state, uint32_t db) {
@@ -94,6 +102,7 @@ ClusterState ViewOfSite(const ClusterState& state, const Site& site) {
   view.serving = site.serving;
   view.target = site.target;
   view.phase = site.phase;
+  view.most_copies = site.most_copies;
   return view;
 }
 
@@ -103,6 +112,7 @@ ClusterState WithView(const ClusterState& state, uint8_t number, ClusterState vi
   site.serving = std::exchange(view.serving, {});
   site.target = std::exchange(view.target, {});
   site.phase = std::exchange(view.phase, MotionPhase::kSettled);
+  site.most_copies = std::exchange(view.most_copies, kMaxReplicas);
   for (Member& member : view.members) member.site = number;
   for (const Member& member : state.members) {
     if (member.site != number) view.members.push_back(member);

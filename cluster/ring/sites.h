@@ -22,6 +22,10 @@ std::string_view SiteNameOf(const ClusterState& state, const Member& member);
 std::vector<NodeId> MembersOfSite(const ClusterState& state, uint8_t number);
 // The members that decide the changes of the ring.
 std::vector<NodeId> VotersOf(const ClusterState& state);
+// How many copies of each key the site is to keep. It keeps fewer while it has fewer nodes.
+uint8_t CopiesOf(const ClusterState& state, const Site& site);
+// Whether those are fewer than N.
+bool IsSmallSite(const ClusterState& state, const Site& site);
 // Whether the site gets the writes of the others. A misspelt name makes a site that never does.
 bool TakesWrites(const ClusterState& state, const Site& site);
 // The site whose replicas elect the home of a strict database.

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cluster/ring/ring.h"
 #include "cluster/ring/sites.h"
+#include "cluster/ring/targets.h"
 
 namespace cartwheel {
 namespace {
@@ -34,46 +34,6 @@ Member* FindIn(ClusterState* state, NodeId id) {
   const Member* found = state->Find(id);
   return found == nullptr ? nullptr
                           : &state->members[static_cast<size_t>(found - state->members.data())];
-}
-
-PlacementRule RuleOf(const ClusterSettings& settings) {
-  return {settings.placement, settings.partitions, settings.tokens, settings.n};
-}
-
-void Settle(ClusterState* state, Placement placement) {
-  state->serving = std::move(placement);
-  state->target = {};
-  state->phase = MotionPhase::kSettled;
-  for (const Seat& seat : state->serving.seats) {
-    Member* member = FindIn(state, seat.id);
-    if (member != nullptr && member->status == MemberStatus::kJoining) {
-      member->status = MemberStatus::kNormal;
-    }
-  }
-}
-
-void ReplanOneSite(ClusterState* state) {
-  if (state->phase == MotionPhase::kSwitch) return;  // afterwards
-  const Placement& present = state->in_motion() ? state->target : state->serving;
-  Placement wanted = Place(RuleOf(state->settings), SeatsOf(*state), present, state->serving);
-  wanted.n = state->settings.n;
-  if (HaveSameReplicas(*state, state->serving, wanted)) return Settle(state, std::move(wanted));
-  state->target = std::move(wanted);
-  state->phase = MotionPhase::kFetch;
-}
-
-// Plans the targets after a change of members, zones, weights or N.
-void Replan(ClusterState* state) {
-  state->placement_version += 1;
-  if (state->sites.empty()) return ReplanOneSite(state);
-  EndEmptySites(state);
-  for (size_t i = 0; i < state->sites.size(); ++i) {
-    ClusterState view = ViewOfSite(*state, state->sites[i]);
-    const Placement& planned = view.in_motion() ? view.target : view.serving;
-    if (planned.seats == SeatsOf(view) && planned.n == view.settings.n) continue;
-    ReplanOneSite(&view);
-    *state = WithView(*state, state->sites[i].number, std::move(view));
-  }
 }
 
 // Gives the seat of `old` to the joiner. Returns false if `old` has no seat.
@@ -221,8 +181,7 @@ ClusterState NewRing(uint64_t ring_id, const ClusterSettings& settings, const Me
   state.settings = settings;
   state.lowest_w = settings.w;
   state.members = {founder};
-  state.serving = Place(RuleOf(settings), SeatsOf(state), {}, {});
-  state.serving.n = settings.n;
+  state.serving = WantedPlacement(state);
   state.placement_version = 1;
   return NextState(state, {founder.id, wall_ms}, "NEW " + Describe(founder));
 }
@@ -464,7 +423,7 @@ Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement
   }
   Settle(&next, std::move(next.target));
   // Plan the changes that came during the switch. Without any, a replacement keeps its partitions.
-  if (next.serving.seats != SeatsOf(next) || next.serving.n != next.settings.n) Replan(&next);
+  if (!IsPlanned(next)) Replan(&next);
   return next;
 }
 

@@ -76,7 +76,7 @@ Result<void> CheckPlacements(const ClusterState& state, const std::vector<NodeId
   if (state.phase != MotionPhase::kSwitch) {
     const Placement& last = state.in_motion() ? state.target : state.serving;
     if (last.seats != SeatsOf(state)) return Wrong("its seats are not those of the members");
-    if (last.n != state.settings.n) return Wrong("its placement is of another N");
+    if (last.n != state.copies()) return Wrong("its placement is of another N");
   }
   if (state.placement_version == 0 || state.placement_version > 2 * state.epoch) {
     return Wrong("more placements than changes");

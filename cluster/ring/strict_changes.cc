@@ -62,6 +62,17 @@ Result<void> MaySwitchStrict(const ClusterState& state, uint32_t db) {
   return {};
 }
 
+Result<void> HasCopiesForStrict(const ClusterState& state, uint8_t site_number) {
+  const Site* const site = SiteNumbered(state, site_number);
+  if (site == nullptr || !IsSmallSite(state, *site)) return {};
+  return Error(
+      ErrorCode::kInvalid,
+      fmt::format(
+          "site {} keeps {} of N={} copies, so a strict database would survive fewer faults there: "
+          "raise them with DYN.SITES COPIES, choose another home site, or use FORCE",
+          site->name, CopiesOf(state, *site), state.settings.n));
+}
+
 ClusterState WithStrictMode(const ClusterState& state, uint32_t db, StrictMode mode,
                             const Author& author) {
   constexpr std::array kNames{"off", "commands wait", "on", "commands end"};

@@ -12,6 +12,8 @@ void AddStrictDatabases(const TogetherSet& databases, ClusterState* state);
 
 // Checks that a switch of the database may begin.
 Result<void> MaySwitchStrict(const ClusterState& state, uint32_t db);
+// Refuses a small site as a strict database's home site. FORCE skips this check.
+Result<void> HasCopiesForStrict(const ClusterState& state, uint8_t site_number);
 
 // From kOn to kOn, it notes that the operator accepts a loss.
 ClusterState WithStrictMode(const ClusterState& state, uint32_t db, StrictMode mode,

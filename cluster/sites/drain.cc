@@ -97,13 +97,15 @@ bool Drain::HasCompared() const {
 
 // Each write of a site must be on one of its live replicas.
 bool Drain::HasEnoughReplicas(uint16_t slot) const {
-  const size_t w = context_->state->lowest_w;
+  const auto w_of = [this](uint8_t site) -> size_t {
+    return std::min(context_->state->lowest_w, context_->RingOf(site).w());
+  };
   const auto replicas = context_->ring->Replicas(slot);
   const auto down = static_cast<size_t>(std::ranges::count_if(
       replicas, [this](NodeId node) { return !context_->liveness.IsAlive(node); }));
-  return down < w && std::ranges::all_of(*uses_.links, [&](const auto& entry) {
+  return down < w_of(context_->site) && std::ranges::all_of(*uses_.links, [&](const auto& entry) {
            const FarSite& site = entry.second.site;
-           return !site.votes() || (!site.IsSilent() && site.DownOf(slot) < w);
+           return !site.votes() || (!site.IsSilent() && site.DownOf(slot) < w_of(entry.first));
          });
 }
 

@@ -71,10 +71,10 @@ void Sites::Start(const NodeStep& step, uint64_t client, SitesOperation operatio
              fmt::format("site {0} is silent: wait for it, or first send DYN.SITES AWAY {0} FORCE",
                          link.site.name())}});
   }
-  if (const Result<void> may = ChoosesBestCopy(*context_, *uses_.strict, operation); !may) {
-    return step.effects->answers.push_back({client, 0, may.error()});
-  }
-  uses_.membership->ChangeSites(step.now, client, std::move(operation), step.effects);
+  Result<SitesOperation> judged = ChoosesBestCopy(*context_, *uses_.strict, operation);
+  if (!judged) return step.effects->answers.push_back({client, 0, judged.error()});
+  CODE_PROBE_IF(context_, "sites/strict-moves-to-small-site", judged->accepts_small_site);
+  uses_.membership->ChangeSites(step.now, client, *std::move(judged), step.effects);
 }
 
 void Sites::Collect(const NodeStep& step) {
@@ -90,9 +90,9 @@ std::string Sites::WhyNotReady() const {
     return fmt::format("site {} is getting the ring's data from the other sites", own->name);
   }
   return fmt::format(
-      "site {} is new, and has {} of the {} nodes that it needs: start more. If the name is "
-      "misspelt, send DYN.SITES REMOVE {}",
-      own->name, own->serving.seats.size(), context_->state->settings.n, own->name);
+      "site {0} is new, and has {1} of the {2} nodes that it needs: start more, or send DYN.SITES "
+      "COPIES {0} {1}. If the name is misspelt, send DYN.SITES REMOVE {0}",
+      own->name, own->serving.seats.size(), context_->state->copies());
 }
 
 bool Sites::MayDelete(const EndedKey& ended) const {

@@ -60,7 +60,10 @@ bool Database::HasFetched() {
   const auto has_copy = [this](NodeId node) {
     return !election_.SerialOf(node).value_or(Serial()).empty();
   };
-  if (group_.IsAway() && group_.IsMostOfTarget(has_copy)) return true;
+  // If the site lowers its copies, the next replicas may all lack a write that the others have.
+  const ClusterState& view = *group_.context()->state;
+  const bool shrinks = view.in_motion() && view.target.n < view.serving.n;
+  if (group_.IsAway() && !shrinks && group_.IsMostOfTarget(has_copy)) return true;
   if (!follower_ || !follower_->IsInStep() || !election_.is_sound()) return false;
   DiskState& disk = group_.context()->replica.disk();
   if (!fetched_) disk.SyncSoon(fetched_.emplace(copy_.sequence()));

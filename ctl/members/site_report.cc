@@ -21,6 +21,7 @@ struct SiteRow {
   bool is_own = false;
   bool is_silent = false;  // in any state
   int64_t nodes = 0;
+  int64_t copies = 0;  // 0 from a release whose sites all keep N
   int64_t round_trip_ms = 0;
   uint64_t waiting_bytes = 0;
   int64_t lag_ms = 0;
@@ -37,6 +38,7 @@ std::vector<SiteRow> SiteRowsOf(const RingReport& ring) {
     row.is_own = ValueOf(map, "own").integer != 0;
     row.is_silent = ring.IsSilent(row.name);
     row.nodes = ValueOf(map, "nodes").integer;
+    row.copies = ValueOf(map, "copies").integer;
     row.round_trip_ms = ValueOf(map, "round-trip-ms").integer;
     row.waiting_bytes = static_cast<uint64_t>(ValueOf(map, "waiting-bytes").integer);
     row.lag_ms = ValueOf(map, "lag-ms").integer;
@@ -79,9 +81,11 @@ bool HasGoneApart(const RingReport& ring) {
 // Empty if the site has none.
 std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
   if (row.is_silent) return AdviceForSilent(row);
+  if (row.copies != 0 && nodes_per_site != 0) nodes_per_site = row.copies;
   if (row.state == "joining" && row.nodes < nodes_per_site) {
     return fmt::format(
-        "Site {0} is new, and has {1} of the {2} nodes that it needs: start more. If its name is "
+        "Site {0} is new, and has {1} of the {2} nodes that it needs: start more, or run "
+        "`cartwheelctl sites copies {0} {1}`. If its name is "
         "misspelt, run `cartwheelctl sites remove {0}`, and start its nodes with the right `site` "
         "and empty directories.",
         row.name, row.nodes, nodes_per_site);
@@ -93,8 +97,8 @@ std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
   }
   if (row.state == "normal" && row.nodes < nodes_per_site) {
     return fmt::format(
-        "Site {} has {} of the {} nodes that it needs for all copies: start more, or remove the "
-        "site.",
+        "Site {0} has {1} of the {2} nodes that it needs for all copies: start more, run "
+        "`cartwheelctl sites copies {0} {1}`, or remove the site.",
         row.name, row.nodes, nodes_per_site);
   }
   if (row.state != "normal" || row.lag_ms <= kLargeLagMs) return {};
@@ -107,9 +111,10 @@ std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
 }  // namespace
 
 TextTable SiteTableOf(const RingReport& ring) {
-  TextTable table({"SITE", "STATE", "NODES", "LAG", "ROUND TRIP", "WAITING", "HOME OF"});
+  TextTable table({"SITE", "STATE", "NODES", "COPIES", "LAG", "ROUND TRIP", "WAITING", "HOME OF"});
   for (const SiteRow& row : SiteRowsOf(ring)) {
     table.Add({row.is_own ? row.name + " (here)" : row.name, row.state, std::to_string(row.nodes),
+               row.copies != 0 ? std::to_string(row.copies) : "N",
                row.is_own ? "-" : FormatLag(row.lag_ms),
                row.is_own || row.is_silent ? "-" : FormatLag(row.round_trip_ms),
                row.is_own ? "-" : FormatBytes(row.waiting_bytes),
@@ -126,6 +131,7 @@ std::vector<JsonObject> SiteJsonOf(const RingReport& ring) {
     object.Add("nodes", row.nodes).Add("round_trip_ms", row.round_trip_ms);
     object.Add("waiting_bytes", row.waiting_bytes).Add("lag_ms", row.lag_ms);
     object.AddList("home_of", row.databases);
+    if (row.copies != 0) object.Add("copies", row.copies);
   }
   return objects;
 }

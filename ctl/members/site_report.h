@@ -16,7 +16,7 @@ namespace cartwheel::ctl {
 TextTable SiteTableOf(const RingReport& ring);
 std::vector<JsonObject> SiteJsonOf(const RingReport& ring);
 
-// How many nodes a site needs. It is 0 in a ring of one site, or if the user may not ask.
+// How many nodes a site with N copies needs. 0 in a ring of one site, or if the user may not ask.
 int64_t AskNodesPerSite(const AskedNode& node);
 
 // The changes of sites that go on, and need no help.

@@ -16,10 +16,11 @@ namespace cartwheel::ctl {
 namespace {
 
 constexpr Argument kSitesArguments[] = {
-    {"CHANGE", "", "rename, home, away or remove (default: list the sites)",
+    {"CHANGE", "", "rename, copies, home, away or remove (default: list the sites)",
      Argument::Words::kOptional},
     {"WHAT", "", "the site; for home, the database", Argument::Words::kOptional},
-    {"TO", "", "for rename, the new name; for home, a site or any", Argument::Words::kOptional},
+    {"TO", "", "for rename, the new name; for copies, their number; for home, a site or any",
+     Argument::Words::kOptional},
     {"--force", "", "also without the silent site; home and remove then give up its last writes"},
     kNoWaitFlag,
 };
@@ -43,16 +44,20 @@ Result<SiteRequest> ReadSiteRequest(const Invocation& invocation) {
                       invocation.Text("TO"), invocation.Has("--force")};
   const std::string& change = request.change;
   const bool lists = !invocation.Has("CHANGE") && !request.forces;
-  const bool takes_two = (change == "rename" && !request.forces) ||
-                         (change == "home" && ParseUnsigned(request.what).has_value());
+  const bool takes_two =
+      (change == "rename" && !request.forces) ||
+      (change == "copies" && !request.forces && ParseUnsigned(request.to).has_value()) ||
+      (change == "home" && ParseUnsigned(request.what).has_value());
   const bool takes_one = change == "away" || change == "remove";
   const bool has_words = invocation.Has("TO") ? takes_two : takes_one && invocation.Has("WHAT");
-  if ((lists || has_words) && (change == "remove" || !invocation.Has(kNoWaitFlag.name))) {
+  const bool waits = change == "remove" || change == "copies";
+  if ((lists || has_words) && (waits || !invocation.Has(kNoWaitFlag.name))) {
     return request;
   }
-  return Error(ErrorCode::kInvalid,
-               "write `sites rename OLD NEW`, `sites home DB SITE|any [--force]`, `sites away SITE "
-               "[--force]` or `sites remove SITE [--force] [--no-wait]`");
+  return Error(
+      ErrorCode::kInvalid,
+      "write `sites rename OLD NEW`, `sites copies SITE N [--no-wait]`, `sites home DB SITE|any "
+      "[--force]`, `sites away SITE [--force]` or `sites remove SITE [--force] [--no-wait]`");
 }
 
 Result<void> ListSites(const AskedNode& node, Console* console) {
@@ -68,8 +73,9 @@ Result<void> ListSites(const AskedNode& node, Console* console) {
 
 SiteTexts TextsOfHome(const SiteRequest& request) {
   const auto& [change, db, site, forces] = request;
-  const std::string_view loss =
-      forces ? "--force gives up what the old home site has not sent, such as its locks. " : "";
+  const std::string_view loss = forces ? "If the old home site has failed, --force gives up what "
+                                         "it has not sent, such as its locks. "
+                                       : "";
   if (EqualsIgnoreCase(site, "any")) {
     return {fmt::format("{}Without a home site, two sites may grant one lock. Let each site serve "
                         "database {}?",
@@ -85,6 +91,11 @@ SiteTexts TextsOfHome(const SiteRequest& request) {
 SiteTexts TextsOf(const SiteRequest& request) {
   const auto& [change, site, to, forces] = request;
   if (change == "home") return TextsOfHome(request);
+  if (change == "copies") {
+    const std::string copies = to + (to == "1" ? " copy" : " copies");
+    return {fmt::format("Let site {} keep {} of each key?", site, copies),
+            fmt::format("Site {} keeps {} of each key", site, copies)};
+  }
   if (change == "rename") {
     return {fmt::format("Rename site {} to {}?", site, to),
             fmt::format("Site {0} is now {1}. Its nodes need `site {1}` at their next start", site,
@@ -123,12 +134,72 @@ Result<void> AwaitSiteRemoval(const AskedNode& node, const std::string& site,
                      console);
 }
 
+// 0 if the node knows no such site, or its release has no COPIES.
+uint64_t ReportedCopies(const RingReport& ring, std::string_view site) {
+  for (const Reply& row : ValueOf(ring.health, "sites").elements) {
+    if (ValueOf(row, "name").text == site)
+      return static_cast<uint64_t>(ValueOf(row, "copies").integer);
+  }
+  return 0;
+}
+
+Result<void> PrepareCopies(const RingReport& ring, const SiteRequest& request, Console* console) {
+  if (ReportedCopies(ring, request.what) == 0) {
+    return Error(ErrorCode::kInvalid,
+                 "this node's release keeps N copies in each site: upgrade all nodes, then send "
+                 "DYN.UPGRADE");
+  }
+  const uint64_t copies = ParseUnsigned(request.to).value_or(0);
+  if (copies == 1) {
+    console->Warn(
+        "with one copy, a lost disk loses the acknowledged writes that no other site has yet, and "
+        "the site cannot read a node's keys while that node is down");
+  } else if (copies == 2) {
+    console->Warn(
+        "with two copies, the default quorums need both: commands may fail in this site while one "
+        "of its nodes is down");
+  }
+  return {};
+}
+
+void WarnOfFewerCopiesWithout(const RingReport& ring, const std::string& site, Console* console) {
+  uint64_t most = 0;
+  for (const MemberReport& member : ring.members) {
+    if (member.site() != site) most = std::max(most, ReportedCopies(ring, member.site()));
+  }
+  if (most == 0 || most >= ReportedCopies(ring, site)) return;
+  console->Warn(fmt::format(
+      "each remaining site keeps fewer copies than site {}: see `cartwheelctl sites copies`",
+      site));
+}
+
+// Only the site's own nodes know its motion, and they may hear of the change late.
+Result<void> AwaitCopies(const AskedNode& node, const SiteRequest& request,
+                         std::string_view outcome, const Invocation& invocation, Console* console) {
+  const auto members = node.ring.MembersOf(request.what);
+  const auto alive = std::ranges::find_if(members, &MemberReport::is_alive);
+  const Endpoint& far = (alive != members.end() ? *alive : members.front()).endpoint;
+  const auto has_copies = [&request](const RingReport& ring) {
+    return ReportedCopies(ring, request.what) == ParseUnsigned(request.to).value_or(0);
+  };
+  const auto is_done = [&](const RingReport& now) -> Result<bool> {
+    if (has_copies(now)) return true;
+    const auto decided = RingReport::Ask(node.connection.get());
+    if (!decided) return tl::unexpected(decided.error());
+    if (has_copies(*decided)) return false;
+    return Error(ErrorCode::kInvalid, "another change came between: see `cartwheelctl sites`");
+  };
+  return AwaitChange(node.ring.own_site() == request.what ? invocation.ring : far, is_done, outcome,
+                     invocation, console);
+}
+
 Result<void> ChangeSite(const AskedNode& node, const SiteRequest& request,
                         const Invocation& invocation, Console* console) {
   const SiteTexts texts = TextsOf(request);
-  auto agreed = CheckSiteIsKnown(node.ring, request).and_then([&] {
-    return console->Confirm(texts.question);
-  });
+  auto agreed = CheckSiteIsKnown(node.ring, request);
+  if (agreed && request.change == "copies") agreed = PrepareCopies(node.ring, request, console);
+  if (request.change == "remove") WarnOfFewerCopiesWithout(node.ring, request.what, console);
+  if (agreed) agreed = console->Confirm(texts.question);
   if (!agreed) return agreed;
   std::vector<std::string_view> command = {"DYN.SITES", request.change, request.what};
   if (invocation.Has("TO")) command.emplace_back(request.to);
@@ -137,6 +208,9 @@ Result<void> ChangeSite(const AskedNode& node, const SiteRequest& request,
   const auto reply = CallPatiently(node.connection.get(), command,
                                    [&bar] { bar.Update("waiting for the other members"); });
   if (!reply) return Error(reply.error().code, node.ring.WithAddresses(reply.error().message));
+  if (request.change == "copies") {
+    return AwaitCopies(node, request, texts.outcome, invocation, console);
+  }
   if (request.change == "remove") {
     return AwaitSiteRemoval(node, request.what, texts.outcome, invocation, console);
   }

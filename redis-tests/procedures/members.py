@@ -1,4 +1,4 @@
-"""Procedures that change the members of a ring: docs/operating.md and docs/cache.md."""
+"""Procedures that change the members of a ring: docs/operating.md, sites.md and cache.md."""
 
 import shutil
 
@@ -42,6 +42,27 @@ def wipe_and_replace(trial: Trial, node: Member, old_id: str) -> None:
 def add_by_seeds(trial: Trial) -> None:
     trial.ctl("plan", "join")
     add_with_seeds(trial)
+
+
+@procedure(nodes=WITH_A_SPARE)
+def change_copies(trial: Trial) -> None:
+    trial.ctl("sites", "copies", "default", 1)
+    trial.write([string("with-one-copy", "written")])
+    trial.check_reads()
+    trial.ctl("sites", "copies", "default", 3)
+
+
+@procedure()
+def add_small_site(trial: Trial) -> None:
+    far = trial.make_node(trial.nodes, site="far")
+    far.start()
+    trial.ctl("sites", "copies", "far", 1, passing="names no site")
+    wait_until(lambda: far.ready(len(trial.nodes) + 1), far.log)
+    with far.connect() as client:
+        trial.contents.check(client)
+    trial.write([string("from-afar", "written")], far)
+    trial.ctl("sites", "remove", "far")
+    assert far.wait_end() == 0
 
 
 @procedure()

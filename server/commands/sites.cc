@@ -1,11 +1,13 @@
 // DYN.SITES lists the ring's sites, and changes them.
 #include "server/commands/sites.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/text.h"
+#include "cluster/ring/sites.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
@@ -32,6 +34,21 @@ void SetHomeSite(Call& call, bool forces) {
   call.Start(SitesOperation{SiteChange::kHome, std::string(site), {}, db, forces}, ReplyDecided);
 }
 
+void SetCopies(Call& call) {
+  const std::optional<int64_t> number = ParseInteger(call.arg(3));
+  if (!number) return call.Error("ERR value is not an integer or out of range");
+  // The core refuses both ends of this range, and names N.
+  const auto copies = static_cast<uint8_t>(std::clamp<int64_t>(*number, 0, UINT8_MAX));
+  call.Start(
+      SitesOperation{.change = SiteChange::kCopies, .site = call.CopyOf(2), .copies = copies},
+      ReplyDecided);
+}
+
+uint8_t CopiesOfSite(const ClusterState& whole, std::string_view name) {
+  const Site* const site = SiteNamed(whole, name);
+  return site != nullptr ? CopiesOf(whole, *site) : whole.settings.n;
+}
+
 void DynSitesCommand(Call& call) {
   if (!RingKnown(call)) return;
   if (call.arg_count() == 1) {
@@ -41,6 +58,7 @@ void DynSitesCommand(Call& call) {
   const std::string word = UpperCase(call.arg(1));
   bool forces = false;
   if (word == "HOME" && HasWords(call, 4, &forces)) return SetHomeSite(call, forces);
+  if (word == "COPIES" && call.arg_count() == 4) return SetCopies(call);
   if (word == "RENAME" && call.arg_count() == 4) {
     return call.Start(SitesOperation{SiteChange::kRename, call.CopyOf(2), call.CopyOf(3)},
                       ReplyDecided);
@@ -56,7 +74,7 @@ void DynSitesCommand(Call& call) {
 constexpr CommandRow kSiteCommands[] = {
     {"dyn.sites", -1, kAdmin | kNoScript | kStale | kBarrier, kNoKeys, DynSitesCommand, "7.0.0",
      "Lists the sites of the ring, or changes one.",
-     "[change:(RENAME old new | HOME db site | AWAY site | REMOVE site) [FORCE]]"},
+     "[change:(RENAME old new | HOME db site | AWAY site | REMOVE site | COPIES site n) [FORCE]]"},
 };
 
 }  // namespace
@@ -65,7 +83,7 @@ void WriteSiteRows(ReplyWriter* reply, const Server& server) {
   const std::vector<SiteReport> rows = server.node->SiteReports(server.now);
   reply->Array(rows.size());
   for (const SiteReport& row : rows) {
-    reply->Map(8);
+    reply->Map(9);
     reply->Bulk("name");
     reply->Bulk(row.name);
     reply->Bulk("state");
@@ -83,6 +101,8 @@ void WriteSiteRows(ReplyWriter* reply, const Server& server) {
     reply->Bulk("home-of");
     reply->Array(row.databases.size());
     for (const uint32_t db : row.databases) reply->Integer(db);
+    reply->Bulk("copies");
+    reply->Integer(CopiesOfSite(server.node->whole_state(), row.name));
   }
 }
 

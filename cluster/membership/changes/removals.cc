@@ -19,6 +19,22 @@ Status StillHeard(NodeId node, NodeId by) {
                       FormatNodeId(node), FormatNodeId(by))};
 }
 
+// A change of copies may move data at each node of its site, and would wait for one that is down.
+// During a motion, it may be the way back.
+Result<void> MayBeginCopying(const OwnRing& ring, const SitesOperation& operation) {
+  const ClusterState named = WithNamedSites(ring.state());
+  const Site& site = *SiteNamed(named, operation.site);
+  if (site.phase != MotionPhase::kSettled || CopiesOf(named, site) == operation.copies) return {};
+  for (const NodeId node : MembersOfSite(named, site.number)) {
+    if (!ring.IsDown(node)) continue;
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("COPIES needs all nodes of site {}, and node {} does not answer: "
+                             "start it, or mend the link. If it is lost, use DYN.REMOVE",
+                             site.name, FormatNodeId(node)));
+  }
+  return {};
+}
+
 }  // namespace
 
 void Removals::Remove(ControlStep step, Wish wish, bool force) {
@@ -53,6 +69,11 @@ void Removals::ChangeSites(ControlStep step, Wish wish) {
   // Such a change may look like one that has come true.
   if (site == nullptr && (removes || operation.change == SitesOperation::Change::kRename)) {
     if (const Result<void> may = MayWish(ring_, wish); !may) return refuse(may.error().message);
+  }
+  if (operation.change == SitesOperation::Change::kCopies) {
+    const Result<void> may =
+        MayWish(ring_, wish).and_then([&] { return MayBeginCopying(ring_, operation); });
+    if (!may) return refuse(may.error().message);
   }
   if (site != nullptr && removes && operation.force) {
     wish.kind = Wish::Kind::kRemove;

@@ -8,7 +8,9 @@
 namespace cartwheel::sites {
 
 // Passes every operation that forces no strict database away from its home site.
-Result<void> ChoosesBestCopy(const NodeContext& context, const strict::Databases& strict,
-                             const SitesOperation& operation);
+// A small site also needs FORCE while the old home site is well. That becomes an ordinary move,
+// which loses no write. Returns the operation to decide.
+Result<SitesOperation> ChoosesBestCopy(const NodeContext& context, const strict::Databases& strict,
+                                       const SitesOperation& operation);
 
 }  // namespace cartwheel::sites

@@ -38,6 +38,10 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation
   if (const auto may = MaySwitchStrict(state, operation.db); !may)
     return tl::unexpected(may.error());
   if (mode == StrictMode::kOff && !operation.on) return std::deque<Stage>();
+  if (operation.on && !operation.force) {
+    if (const auto has = HasCopiesForStrict(state, VotingSiteOf(state, operation.db)); !has)
+      return tl::unexpected(has.error());
+  }
   if (operation.on)
     return std::deque<Stage>{kPrepare, StrictMode::kHeld, kEndWork, kHandOver,
                              kCompare, StrictMode::kOn,   kLearn};

@@ -69,6 +69,7 @@ inline constexpr std::string_view kProbeNames[] = {
     "sites/held-call-times-out",
     "sites/old-writes-dropped",
     "sites/placement-ends-comparison",
+    "sites/strict-moves-to-small-site",
     "sites/waiting-client-follows-home",
     "sites/write-of-former-member",
     "sites/writes-change-receiver",

@@ -98,6 +98,14 @@ TEST(FormatOfStates, WithSitesStaysAsFrozen) {
   samples.Check("voters_and_seats", places);
 }
 
+TEST(FormatOfStates, WithSectionsStaysAsFrozen) {
+  Samples samples(3, "state_sections");
+  ClusterState state = WithNamedSites(SettledRing());
+  state.level = LevelOf(Feature::kSiteCopies);
+  state.sites.front().most_copies = state.sites.front().serving.n = 2;
+  CheckState(&samples, "site_copies", state);
+}
+
 ClusterState InNextEpoch(ClusterState state) {
   state.history.insert(state.history.begin(), {++state.epoch, kWallMs, kNodeB, "fourth"});
   return state;

@@ -53,6 +53,38 @@ TEST_F(SiteChanges, EachSiteHasItsOwnPlacement) {
   for (const Site& site : state_.sites) EXPECT_EQ(site.target.n, 2);
 }
 
+SitesOperation CopiesOfDefaultSite(uint8_t copies) {
+  return {.change = SitesOperation::Change::kCopies, .site = "default", .copies = copies};
+}
+
+TEST_F(SiteChanges, CopiesNeedTheirLevel) {
+  state_.level = 2;
+  EXPECT_TRUE(Order(CopiesOfDefaultSite(1)).ends_with("DYN.UPGRADE"));
+}
+
+TEST_F(SiteChanges, CopiesThatChangeDuringASwitchArePlannedAfterIt) {
+  const auto end_phase = [this] {
+    return Apply(WithNextPhaseOfSite(state_, state_.placement_version, {1, 0}));
+  };
+  ASSERT_EQ(Order(CopiesOfDefaultSite(1)), "");
+  ASSERT_EQ(end_phase(), "");
+  ASSERT_EQ(Order(CopiesOfDefaultSite(2)), "");
+  EXPECT_EQ(state_.sites[0].target.n, 1);
+  ASSERT_EQ(end_phase(), "");
+  EXPECT_EQ(state_.sites[0].target.n, 2);
+  EXPECT_EQ(state_.settings, RingOf(3).settings);
+}
+
+TEST_F(SiteChanges, AMalformedSectionIsRefused) {
+  const std::string without = Encoded(WithNamedSites(state_)) + std::string(3, '\0');
+  const std::string good{1, 2, 0, 4};
+  ASSERT_TRUE(DecodeState(without + good));
+  const std::string bad[] = {good + good,        {99, 2, 0, 4}, {1, 2, 5, 4}, {1, 2, 0, 0},
+                             {1, 2, 0, 7},       {1, 2, 0, 1},  {1, 1, 0},    {1, 0},
+                             {1, 4, 0, 4, 0, 4}, {1, 3, 0, 4}};
+  for (const std::string& section : bad) EXPECT_FALSE(DecodeState(without + section));
+}
+
 TEST_F(SiteChanges, SitesNeedTheirLevel) {
   state_.level = 1;
   EXPECT_EQ(Join(4, "b"), kSitesNeedLevel);

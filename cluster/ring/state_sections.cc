@@ -1,0 +1,70 @@
+#include "cluster/ring/state_sections.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace cartwheel {
+namespace {
+
+void EncodeSiteCopies(const ClusterState& state, std::string* out) {
+  for (const Site& site : state.sites) {
+    if (site.most_copies == kMaxReplicas) continue;
+    PutVarint(out, site.number);
+    PutVarint(out, site.most_copies);
+  }
+}
+
+bool DecodeSiteCopies(Reader* in, ClusterState* state) {
+  for (auto site = state->sites.begin(); !in->done(); ++site) {
+    site = std::ranges::find(site, state->sites.end(), in->Byte(), &Site::number);
+    const uint8_t copies = in->Byte();
+    if (!in->ok() || site == state->sites.end() || copies < 1 || copies >= kMaxReplicas) {
+      return false;
+    }
+    site->most_copies = copies;
+  }
+  return true;
+}
+
+struct StateSection {
+  uint64_t tag;
+  Feature feature;
+  void (*encode)(const ClusterState& state, std::string* out);  // nothing for the defaults
+  bool (*decode)(Reader* in, ClusterState* state);
+};
+
+// By tag. A released row never changes.
+constexpr StateSection kStateSections[] = {
+    {1, Feature::kSiteCopies, EncodeSiteCopies, DecodeSiteCopies},
+};
+
+}  // namespace
+
+std::string EncodeSections(const ClusterState& state) {
+  std::string out;
+  for (const StateSection& section : kStateSections) {
+    std::string body;
+    section.encode(state, &body);
+    if (body.empty()) continue;
+    CHECK(state.Has(section.feature));
+    PutVarint(&out, section.tag);
+    PutBytes(&out, body);
+  }
+  return out;
+}
+
+bool DecodeSections(Reader* in, ClusterState* state) {
+  // Earlier releases ignore the bytes after a state.
+  if (!state->Has(kStateSections[0].feature)) return true;
+  const StateSection* const end = std::end(kStateSections);
+  for (const StateSection* section = kStateSections; !in->done(); ++section) {
+    section = std::ranges::find(section, end, in->Varint(), &StateSection::tag);
+    Reader body(in->Bytes());
+    if (!in->ok() || section == end || !state->Has(section->feature) || body.done()) return false;
+    if (!section->decode(&body, state) || !body.done()) return false;
+  }
+  return true;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,22 @@
+// The sections at the end of an encoded ClusterState. They hold its fields of level 3 and later.
+// A new field needs one row in the table of state_sections.cc.
+//
+//   sections = { tag body:bytes }        by rising tag, until the state ends
+//   tag 1    = { site most_copies }      by rising site, until the body ends
+//
+// A section is absent while its fields have their defaults. So a state has only one encoding, and
+// a ring that uses no such field keeps the form of level 2.
+#pragma once
+
+#include <string>
+
+#include "base/coding.h"
+#include "cluster/ring/cluster_state.h"
+
+namespace cartwheel {
+
+std::string EncodeSections(const ClusterState& state);
+// `state` must have all its other fields. Refuses a section that the state's level does not have.
+bool DecodeSections(Reader* in, ClusterState* state);
+
+}  // namespace cartwheel
