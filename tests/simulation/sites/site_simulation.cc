@@ -12,6 +12,7 @@
 #include "cluster/messages/strict_messages.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/sites/site_clients.h"
+#include "tests/simulation/sites/site_copies.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/simulation/strict/clock_faults.h"
 #include "tests/times.h"
@@ -60,6 +61,7 @@ class SiteRun : public WorldObserver {
     InsistOn(what, [&operation] { return operation; });
   }
   void InsistOn(const std::string& what, const std::function<Order()>& next);
+  void WorkAndChangeCopies(int64_t us);
   void MoveHome(int site);
   void NoteCopying(const Delivery& delivery, Fields fields);
   void ForceHome();
@@ -78,6 +80,7 @@ class SiteRun : public WorldObserver {
   const bool is_calm_ = random_.Chance(1, 2);
   const bool is_strict_ = random_.Chance(1, 2);  // database 1
   WorldOptions shape_ = DrawWorld();
+  SiteCopies copies_{options_.seed, shape_, sites_};
   World world_{shape_, this};
   SiteClients clients_{&world_, random_.Next(), DrawPromises()};
   Nemesis nemesis_{&world_, DrawFaults(), shape_, random_.Next()};
@@ -129,7 +132,8 @@ SiteClients::Promises SiteRun::DrawPromises() const {
 }
 
 void SiteRun::StartSite(int site) {
-  for (int node = site * shape_.nodes; node < (site + 1) * shape_.nodes; ++node) world_.Start(node);
+  for (int i = 0; i < copies_.NodesOf(site); ++i) world_.Start(site * shape_.nodes + i);
+  if (const auto order = copies_.OrderForJoin(site)) Insist("COPIES", *order);
 }
 
 void SiteRun::Work(int64_t us) {
@@ -165,10 +169,22 @@ void SiteRun::InsistOn(const std::string& what, const std::function<Order()>& ne
   });
 }
 
+// In kGoesAway the first site loses a node, so it needs all its copies.
+void SiteRun::WorkAndChangeCopies(int64_t us) {
+  constexpr int kChanges = 4;
+  if (!copies_.changes()) return Work(us);
+  for (int i = 0; i < kChanges; ++i) {
+    Work(us / kChanges);
+    world_.Submit(0, {++last_order_, copies_.DrawChange(plot_ == SitePlot::kGoesAway ? 1 : 0)});
+  }
+}
+
 void SiteRun::MoveHome(int site) {
-  Insist("HOME " + World::SiteName(site),
-         SitesOperation{
-             SitesOperation::Change::kHome, World::SiteName(site), {}, SiteClients::kHomedDb});
+  InsistOn("HOME " + World::SiteName(site), [this, site] {
+    const bool forces = is_strict_ && CopiesIn(world_, site) < shape_.settings.n;
+    return SitesOperation{
+        SitesOperation::Change::kHome, World::SiteName(site), {}, SiteClients::kHomedDb, forces};
+  });
   home_ = site;
 }
 
@@ -189,7 +205,7 @@ void SiteRun::ForceHome() {
         SitesOperation::Change::kHome, World::SiteName(home_), {}, SiteClients::kHomedDb, true};
   });
   const auto is_at_home = [this](int node) { return world_.SiteOf(node) == home_; };
-  if (std::ranges::count_if(copying_, is_at_home) >= shape_.settings.n) SetStrict(true);
+  if (std::ranges::count_if(copying_, is_at_home) >= CopiesIn(world_, home_)) SetStrict(true);
 }
 
 void SiteRun::SetStrict(bool on) {
@@ -240,7 +256,7 @@ void SiteRun::GetLost() {
 
 void SiteRun::PlayPlot() {
   const int64_t quarter_us = options_.seconds * kSecond / 4;
-  Work(quarter_us);
+  WorkAndChangeCopies(quarter_us);
   switch (plot_) {
     case SitePlot::kStays:
       MoveHome((home_ + 1) % sites_);
@@ -267,7 +283,7 @@ void SiteRun::PlayPlot() {
     case SitePlot::kLeaves: Leave(); break;
     case SitePlot::kIsLost: GetLost(); break;
   }
-  Work(2 * quarter_us);
+  WorkAndChangeCopies(2 * quarter_us);
 }
 
 void SiteRun::Settle() {

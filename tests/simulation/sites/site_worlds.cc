@@ -4,6 +4,8 @@
 
 #include <map>
 
+#include "tests/simulation/sites/site_copies.h"
+
 namespace cartwheel::sim {
 namespace {
 
@@ -14,6 +16,8 @@ std::optional<std::string> WhyRestless(const World& world, int index, const Node
   if (node.ring().in_motion() || node.counters().hints_pending > 0 || world.LeftOver(index)) {
     return "has data for others";
   }
+  const int copies = CopiesIn(world, world.SiteOf(index));
+  if (copies != 0 && node.ring().n() > copies) return "keeps too many copies";
   for (const SiteReport& site : node.SiteReports(world.NowOf(index))) {
     if (site.state != SiteReport::State::kNormal || site.lag_ms > 0) {
       return fmt::format("sees site {} {}, with a lag of {} ms", site.name, NameOf(site.state),
