@@ -46,6 +46,7 @@ enum class Feature : uint32_t {
   kLongCalls = 3,           // a node announces a long turn
   kForcedBackups = 3,       // a backup may take one replica's copy of a strict database
   kOrderedScripts = 3,      // strict batches have scripts' messages; libraries have a short lease
+  kRoutedMessages = 3,      // messages go only to sites, and shard messages to nodes, that listen
   kMixedRuns = 3,           // batches carry any call of one slot, and serve caches
   kSiteCopies = 3,          // a site may keep fewer copies than N; the state has sections
   kPlainTable = 3,          // the tree lists changing records, to compress them later

@@ -33,8 +33,18 @@ bool MayMatchAny(const Audience::Counts& patterns, std::string_view channel) {
 
 bool Audience::IsStandalone() const { return context_->options.mode == RedisMode::kStandalone; }
 
+bool Audience::Routes() const { return context_->state->Has(Feature::kRoutedMessages); }
+
 bool Audience::IsShared() const {
-  return (IsStandalone() || !peers_.empty()) && context_->state->Has(Feature::kSharedAudience);
+  const auto counts = [](const auto& entry) { return entry.second.is_standalone; };
+  return (IsStandalone() || std::ranges::any_of(peers_, counts)) &&
+         context_->state->Has(Feature::kSharedAudience);
+}
+
+bool Audience::MayBeSkipped() const {
+  return std::ranges::any_of(peers_, [](const auto& entry) {
+    return entry.second.wants_lease && entry.second.known_version < entry.second.needed_version;
+  });
 }
 
 void Audience::NoteChange() {
@@ -43,12 +53,17 @@ void Audience::NoteChange() {
 }
 
 void Audience::SetOwnCount(Subscription kind, std::string_view name, uint64_t clients) {
-  const bool is_lower = clients < SetClients(name, clients, &own_[TableOf(kind)]);
-  for (auto& [id, peer] : peers_) {
-    if (peer.sent_update != 0) peer.unsent.emplace(kind, name);
-    peer.must_drain = peer.must_drain || is_lower;
-  }
+  const uint64_t before = SetClients(name, clients, &own_[TableOf(kind)]);
+  // Cluster clients publish at the node where they subscribe, so it will need its leases soon.
+  if (kind == Subscription::kShard && context_->state != nullptr && Routes()) uses_shards_ = true;
   NoteChange();
+  for (auto& [id, peer] : peers_) {
+    const bool changes_route = MaySkip(peer, kind) && (before == 0) != (clients == 0);
+    if (changes_route && clients != 0) peer.needed_version = version_;
+    if (peer.sent_update != 0 && (peer.gets_counts || changes_route))
+      peer.unsent.emplace(kind, name);
+    peer.must_drain = peer.must_drain || (clients < before && SharesCounts(peer));
+  }
 }
 
 void Audience::ShareEventFlags(int64_t wall_ms) {
@@ -72,16 +87,32 @@ uint64_t Audience::BytesOfPeers() const {
   return bytes;
 }
 
+bool Audience::MayListen(const Peer& peer, bool sharded, std::string_view channel) {
+  if (peer.left_out_us != 0) return true;
+  if (sharded) return peer.counts[TableOf(Subscription::kShard)].contains(channel);
+  return peer.counts[TableOf(Subscription::kChannel)].contains(channel) ||
+         MayMatchAny(peer.counts[TableOf(Subscription::kPattern)], channel);
+}
+
 std::vector<NodeId> Audience::ListenersOf(std::string_view channel) const {
   std::vector<NodeId> listeners;
   for (const auto& [id, peer] : peers_) {
-    if (!peer.is_standalone || !context_->liveness.IsAlive(id)) continue;
-    if (peer.left_out_us != 0 || peer.counts[TableOf(Subscription::kChannel)].contains(channel) ||
-        MayMatchAny(peer.counts[TableOf(Subscription::kPattern)], channel)) {
-      listeners.push_back(id);
-    }
+    if (!peer.is_standalone || peer.is_far || !context_->liveness.IsAlive(id)) continue;
+    if (MayListen(peer, false, channel)) listeners.push_back(id);
   }
   return listeners;
+}
+
+bool Audience::Skips(const Peer& peer, const Publish& publish, int64_t now_us) const {
+  if (!MaySkip(peer, publish.sharded ? Subscription::kShard : Subscription::kChannel) ||
+      MayListen(peer, publish.sharded, publish.channel)) {
+    return false;
+  }
+  const bool has_lease = now_us < peer.lease_until_us;
+  CODE_PROBE_IF(context_, "context/message-skips-far-node", has_lease && peer.is_far);
+  CODE_PROBE_IF(context_, "context/message-skips-near-node", has_lease && !peer.is_far);
+  CODE_PROBE_IF(context_, "context/message-without-lease", !has_lease);
+  return has_lease;
 }
 
 void Audience::Spread(const NodeStep& step, bool sharded, std::string_view channel,
@@ -89,13 +120,27 @@ void Audience::Spread(const NodeStep& step, bool sharded, std::string_view chann
   Publish publish{context_->epoch(), sharded, channel, message, 0, id};
   if (channel.size() + message.size() >= kLargeMessageBytes && IsShared()) {
     publish.large = context_->clock.Tick(step.now.wall_ms);
-    for (auto& [node, peer] : peers_) peer.large_sent = publish.large;
   }
+  if (sharded && Routes() && !std::exchange(uses_shards_, true)) LookSoon();
+  std::map<uint8_t, NodeList> by_site;
   for (const Member& member : context_->whole().members) {
     const bool will_read = context_->liveness.IsAlive(member.id) ||
                            context_->long_turns.HasAnnounced(member.id, step.now);
-    if (member.id != context_->self() && will_read) step.Request(member.id, publish);
+    if (member.id == context_->self() || !will_read) continue;
+    const auto found = peers_.find(member.id);
+    Peer* const peer = found != peers_.end() ? &found->second : nullptr;
+    if (peer != nullptr && Skips(*peer, publish, step.now.mono_us)) continue;
+    if (member.site == context_->site || !Routes()) {
+      if (peer != nullptr && publish.large != 0) peer->large_sent = publish.large;
+      step.Request(member.id, publish);
+    } else if (peer != nullptr && peer->has_answered) {
+      by_site[member.site].push_back(member.id);
+    } else {
+      // A relay could overtake the messages that have left without numbers, at the lower level.
+      sender_.Send(step, publish, {&member.id, 1});
+    }
   }
+  for (const auto& [site, recipients] : by_site) sender_.Send(step, publish, recipients);
 }
 
 void Audience::Deliver(const NodeStep& step, bool sharded, std::string_view channel,
@@ -110,22 +155,49 @@ void Audience::OnPublish(const NodeStep& step, NodeId from, const Publish& publi
   Deliver(step, publish.sharded, publish.channel, publish.message, publish.id);
   const auto found = publish.large != 0 ? peers_.find(from) : peers_.end();
   if (found == peers_.end()) return;
-  Peer& peer = found->second;
-  peer.large_received = publish.large;
-  if (peer.large_awaited != 0 && peer.large_awaited <= publish.large) NoteKnown(step, &peer);
+  found->second.large_received = publish.large;
+  TakeAnswer(step, from);
+}
+
+void Audience::On(const NodeStep& step, NodeId from, const RelayPublish& publish) {
+  receiver_.OnPublish(step, from, publish);
+  TakeAnswer(step, publish.origin);
+}
+
+void Audience::On(const NodeStep& step, NodeId from, const RelaySettled& settled) {
+  receiver_.OnSettled(step, from, settled);
+  TakeAnswer(step, from);
+}
+
+void Audience::On(const NodeStep& step, NodeId from, const RelayHeard& heard) {
+  sender_.OnHeard(step, from, heard);
+}
+
+void Audience::OnPeerLost(const NodeStep& step, NodeId lost) {
+  if (const auto found = peers_.find(lost); found != peers_.end()) {
+    // If the peer restarts, it forgets the leases that it has given.
+    found->second.lease_until_us = found->second.lease_retry_us = 0;
+    BeginAnew(&found->second);
+  }
+  sender_.OnPeerLost(step, lost);
+  receiver_.OnPeerLost(step, lost);
+  LookSoon();
 }
 
 void Audience::Await(const NodeStep& step, uint64_t client) {
-  if (!IsShared()) return step.effects->answers.push_back({client, 0, Done{}});
+  if (!IsShared() && !MayBeSkipped()) return step.effects->answers.push_back({client, 0, Done{}});
   waiters_.push_back({client, version_, step.now.mono_us + context_->timeouts.ReplicaUs()});
   GoOn(step);
 }
 
 void Audience::OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate& update) {
   if (from == context_->self()) return;
-  Peer& peer = peers_[from];
+  Peer& peer = PeerOf(from);
   peer.is_standalone = update.standalone;
+  if (update.request == peer.table) return;  // a duplicate must not empty a leased table
   if (update.follows == 0) {
+    peer.table = update.request;
+    peer.lease_until_us = 0;
     peer.counts = {};
     peer.bytes = peer.large_sent = 0;
     peer.left_out_us = 0;
@@ -138,9 +210,34 @@ void Audience::OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate&
     step.effects->event_flags = event_flags_ = setting_.flags;
     NoteChange();
   }
-  if (!update.drains) return step.Respond(from, AudienceHeard{update.request, fits});
+  AudienceHeard heard{update.request, fits};
+  const bool is_leasing = update.wants_lease && Routes();
+  // A first table goes ahead of the answer, so that the peer has its lease after one round trip.
+  const bool sends_table = is_leasing && !peer.wants_lease && peer.sent_update == 0;
+  if (sends_table) {
+    peer.gets_counts = SharesCounts(peer);
+    SendUpdate(step, from, &peer);
+    LookSoon();
+  }
+  if (is_leasing) heard.leased_table = GrantLease(step.now.mono_us, &peer);
+  if (!update.drains && !sends_table) return step.Respond(from, heard);
+  heard.last_large = std::exchange(peer.large_sent, 0);
+  heard.last_relayed = sender_.LastUnderWay(from);
   // Published messages are requests. A response takes another link, and could overtake them.
-  step.Request(from, AudienceHeard{update.request, fits, std::exchange(peer.large_sent, 0)});
+  step.Request(from, heard);
+}
+
+// Returns AudienceHeard::leased_table.
+uint64_t Audience::GrantLease(int64_t now_us, Peer* peer) {
+  // So far, no subscriber has waited for this peer.
+  if (!std::exchange(peer->wants_lease, true)) peer->owed_version = peer->needed_version;
+  CHECK(peer->owed_version <= peer->needed_version && peer->needed_version <= version_);
+  // The peer takes a lease only if it has the table's first update.
+  const uint64_t known =
+      peer->sent_update == peer->sent_table ? peer->sent_version : peer->known_version;
+  if (known == 0 || known < peer->owed_version) return 0;
+  peer->granted_until_us = now_us + kLeaseUs + kLeaseUs / 16;  // the peer's clock may be slower
+  return peer->sent_table;
 }
 
 // Returns false if the peer must begin anew.
@@ -171,36 +268,58 @@ void Audience::OnHeard(const NodeStep& step, NodeId from, const AudienceHeard& h
       found->second.sent_update != heard.request)
     return;
   Peer& peer = found->second;
-  if (!heard.taken) BeginAnew(&peer);
-  if (heard.taken && heard.last_large > peer.large_received) {
-    peer.large_awaited = heard.last_large;
-    return;
+  peer.has_answered = true;
+  if (heard.leased_table != 0 && heard.leased_table == peer.table) {
+    peer.lease_until_us = peer.asked_us + kLeaseUs;
+    peer.lease_retry_us = 0;
+  } else if (WantsLease(peer)) {
+    peer.lease_retry_us = std::clamp<int64_t>(4 * peer.lease_retry_us, 1000, kBeatUs);
   }
-  NoteKnown(step, &peer);
+  if (!heard.taken) {
+    BeginAnew(&peer);
+    return GoOn(step);
+  }
+  peer.early_answer = heard;
+  TakeAnswer(step, from);
 }
 
-void Audience::NoteKnown(const NodeStep& step, Peer* peer) {
-  peer->is_asked = false;
-  peer->large_awaited = 0;
-  peer->due_us = step.now.mono_us + kBeatUs;
-  peer->known_version = peer->sent_version;
+void Audience::TakeAnswer(const NodeStep& step, NodeId from) {
+  const auto found = peers_.find(from);
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  if (!peer.early_answer || peer.early_answer->last_large > peer.large_received ||
+      !receiver_.HasPassed(from, peer.early_answer->last_relayed)) {
+    return;
+  }
+  CHECK(peer.is_asked && peer.known_version <= peer.sent_version);
+  peer.is_asked = false;
+  peer.early_answer.reset();
+  peer.due_us = step.now.mono_us + (peer.lease_retry_us != 0 ? peer.lease_retry_us : kBeatUs);
+  peer.known_version = peer.sent_version;
+  // Each later table has these names, too. So no client need wait for them after a broken link.
+  if (peer.known_version >= peer.needed_version) peer.needed_version = peer.owed_version = 0;
   GoOn(step);
 }
 
 void Audience::BeginAnew(Peer* peer) {
   peer->unsent.clear();
   peer->is_asked = false;
-  peer->sent_update = peer->sent_version = peer->known_version = peer->large_awaited = 0;
+  peer->early_answer.reset();
+  peer->sent_update = peer->sent_version = peer->known_version = 0;
 }
 
 void Audience::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) {
   for (size_t kind = 0; kind < own_.size() && peer->sent_update == 0; ++kind) {
+    if (!peer->gets_counts && !MaySkip(*peer, static_cast<Subscription>(kind))) continue;
     for (const auto& [name, clients] : own_[kind]) {
       peer->unsent.emplace_hint(peer->unsent.end(), static_cast<Subscription>(kind), name);
     }
   }
   AudienceUpdate update{context_->NewOperation(), context_->epoch(), peer->sent_update,
-                        IsStandalone(), setting_};
+                        IsStandalone()};
+  if (peer->gets_counts && !peer->is_far) update.setting = setting_;
+  update.wants_lease = WantsLease(*peer);
+  if (update.follows == 0) peer->sent_table = update.request;
   size_t bytes = 0;
   while (!peer->unsent.empty() && bytes < kUpdateBytes) {
     auto [kind, name] = std::move(peer->unsent.extract(peer->unsent.begin()).value());
@@ -216,41 +335,89 @@ void Audience::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) {
   peer->sent_update = update.request;
   peer->is_asked = true;
   peer->due_us = step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + TransferUs(bytes);
+  if (peer->is_far) {
+    // The tables of all nodes may share a slow link, and a timeout would send them again.
+    constexpr int64_t kFarUsPerByte = 64;
+    peer->due_us += kLeaseUs + static_cast<int64_t>(bytes) * kFarUsPerByte;
+  }
+  peer->asked_us = step.now.mono_us;
   step.Request(to, update);
 }
 
+int64_t Audience::NextDeadline() const {
+  const bool may_have_peers =
+      IsStandalone() || !peers_.empty() || uses_shards_ || context_->with_sites != nullptr;
+  if (!may_have_peers || !context_->state->Has(Feature::kSharedAudience)) return INT64_MAX;
+  return std::min({next_us_, sender_.NextDeadline(), receiver_.NextDeadline()});
+}
+
 void Audience::Tick(const NodeStep& step) {
-  if (step.now.mono_us >= NextDeadline()) GoOn(step);
+  if (step.now.mono_us < NextDeadline()) return;
+  sender_.Tick(step);
+  receiver_.Tick(step);
+  if (step.now.mono_us >= next_us_) GoOn(step);
+}
+
+Audience::Peer& Audience::PeerOf(NodeId id) {
+  Peer& peer = peers_[id];
+  const Member* const member = context_->whole().Find(id);
+  peer.is_far = member != nullptr && member->site != context_->site;
+  return peer;
+}
+
+// From level 3 on, a member's entry stays, because it may record a lease.
+void Audience::ChoosePeers() {
+  std::erase_if(peers_, [this](const auto& entry) {
+    if (Routes()) return context_->whole().Find(entry.first) == nullptr;
+    return context_->state->Find(entry.first) == nullptr || !SharesCounts(entry.second);
+  });
+  for (const Member& member : context_->whole().members) {
+    const bool is_wanted =
+        member.site != context_->site ? Routes() : IsStandalone() || uses_shards_;
+    if (is_wanted && member.id != context_->self()) PeerOf(member.id);
+  }
+}
+
+// Returns when to look at the waiter again, or INT64_MAX if it may go. A peer that it has given up
+// gets no further lease before it knows the waiter's names.
+int64_t Audience::HoldUntilUs(const Waiter& waiter, int64_t now_us) {
+  int64_t until_us = INT64_MAX;
+  for (auto& [id, peer] : peers_) {
+    const bool may_answer = now_us < waiter.until_us && context_->liveness.IsAlive(id);
+    const uint64_t needed = std::min(waiter.version, peer.needed_version);
+    const bool may_skip = peer.known_version < needed && now_us < peer.granted_until_us;
+    const bool miscounts = peer.gets_counts && peer.known_version < waiter.version;
+    if (may_skip) until_us = std::min(until_us, peer.granted_until_us);
+    if (may_answer && (may_skip || miscounts)) {
+      until_us = std::min(until_us, waiter.until_us);
+    } else {
+      CODE_PROBE_IF(context_, "context/subscriber-outlasts-lease", may_skip);
+      peer.owed_version = std::max(peer.owed_version, needed);
+    }
+  }
+  return until_us;
 }
 
 void Audience::GoOn(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
-  std::erase_if(peers_, [this](const auto& entry) {
-    return context_->state->Find(entry.first) == nullptr ||
-           !(IsStandalone() || entry.second.is_standalone);
-  });
-  for (const Member& member : context_->state->members) {
-    if (IsStandalone() && member.id != context_->self()) peers_.try_emplace(member.id);
-  }
+  ChoosePeers();
   next_us_ = now_us + kBeatUs;
-  uint64_t known_to_all = version_;
   for (auto& [id, peer] : peers_) {
     const bool is_alive = context_->liveness.IsAlive(id);
-    if (!is_alive || (peer.is_asked && now_us >= peer.due_us)) BeginAnew(&peer);
+    const bool has_new_mode = peer.gets_counts != SharesCounts(peer);
+    if (!is_alive || has_new_mode || (peer.is_asked && now_us >= peer.due_us)) BeginAnew(&peer);
+    peer.gets_counts = SharesCounts(peer);
     if (!is_alive) continue;
-    if (!peer.is_asked && (peer.known_version < version_ || now_us >= peer.due_us)) {
-      SendUpdate(step, id, &peer);
-    }
-    known_to_all = std::min(known_to_all, peer.known_version);
+    const bool has_news = peer.known_version == 0 || !peer.unsent.empty() ||
+                          (peer.gets_counts && peer.known_version < version_);
+    if (!peer.is_asked && (has_news || now_us >= peer.due_us)) SendUpdate(step, id, &peer);
     next_us_ = std::min(next_us_, peer.due_us);
   }
   for (; !waiters_.empty(); waiters_.pop_front()) {
-    const Waiter& waiter = waiters_.front();
-    if (waiter.version > known_to_all && now_us < waiter.until_us) {
-      next_us_ = std::min(next_us_, waiter.until_us);
-      break;
-    }
-    step.effects->answers.push_back({waiter.client, 0, Done{}});
+    const int64_t until_us = HoldUntilUs(waiters_.front(), now_us);
+    next_us_ = std::min(next_us_, until_us);
+    if (until_us != INT64_MAX) break;
+    step.effects->answers.push_back({waiters_.front().client, 0, Done{}});
   }
 }
 

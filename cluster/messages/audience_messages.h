@@ -1,8 +1,9 @@
-// The messages about subscribers and expired keys. They need level 1.
-// cluster/context/audience.h and cluster/context/expired_events.h have their rules.
+// The messages about subscribers and expired keys. They need level 1, and those of relays level 3.
+// audience.h, relays.h and expired_events.h in cluster/context/ have their rules.
 #pragma once
 
 #include <compare>
+#include <concepts>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -29,6 +30,12 @@ struct EventSetting {
   auto operator<=>(const EventSetting&) const = default;
 };
 
+// A message among those that one run of an origin has sent to one recipient. They count from 1.
+struct RelayPlace {
+  uint64_t run = 0;
+  uint64_t number = 0;
+};
+
 // The sender's counts that have changed since its update `follows`. With 0 they begin anew.
 struct AudienceUpdate {
   static constexpr uint8_t kType = 120;
@@ -39,13 +46,50 @@ struct AudienceUpdate {
   EventSetting setting = {};
   std::vector<SubscriberCount> counts = {};
   bool drains = false;  // a subscriber leaves, so the answer must follow the published messages
+  bool wants_lease = false;  // from level 3 on
 };
 struct AudienceHeard {
   static constexpr uint8_t kType = 121;
   uint64_t request = 0;
   bool taken = false;       // else the receiver lacks the update before
   uint64_t last_large = 0;  // Publish::large of a message that may still be under way
+  // From level 3 on.
+  uint64_t leased_table = 0;     // the request that began the sender's counts; 0: it gives no lease
+  RelayPlace last_relayed = {};  // a message that may still be under way
 };
+
+//   recipient = node:fixed64 number:varint (number - settled):varint
+struct RelayRecipient {
+  NodeId node = 0;
+  uint64_t number = 0;
+  uint64_t settled = 0;  // below `number`. The recipient need not wait for messages up to here.
+};
+// A published message for another site. The receiver passes it on to the other recipients.
+struct RelayPublish {
+  static constexpr uint8_t kType = 236;
+  uint64_t epoch = 0;
+  NodeId origin = 0;
+  uint64_t run = 0;
+  bool sharded = false;
+  uint64_t id = 0;  // as Publish::id
+  std::string_view channel;
+  std::string_view message;
+  std::vector<RelayRecipient> recipients = {};  // by their ids
+};
+// The origin has sent all unacknowledged messages up to `last` on this link, and repeats none.
+struct RelaySettled {
+  static constexpr uint8_t kType = 237;
+  uint64_t epoch = 0;
+  RelayPlace last;
+};
+// The recipient awaits no message up to `last`.
+struct RelayHeard {
+  static constexpr uint8_t kType = 238;
+  RelayPlace last;
+};
+template <typename T>
+concept RelayMessage =
+    std::same_as<T, RelayPublish> || std::same_as<T, RelaySettled> || std::same_as<T, RelayHeard>;
 
 struct ExpiredNotice {
   static constexpr uint8_t kType = 122;

@@ -413,6 +413,7 @@ using DataMessage = std::variant<
     MotionReport, Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
     FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer, PopsSettled,
     SilenceRequest, SilenceResponse, ReachRequest, ReachResponse, AudienceUpdate, AudienceHeard,
+    RelayPublish, RelaySettled, RelayHeard,
     ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse,
     BackupRequest, BackupResponse, BatchRequest, BatchResponse, MintsRequest, MintsResponse,
     SerialRequest, SerialResponse, FeedRequest, FeedResponse, CallsRequest, CallsResponse,

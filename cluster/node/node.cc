@@ -245,6 +245,7 @@ bool Node::MayEnd() const {
   if (!serves()) return true;
   // A node that has left its ring must settle its pops, too. Otherwise their elements go back.
   if (!parts_->coordinator.keeper().HasToldAll() || !parts_->strict.MayEnd()) return false;
+  if (!parts_->context.audience.MayEnd()) return false;
   return !ready() || (parts_->duty.HasLeft() && parts_->sites.MayEnd());
 }
 

@@ -32,7 +32,7 @@ constexpr bool kTellsPlacement = !kIsRequest<Message> && requires(const Message&
 constexpr int64_t kPauseUs = 100'000;
 constexpr int64_t kReadingUs = 50'000;
 
-// Sends a published message to all live members.
+// Sends a published message to the members that may listen.
 void SpreadPublish(const NodeStep& step, Audience* audience, uint64_t client,
                    const PublishOperation& operation) {
   audience->Spread(step, operation.sharded, operation.channel, operation.message);
@@ -265,7 +265,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   const bool is_far = IsFar(link.peer);
   if (context.liveness.IsAlive(link.peer) && !is_far) backup_source.OnHomesInDoubt();
   context.liveness.Suspect(link.peer);
-  context.audience.LookSoon();
+  context.audience.OnPeerLost(step, link.peer);
   context.users.LookSoon();
   context.pulls.OnPeerLost(link.peer);
   context.long_turns.OnPeerLost(link.peer);

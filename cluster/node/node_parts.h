@@ -96,6 +96,9 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const Publish& m) {
     context.audience.OnPublish(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const RelayMessage auto& m) {
+    context.audience.On(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const AudienceUpdate& m) {
     context.audience.OnUpdate(step, from, m);
   }

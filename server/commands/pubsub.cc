@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "cluster/context/audience.h"
 #include "server/commands/counted_messages.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
@@ -81,8 +82,10 @@ void Subscribe(Call& call, Subscription kind) {
     server.pubsub.Subscribe(&call.session(), kind, name);
     WriteChange(call, &name, kind);
   }
-  if (!server.options.IsStandalone()) return SendChanges(call);
-  // Once a standalone node has confirmed a change, all live nodes count it and send their events.
+  const bool may_be_skipped = server.node != nullptr && server.node->audience()->MayBeSkipped();
+  if (!server.options.IsStandalone() && !may_be_skipped) return SendChanges(call);
+  // Once a node has confirmed a subscription, no peer's message skips it. If the node is
+  // standalone, all live nodes also count it, and those of its site send their events.
   call.Start(AudienceOperation{}, [](Call& known, Answer&) { SendChanges(known); });
 }
 

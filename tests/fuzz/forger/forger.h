@@ -111,6 +111,9 @@ class Forger {
   void Fill(Publish* m);
   void Fill(AudienceUpdate* m);
   void Fill(AudienceHeard* m);
+  void Fill(RelayPublish* m);
+  void Fill(RelaySettled* m);
+  void Fill(RelayHeard* m);
   void Fill(UsersPush* m);
   void Fill(UsersHeard* m);
   void Fill(BackupRequest* m);

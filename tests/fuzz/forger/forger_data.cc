@@ -233,8 +233,18 @@ void Forger::Fill(AudienceUpdate* m) {
         {Epoch(), static_cast<uint32_t>(Request())}};
   m->counts.push_back({Small(Subscription::kShard), std::string(Bytes()), Epoch()});
   m->drains = Flag();
+  m->wants_lease = Flag();
 }
-void Forger::Fill(AudienceHeard* m) { *m = {Request(), Flag(), Epoch()}; }
+void Forger::Fill(AudienceHeard* m) {
+  *m = {Request(), Flag(), Epoch(), Request(), {Near(1), Near(0)}};
+}
+void Forger::Fill(RelayPublish* m) {
+  *m = {Epoch(), Node(), Near(1), Flag(), Near(0), Bytes(), Bytes()};
+  const uint64_t number = 1 + random_.Below(8);
+  m->recipients.push_back({Node(), number, random_.Below(number)});
+}
+void Forger::Fill(RelaySettled* m) { *m = {Epoch(), {Near(1), Near(4)}}; }
+void Forger::Fill(RelayHeard* m) { *m = {{Request(), Near(1)}}; }
 void Forger::Fill(UsersPush* m) {
   *m = {Epoch(), Flag()};
   m->table[std::string(Bytes())] = {Epoch(), Epoch(), Epoch(), std::string(Bytes())};

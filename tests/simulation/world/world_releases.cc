@@ -26,6 +26,9 @@ bool NeedsLevelTwo(const Other&) {
 
 bool NeedsLevelThree(const Pong& m) { return m.time.is_known; }
 bool NeedsLevelThree(const Publish& m) { return m.id != 0; }
+bool NeedsLevelThree(const AudienceUpdate& m) { return m.wants_lease; }
+bool NeedsLevelThree(const AudienceHeard& m) { return m.leased_table != 0; }
+bool NeedsLevelThree(const RelayMessage auto&) { return true; }
 bool NeedsLevelThree(const ConfirmRequest& m) { return m.wants_same_slots; }
 bool NeedsLevelThree(const SerialRequest& m) { return m.succession.successor != 0; }
 template <typename Other>

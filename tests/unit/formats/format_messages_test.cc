@@ -459,6 +459,12 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   pong.release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)};
   pong.vitals.is_known = pong.vitals.has_outage = pong.vitals.disk_stalls = true;
   level3.Check("Pong.outage", pong);
+  level3.Check("AudienceUpdate.lease", AudienceUpdate{.request = kRequest, .wants_lease = true});
+  level3.Check("AudienceHeard.lease", AudienceHeard{kRequest, true, 0, kHash, {kRing, 300}});
+  level3.Check("RelayPublish",
+               RelayPublish{kEpoch, kHash, kRing, true, 300, "a", "b", {{kRequest, 300, 1}}});
+  level3.Check("RelaySettled", RelaySettled{kEpoch, {kRing, 300}});
+  level3.Check("RelayHeard", RelayHeard{{kRing, 300}});
   CheckToldTime(&level3);
   level3.Check("LongTurnNotice", LongTurnNotice{kEpoch, 0x1006, kRequest, 0x1007});
   level3.Check("LongTurnHeard", LongTurnHeard{kRequest});

@@ -162,6 +162,9 @@ std::vector<DataMessage> Samples() {
       ReachResponse{65, 66, true},
       AudienceUpdate{67, 68, 69, true, {70, 71}, {{Subscription::kPattern, "news.*", 72}}, true},
       AudienceHeard{73, true, 74},
+      RelayPublish{1, 2, 3, true, 4, "channel", "text", {{5, 7, 6}, {8, 9, 0}}},
+      RelaySettled{1, {2, 3}},
+      RelayHeard{{4, 5}},
       ExpiredNotice{74, 3, 75, true, "key"},
       PartsRequest{76, 77, 78, "question"},
       PartsResponse{79, {80, 81}, "answer"},
@@ -244,6 +247,7 @@ void AddEndOfLevel3(DataMessage* message) {
   if (auto* const serial = std::get_if<SerialRequest>(message)) serial->succession.successor = 1;
   if (auto* const confirm = std::get_if<ConfirmResponse>(message)) confirm->same_slots = 1;
   if (auto* const publish = std::get_if<Publish>(message)) publish->id = 1;
+  if (auto* const heard = std::get_if<AudienceHeard>(message)) heard->last_relayed = {1, 1};
   if (auto* const backup = std::get_if<BackupRequest>(message)) backup->scope = BackupScope::kCopy;
   if (auto* const pong = std::get_if<Pong>(message)) pong->time.is_known = true;
 }
