@@ -13,6 +13,7 @@
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/sites/site_clients.h"
 #include "tests/simulation/sites/site_copies.h"
+#include "tests/simulation/sites/site_subscribers.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/simulation/strict/clock_faults.h"
 #include "tests/times.h"
@@ -33,14 +34,17 @@ class SiteRun : public WorldObserver {
   using Order = decltype(ClientOp::operation);
   static constexpr uint64_t kFirstOrder = uint64_t{1} << 40;
 
-  void OnAnswer(int /*node*/, const Answer& answer) override {
+  void OnAnswer(int node, const Answer& answer) override {
+    if (subscribers_.OnAnswer(node, answer)) return;
     if (!clocks_.OnAnswer(answer) && !clients_.OnAnswer(answer))
       orders_[answer.id] = std::holds_alternative<Done>(answer.result);
   }
   void OnNodeDown(int node) override {
     clients_.OnNodeDown(node);
+    subscribers_.OnNodeDown(node);
     if (!clocks_.is_playing()) nemesis_.OnNodeDown(node);
   }
+  void OnPublished(int node, const Published& one) override { subscribers_.OnPublished(node, one); }
   void OnPut(int /*node*/, const Position& /*place*/, std::string_view /*image*/) override {}
   void OnDrop(int /*node*/, const Position& /*place*/, std::string_view /*image*/) override {}
   void OnStep(int /*node*/, const CausalContext* /*given*/) override {}
@@ -85,6 +89,7 @@ class SiteRun : public WorldObserver {
   SiteClients clients_{&world_, random_.Next(), DrawPromises()};
   Nemesis nemesis_{&world_, DrawFaults(), shape_, random_.Next()};
   strict::ClockFaults clocks_{&world_, SiteClients::kHomedDb, options_.seed};
+  SiteSubscribers subscribers_{&world_, ~options_.seed};
   std::map<uint64_t, bool> orders_;
   std::set<int> copying_;  // replicas of the strict database that catch up
   uint64_t last_order_ = kFirstOrder;
@@ -141,6 +146,7 @@ void SiteRun::Work(int64_t us) {
   for (const int64_t end_us = world_.now_us() + us; world_.now_us() < end_us && IsWell();) {
     const auto node = static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size())));
     if (world_.IsUp(node) && home_ >= 0) clients_.Act(node);
+    subscribers_.Act(node);
     world_.RunUntil(world_.now_us() + 1 + static_cast<int64_t>(random_.Below(gap_us)));
   }
 }
@@ -315,7 +321,10 @@ SimulationResult SiteRun::Play() {
   }
   world_.Trace("plot " + std::to_string(static_cast<int>(plot_)) + (is_calm_ ? ", calm" : "") +
                (is_strict_ ? ", strict" : ""));
-  world_.set_on_frame(std::bind_front(&SiteRun::NoteCopying, this));
+  world_.set_on_frame([this](const Delivery& delivery, Fields fields) {
+    NoteCopying(delivery, fields);
+    subscribers_.OnFrame(delivery);
+  });
   const int first_sites = plot_ == SitePlot::kJoinsLate ? last_ : sites_;
   for (int site = 0; site < first_sites; ++site) {
     StartSite(site);
@@ -328,6 +337,7 @@ SimulationResult SiteRun::Play() {
   if (IsWell()) Settle();
   if (IsWell() && is_strict_) failure_ = clocks_.Play();
   if (!failure_) failure_ = world_.broken() ? world_.broken() : clients_.failure();
+  if (!failure_) failure_ = subscribers_.failure();
   return {failure_,        world_.trace_hash(), world_.now_us(),
           world_.events(), world_.hits(),       clients_.counts()};
 }
