@@ -127,25 +127,6 @@ void Elements::ForEachCovered(Visitor visit) const {
   }
 }
 
-void Elements::ForEachUnshared(const Elements& a, Visitor visit_a, const Elements& b,
-                               Visitor visit_b) {
-  const BlockList none;
-  for (uint8_t number = 0; number <= static_cast<uint8_t>(kLastElementKind); ++number) {
-    const auto kind = static_cast<ElementKind>(number);
-    const ElementTable* const in_a = a.Find(kind);
-    const ElementTable* const in_b = b.Find(kind);
-    if (in_a == nullptr && in_b == nullptr) continue;
-    const auto [of_a, of_b] = BlockList::Compare(in_a != nullptr ? in_a->blocks() : none,
-                                                 in_b != nullptr ? in_b->blocks() : none);
-    for (const Held* const held : of_a.blocks) {
-      a.VisitBlock(kind, ElementBlock(PageReader::Open(*held).block), visit_a);
-    }
-    for (const Held* const held : of_b.blocks) {
-      b.VisitBlock(kind, ElementBlock(PageReader::Open(*held).block), visit_b);
-    }
-  }
-}
-
 void Elements::AddGroup(Group&& group) {
   groups_.reserve(groups_.size() + 1);
   if (group.kind == ElementKind::kSortedSet) scores_ = std::make_shared<Scores>();

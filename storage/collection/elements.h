@@ -126,9 +126,8 @@ class Elements {
   }
   // Visits at least the elements with covers.
   void ForEachCovered(Visitor visit) const;
-  // Like ForEach, less the blocks that both have. A shared block means the same to both.
-  static void ForEachUnshared(const Elements& a, Visitor visit_a, const Elements& b,
-                              Visitor visit_b);
+  // The numbers that the bytes of these elements use.
+  const ActorIndex& actors() const { return actors_; }
 
   // The names of all elements for which is_wanted(kind, key, element) is true. Unlike places, they
   // stay valid while the elements change.
@@ -143,6 +142,7 @@ class Elements {
 
   // Whether some elements may have covers, or strays: entries whose dots the context lacks.
   bool HasCovers() const { return covered_ > 0; }
+  size_t CountCovered() const { return covered_; }
   bool CoversNothing() const { return !HasCovers() && cover.empty() && sibling_cover.empty(); }
   // All dots of these covers. It may also have dots that the context or `cover` has.
   const CausalContext& covers() const { return covers_; }

@@ -5,6 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "storage/collection/difference.h"
+#include "storage/collection/element_merge.h"
+
 namespace cartwheel {
 namespace {
 
@@ -57,44 +60,24 @@ Element Merged(const Element& mine, const CausalContext& my_heard, const Element
   return merged;
 }
 
-// Whether `theirs` may end an entry of `mine` in an element that `theirs` lacks. An event that put
-// an entry into `theirs` has changed no other element.
-bool MayEndOthers(const CausalContext& context, const Elements& mine,
-                  const CausalContext& their_heard, const Elements& theirs) {
-  if (mine.MayHaveStrays()) return true;
-  if (!Overlap(their_heard, context)) return false;
-  // Then `theirs` is no delta, and the test would cost more than it saves.
-  constexpr size_t kManyElements = 4096;
-  if (theirs.size() > kManyElements) return true;
-  CausalContext ended = their_heard;
-  CausalContext put;
-  theirs.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
-    for (const Entry& entry : element.entries) put.Add(entry.dot);
-  });
-  ended.Subtract(put);
-  return Overlap(ended, context);
-}
-
 // The elements that a merge may change, each once: after its merge, an element has lost the cover
 // that keeps an ended entry of `theirs` away. Unless `ends_others`, it leaves out those of
 // `theirs`.
-std::vector<ElementName> NamesToMerge(const Elements& mine, const CausalContext& their_heard,
-                                      const Elements& theirs, bool ends_others, bool fills_gap) {
+std::vector<ElementName> NamesToMerge(const ElementMerge& rule, const Elements& mine,
+                                      const Elements& theirs, bool ends_others) {
   std::vector<ElementName> names;
-  const auto add = [&](ElementKind kind, const ElementKey& key, const Element&) {
+  const auto add = [&](ElementKind kind, const ElementKey& key) {
     names.push_back({kind, key.order, std::string(key.rest)});
   };
-  const auto add_if_ended = [&](ElementKind kind, const ElementKey& key, const Element& element) {
-    const auto is_heard = [&](const Entry& entry) { return their_heard.Contains(entry.dot); };
-    if (std::ranges::any_of(element.entries, is_heard) && theirs.Get(kind, key).empty()) {
-      add(kind, key, element);
-    }
+  const auto add_if_changed = [&](ElementKind kind, const ElementKey& key, const Element& own,
+                                  const Element& other) {
+    if (rule.Apply(own, other) != own) add(kind, key);
   };
-  if (ends_others) Elements::ForEachUnshared(mine, add_if_ended, theirs, add);
-  if (!fills_gap) return names;
+  if (ends_others) ForEachDifferent(mine, theirs, add_if_changed, [](uint64_t) {});
+  if (!rule.FillsGap(mine)) return names;
   mine.ForEachCovered([&](ElementKind kind, const ElementKey& key, const Element& element) {
     if (element.cover.empty()) return;
-    if (ends_others || theirs.Get(kind, key).empty()) add(kind, key, element);
+    if (ends_others || theirs.Get(kind, key).empty()) add(kind, key);
   });
   const auto parts = [](const ElementName& name) {
     return std::tie(name.kind, name.order, name.rest);
@@ -105,34 +88,31 @@ std::vector<ElementName> NamesToMerge(const Elements& mine, const CausalContext&
   return names;
 }
 
-// `theirs` has fewer elements.
-void MergeElements(const CausalContext& context, Elements* mine, const CausalContext& their_context,
-                   const Elements& theirs) {
-  const CausalContext my_heard = Joined(context, mine->cover);
-  const CausalContext their_heard = Joined(their_context, theirs.cover);
-  const bool ends_others = MayEndOthers(context, *mine, their_heard, theirs);
-  // A replica that has missed a write keeps covers until it gets that write.
-  const bool fills_gap =
-      mine->HasCovers() && Overlap(Without(their_heard, my_heard), mine->covers());
-  const auto names = NamesToMerge(*mine, their_heard, theirs, ends_others, fills_gap);
-  // A cover keeps only the dots that neither the context nor a wider cover has.
-  const CausalContext known = Joined(context, their_context);
-  mine->cover.Join(theirs.cover);
-  mine->cover.Subtract(known);
-  mine->sibling_cover.Join(theirs.sibling_cover);
-  mine->sibling_cover.Subtract(Joined(known, mine->cover));
+void MergeByRule(const ElementMerge& rule, bool ends_others, Elements* mine,
+                 const Elements& theirs) {
+  const auto names = NamesToMerge(rule, *mine, theirs, ends_others);
+  rule.SetHead(mine);
   const auto merge = [&](ElementKind kind, const ElementKey& key, const Element& other) {
     const Elements::Located old = mine->Locate(kind, key);
-    Element merged = Merged(old.element, my_heard, other, their_heard);
-    merged.cover.Subtract(known);
-    merged.cover.Subtract(mine->cover);
+    const Element merged = rule.Apply(old.element, other);
     if (merged != old.element) mine->Set(old, merged);
   };
   for (const ElementName& name : names) {
     merge(name.kind, name.key(), theirs.Get(name.kind, name.key()));
   }
   if (!ends_others) theirs.ForEach(merge);
-  if (theirs.MayHaveStrays()) mine->NoteStrays();
+}
+
+// `theirs` has fewer elements.
+void MergeElements(const CausalContext& context, Elements* mine, const CausalContext& their_context,
+                   const Elements& theirs) {
+  const ElementMerge rule(context, *mine, their_context, theirs);
+  const bool ends_others = MayEndOthers(context, *mine, rule.their_heard, theirs);
+  if (!ends_others || !rule.EndsMost(*mine, theirs)) {
+    return MergeByRule(rule, ends_others, mine, theirs);
+  }
+  const Elements ended = std::exchange(*mine, theirs);
+  MergeByRule({their_context, theirs, context, ended}, true, mine, ended);
 }
 
 Elements TakeElements(Object* object) {
@@ -149,6 +129,70 @@ Object TakeSiblings(const Elements& elements, Object* object) {
 
 }  // namespace
 
+// A cover keeps only the dots that neither the context nor a wider cover has.
+ElementMerge::ElementMerge(const CausalContext& context, const Elements& mine,
+                           const CausalContext& their_context, const Elements& theirs)
+    : my_heard(Joined(context, mine.cover)),
+      their_heard(Joined(their_context, theirs.cover)),
+      known(Joined(context, their_context)),
+      cover(Without(Joined(mine.cover, theirs.cover), known)),
+      sibling_cover(Joined(mine.sibling_cover, theirs.sibling_cover)),
+      has_strays(mine.MayHaveStrays() || theirs.MayHaveStrays()) {
+  sibling_cover.Subtract(known);
+  sibling_cover.Subtract(cover);
+}
+
+Element ElementMerge::Apply(const Element& mine, const Element& theirs) const {
+  Element merged = Merged(mine, my_heard, theirs, their_heard);
+  merged.cover.Subtract(known);
+  merged.cover.Subtract(cover);
+  return merged;
+}
+
+void ElementMerge::SetHead(Elements* merged) const {
+  merged->cover = cover;
+  merged->sibling_cover = sibling_cover;
+  if (has_strays) merged->NoteStrays();
+}
+
+// A replica that has missed a write keeps covers until it gets that write.
+bool ElementMerge::FillsGap(const Elements& mine) const {
+  return mine.HasCovers() && Overlap(Without(their_heard, my_heard), mine.covers());
+}
+
+bool ElementMerge::EndsMost(const Elements& mine, const Elements& theirs) const {
+  constexpr size_t kSamples = 16;
+  if (mine.size() / 2 < theirs.size() + kSamples) return false;
+  size_t ended = 0;
+  for (uint8_t number = 0; number <= static_cast<uint8_t>(kLastCollectionKind); ++number) {
+    const auto kind = static_cast<ElementKind>(number);
+    const ElementTable* const table = mine.Find(kind);
+    for (size_t sample = 0; table != nullptr && sample < kSamples; ++sample) {
+      const ElementTable::Place place = table->AtRank(table->size() * sample / kSamples);
+      const Element other = theirs.Get(kind, table->At(place).key);
+      if (Apply(mine.At(kind, place), other).empty()) ended += table->size() / kSamples;
+    }
+  }
+  return ended > mine.size() / 2;
+}
+
+// An event that put an entry into `theirs` has changed no other element.
+bool MayEndOthers(const CausalContext& context, const Elements& mine,
+                  const CausalContext& their_heard, const Elements& theirs) {
+  if (mine.MayHaveStrays()) return true;
+  if (!Overlap(their_heard, context)) return false;
+  // Then `theirs` is no delta, and the test would cost more than it saves.
+  constexpr size_t kManyElements = 4096;
+  if (theirs.size() > kManyElements) return true;
+  CausalContext ended = their_heard;
+  CausalContext put;
+  theirs.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
+    for (const Entry& entry : element.entries) put.Add(entry.dot);
+  });
+  ended.Subtract(put);
+  return Overlap(ended, context);
+}
+
 CausalContext SeenIn(const Object& object) {
   return object.elements ? SeenBy(object.context, *object.elements) : object.context;
 }
@@ -158,13 +202,10 @@ size_t DifferentElements(const Boxed<Elements>& a, const Boxed<Elements>& b) {
   const Elements& in_a = a ? *a : none;
   const Elements& in_b = b ? *b : none;
   size_t different = 0;
-  const auto see_a = [&](ElementKind kind, const ElementKey& key, const Element& element) {
-    different += in_b.Get(kind, key).entries != element.entries ? 1 : 0;
+  const auto count = [&](ElementKind, const ElementKey&, const Element& one, const Element& other) {
+    different += one.entries != other.entries ? 1 : 0;
   };
-  const auto see_b = [&](ElementKind kind, const ElementKey& key, const Element& element) {
-    different += !element.entries.empty() && in_a.Get(kind, key).empty() ? 1 : 0;
-  };
-  (void)RunInterruptible([&] { Elements::ForEachUnshared(in_a, see_a, in_b, see_b); });
+  (void)RunInterruptible([&] { ForEachDifferent(in_a, in_b, count, [](uint64_t) {}); });
   return different;
 }
 
@@ -174,6 +215,10 @@ bool LacksNothing(const Object& object, const Object& other) {
 }
 
 void MergeCollections(Object* mine, Object&& theirs) {
+  MergeCollections(mine, std::move(theirs), nullptr);
+}
+
+void MergeCollections(Object* mine, Object&& theirs, Elements* merged) {
   const bool mine_is_enough = LacksNothing(*mine, theirs);
   const bool theirs_is_enough = !mine_is_enough && LacksNothing(theirs, *mine);
   const uint64_t latest = std::max(mine->elements ? mine->elements->latest() : 0,
@@ -184,7 +229,9 @@ void MergeCollections(Object* mine, Object&& theirs) {
   MergeInto(&siblings, TakeSiblings(others, &theirs));
   mine->siblings = std::move(siblings.siblings);
 
-  if (theirs_is_enough) {
+  if (merged != nullptr) {
+    elements = std::move(*merged);
+  } else if (theirs_is_enough) {
     elements = std::move(others);
   } else if (!mine_is_enough && elements.size() >= others.size()) {
     MergeElements(mine->context, &elements, theirs.context, others);
