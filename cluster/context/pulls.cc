@@ -109,6 +109,7 @@ Pulls::Pull* Pulls::Park(const NodeStep& step, NodeId from, const KeyRef& key,
   for (const std::string_view field : step.fields) pull.fields.push_back(step.source.Keep(field));
   pull.renewed = step.renewed;
   pull.pulled = std::exchange(pulled_, {});
+  pull.merged = std::exchange(merged_, {});
   next_us_ = step.now.mono_us;
   return &pull;
 }
@@ -123,15 +124,16 @@ bool Pulls::HasAnyFrom(NodeId peer, uint32_t db) const {
 }
 
 bool Pulls::has_slices() const {
-  return std::ranges::any_of(pulls_,
-                             [](const Pull& pull) { return pull.taker && pull.request == 0; });
+  return std::ranges::any_of(
+      pulls_, [](const Pull& pull) { return pull.merge || (pull.taker && pull.request == 0); });
 }
 
 std::vector<Pulls::At> Pulls::Runnable() {
   std::vector<At> runnable;
   std::set<Position> taken;
   for (auto pull = pulls_.begin(); pull != pulls_.end() && taken.size() < kMostAtOnce; ++pull) {
-    if (taken.insert(pull->Ref().place()).second && pull->request == 0) runnable.push_back(pull);
+    const bool is_first = taken.insert(pull->Ref().place()).second;
+    if (pull->merge || (is_first && pull->request == 0)) runnable.push_back(pull);
   }
   return runnable;
 }
@@ -191,6 +193,7 @@ void Pulls::TakeVersion(const NodeStep& step, At pull, std::string_view bytes, R
 }
 
 void Pulls::Advance(const NodeStep& step, At pull, Run run) {
+  if (pull->merge) return AdvanceMerge(step, pull, run);
   if (!pull->patch.empty()) {
     // The result may be empty, which is only good for a merge. A read of that version pulls it.
     if (std::optional<Object> object = Patched(pull->Ref(), pull->patch)) {
@@ -220,7 +223,7 @@ void Pulls::Advance(const NodeStep& step, At pull, Run run) {
     case PartTaker::State::kAsks: Ask(step, pull, pull->offer.hash, pull->taker->question()); break;
     case PartTaker::State::kDone:
       ++context_->counters.pulls;
-      DeliverToAll(step, pull, pull->taker->TakeObject(), run);
+      OnPulled(step, pull, pull->taker->TakeObject(), run);
       break;
     case PartTaker::State::kFailed: BreakOff(pull); break;
   }
@@ -252,6 +255,7 @@ void Pulls::Deliver(const NodeStep& step, At pull, Object&& object, Run run) {
   const Pull ended = std::move(*pull);
   pulls_.erase(pull);
   pulled_ = ended.pulled;
+  merged_ = ended.merged;
   pulled_.emplace_back(ended.hash, std::move(object));
   const FrameFields fields(ended.fields.begin(), ended.fields.end());
   run(NodeStep{step.now, step.effects, ended.source, fields, Waited::kForValue, ended.renewed},

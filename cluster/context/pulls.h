@@ -31,6 +31,7 @@
 namespace cartwheel {
 
 struct NodeContext;
+class SlicedMerge;
 
 class Pulls {
  public:
@@ -47,6 +48,10 @@ class Pulls {
   // The same for a patch, whose handler only merges it. Without `may_wait`, Decode fails instead.
   [[nodiscard]] bool ReadyPatch(const NodeStep& step, NodeId from, const KeyRef& key,
                                 std::string_view bytes, bool may_wait);
+  // The same for an object that the message has whole. It waits if its merge is long, such as that
+  // of a DEL which has not seen all writes of a large collection.
+  [[nodiscard]] bool ReadyToMerge(const NodeStep& step, NodeId from, const KeyRef& key,
+                                  std::string_view bytes);
   // Like DecodeObject.
   bool Decode(const NodeStep& step, std::string_view bytes, Object* object) const {
     return StandsIn(bytes) ? FindPulled(bytes, object) : DecodeObject(bytes, object, step.source);
@@ -55,7 +60,10 @@ class Pulls {
   static uint64_t HashOf(const Position& position, std::string_view bytes, const Object& object);
   static size_t SizeOf(std::string_view bytes);
   // Call it after each message.
-  void EndMessage() { pulled_.clear(); }
+  void EndMessage() {
+    pulled_.clear();
+    merged_.clear();
+  }
 
   bool HasAnyFrom(NodeId peer) const;
   bool HasAnyFrom(NodeId peer, uint32_t db) const;
@@ -68,7 +76,8 @@ class Pulls {
   bool has_slices() const;
 
  private:
-  using Pulled = std::vector<std::pair<uint64_t, Object>>;  // by the offer's hash
+  using Pulled = std::vector<std::pair<uint64_t, Object>>;   // by the offer's hash
+  using Merged = std::vector<std::shared_ptr<SlicedMerge>>;  // for Replica::Merge to finish
   struct Pull {
     NodeId from = 0;
     Key key;
@@ -80,7 +89,9 @@ class Pulls {
     Bytes patch;  // until an offer takes its place
     absl::InlinedVector<Bytes, 4> fields;
     Bytes source;
-    Pulled pulled;  // for the message's earlier offers
+    Pulled pulled;                       // for the message's earlier offers
+    Merged merged;                       // likewise
+    std::shared_ptr<SlicedMerge> merge;  // once the object is here
     Stamp renewed = {};
     std::unique_ptr<PartTaker> taker;
     uint64_t request = 0;  // 0: it awaits no answer
@@ -111,6 +122,9 @@ class Pulls {
   bool HasOffered(const KeyRef& key, const Offer& offer, Purpose purpose, Object* own) const;
   // Does one slice of the pull. It may end the pull.
   void Advance(const NodeStep& step, At pull, Run run);
+  // Delivers the object, after the slices of its merge if a message wants one (pulls_merges.cc).
+  void OnPulled(const NodeStep& step, At pull, const Object& object, Run run);
+  void AdvanceMerge(const NodeStep& step, At pull, Run run);
   // Ends the pull, and all others that want the same version.
   void DeliverToAll(const NodeStep& step, At pull, const Object& object, Run run);
   void Deliver(const NodeStep& step, At pull, Object&& object, Run run);
@@ -123,6 +137,7 @@ class Pulls {
   NodeContext* context_;
   std::list<Pull> pulls_;  // in the order of arrival
   Pulled pulled_;          // for the message that is being handled
+  Merged merged_;          // likewise
   size_t turn_ = 0;
   int64_t next_us_ = 0;
 };

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -38,7 +39,9 @@
 
 namespace cartwheel {
 
+class SlicedMerge;
 class Snapshot;
+struct Slicing;
 
 struct ReplicaLimits {
   uint32_t siblings_warn = 25;
@@ -226,6 +229,12 @@ class Replica {
   Dot FirstDot(const Object& object, uint64_t mark, int64_t wall_ms);
   // Returns a hybrid time for a program's writes. It is later than the versions that they replace.
   uint64_t TimeAbove(uint64_t covered, int64_t wall_ms);
+  // These prepare a long Merge in slices. While the caller holds the result, a Merge of that object
+  // only finishes it. BeginMerge returns nullptr if the merge is quick anyway.
+  std::shared_ptr<SlicedMerge> BeginMerge(const KeyRef& key, const Object& incoming,
+                                          bool was_offered, const Slicing& slicing);
+  // Does one slice. Returns whether it is time for Merge.
+  bool AdvanceMerge(const KeyRef& key, SlicedMerge* merge);
   // Merges another node's object into this copy. Writes nothing if the object adds nothing, or only
   // a version that was just reaped here. Fails with kTooMany if the merge is too large for a
   // record. A caller that has the bytes of `incoming` passes them as `encoded`. A cache
@@ -418,6 +427,8 @@ class Replica {
   VersionHead Before(const KeyRef& key, StoredVersion* current);
   bool WasReaped(const KeyRef& key, const Object& incoming, const Object& current,
                  const View& view) const;
+  Object LoadForMerge(const KeyRef& key);
+  bool FinishMerge(const KeyRef& key, const Object& incoming, Object* current);
   bool PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const;
   // Empties the values that are surely dead. Returns whether there were any.
   bool EmptyDead(Object* object, const View& view) const {
@@ -442,6 +453,7 @@ class Replica {
   bool keeps_origins_ = false;
   bool is_alone_ = false;
   std::vector<Salvaged> salvages_;
+  std::multimap<uint64_t, std::weak_ptr<SlicedMerge>> merges_;  // by the incoming version's hash
   HybridClock* clock_;
   StatusCounters* counters_;
   Births births_;

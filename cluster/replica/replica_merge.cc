@@ -5,6 +5,7 @@
 #include "cluster/replica/ends.h"
 #include "cluster/replica/replica.h"
 #include "storage/collection/parts.h"
+#include "storage/collection/sliced_merge.h"
 
 namespace cartwheel {
 
@@ -20,6 +21,34 @@ bool Replica::WasReaped(const KeyRef& key, const Object& incoming, const Object&
   return incoming.Newest(view) == nullptr ||
          std::all_of(incoming.siblings.begin(), incoming.siblings.end(),
                      [&](const Sibling& s) { return current.context.Contains(s.dot); });
+}
+
+// Without the bytes of strings, which may be huge. A damaged copy counts as none.
+Object Replica::LoadForMerge(const KeyRef& key) {
+  StoredVersion own;
+  return Load(key, &own, {.all = true}) ? std::move(own.object) : Object();
+}
+
+std::shared_ptr<SlicedMerge> Replica::BeginMerge(const KeyRef& key, const Object& incoming,
+                                                 bool was_offered, const Slicing& slicing) {
+  if (Caches(key.db) || IsStrict(key.db)) return nullptr;
+  const Object own = LoadForMerge(key);
+  if (!SlicedMerge::Applies(own, incoming)) return nullptr;
+  if (!was_offered && !SlicedMerge::ReachesFar(own, incoming)) return nullptr;
+  auto merge = std::make_shared<SlicedMerge>(incoming, slicing);
+  merges_.emplace(VersionHash(key.position, incoming), merge);
+  return merge;
+}
+
+bool Replica::AdvanceMerge(const KeyRef& key, SlicedMerge* merge) {
+  return merge->Work([&] { return LoadForMerge(key); });
+}
+
+bool Replica::FinishMerge(const KeyRef& key, const Object& incoming, Object* current) {
+  std::erase_if(merges_, [](const auto& entry) { return entry.second.expired(); });
+  const auto [first, end] = merges_.equal_range(VersionHash(key.position, incoming));
+  return std::any_of(first, end,
+                     [current](const auto& entry) { return entry.second.lock()->Finish(current); });
 }
 
 Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const View& view,
@@ -56,7 +85,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   const bool is_all =
       current.object.context.empty() && !current.object.elements && !incoming.elements;
   Object& merged = is_all ? incoming : current.object;
-  if (!is_all && !TryMergeInto(&merged, std::move(incoming))) return LostPage();
+  const bool is_merged = is_all || (!merges_.empty() && FinishMerge(key, incoming, &merged));
+  if (!is_merged && !TryMergeInto(&merged, std::move(incoming))) return LostPage();
   if (EmptyDead(&merged, view) || !is_all || IsOffer(encoded)) encoded = {};
   const uint64_t hash = VersionHash(key.position, merged);
   if (hash == current.hash && mark == current.mark) {

@@ -3,6 +3,7 @@
 
 #include "cluster/replica/replica.h"
 #include "storage/collection/chunks.h"
+#include "storage/collection/merge.h"
 #include "storage/collection/paged_record.h"
 
 namespace cartwheel {
@@ -11,6 +12,7 @@ void Replica::AddColdPages(const KeyRef& key, const Object& delta, std::vector<S
   if (!delta.elements || !MayOpen(key) || !MayBeCold()) return;
   const OpenRecord* const open = engine_->FindOpen(key.place());
   if (open == nullptr || FileOf(*open) == nullptr) return;
+  if (!delta.context.empty() && LacksNothing(open->object, delta)) return;
   for (const Stretch& page : open->object.elements->ColdPagesFor(*delta.elements)) {
     cold->push_back(page);
   }

@@ -210,6 +210,7 @@ bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeReque
   const Position place = key.place();
   if (!context_->waits.Ready(step, from, request, {.places = {&place, 1}})) return false;
   if (!HasPulled(step, from, request, key, request.object)) return false;
+  if (!MayMergeNow(context_, step, from, request, key, request.object)) return false;
   Object object;
   if (!context_->pulls.Decode(step, request.object, &object)) {
     ++context_->counters.messages_bad;

@@ -155,7 +155,9 @@ bool ReplicaService::Decode(const NodeStep& step, Write* write, std::vector<Stre
     if (!context_->pulls.Decode(step, write->encoded, &object)) return false;
     write->has_value = HoldsValue(object);
   }
-  if (object.elements) replica.AddColdPages(write->key, object, cold_pages);
+  // A pull has read the pages in which an offer differs.
+  if (object.elements && !IsOffer(write->encoded))
+    replica.AddColdPages(write->key, object, cold_pages);
   return true;
 }
 
@@ -239,6 +241,11 @@ ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
   stored = stored && !context_->replica.Refuses(std::ranges::any_of(writes, &Write::has_value));
   // The parent of a patch may have waited in the same line.
   for (Write& write : writes) {
+    const bool may_end_many =
+        !write.has_value || std::holds_alternative<Boxed<Object>>(write.decoded);
+    if (may_end_many && stored && request.pops.empty() && !IsEdit(write.encoded) &&
+        !MayMergeNow(context_, step, from, request, write.key, write.encoded))
+      return kWaits;
     if (!stored || !IsPatch(write.encoded)) continue;
     if (!context_->pulls.ReadyPatch(step, from, write.key, write.encoded, request.pops.empty())) {
       SayLarge(step, from, request.request, request.slot, Pulls::SizeOf(write.encoded));

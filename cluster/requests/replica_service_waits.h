@@ -15,6 +15,15 @@ inline void SayLarge(const NodeStep& step, NodeId asker, uint64_t request, uint1
   step.Respond(asker, LargeAnswer{request, most, slot});
 }
 
+// Pulls::ReadyToMerge. If the request waits, tells its sender to wait longer.
+template <typename Request>
+bool MayMergeNow(NodeContext* context, const NodeStep& step, NodeId from, const Request& request,
+                 const KeyRef& key, std::string_view object) {
+  if (context->pulls.ReadyToMerge(step, from, key, object)) return true;
+  SayLarge(step, from, request.request, request.slot, context->replica.OpenBytes(key.place()));
+  return false;
+}
+
 template <typename Request>
 bool ReplicaService::HasValues(const NodeStep& step, NodeId from, const Request& request,
                                std::span<const Position> places, size_t bytes) {

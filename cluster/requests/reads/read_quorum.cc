@@ -8,6 +8,24 @@
 #include "cluster/requests/operations/candidates.h"
 
 namespace cartwheel {
+namespace {
+
+// A read merges its replies in one step, but a replica merges an offer in slices.
+bool RepairsOwnCopyFirst(const NodeContext& context, const Operation& op) {
+  return !op.cache && !op.explain && op.hint_for == 0 && HasCollection(op.read.merged()) &&
+         op.read.HasReplied(context.self()) && context.Replicates(op.slot(), context.self());
+}
+
+// Merges the reply into this node's copy, and replaces it with the result.
+void RepairOwnCopy(NodeContext* context, const NodeStep& step, Operation* op, Object* reply) {
+  StoredVersion own;
+  if (!context->local_writes.Merge(op->Ref(), Object(*reply), step.now)) return;
+  if (!context->replica.Load(op->Ref(), &own) || own.hash == 0) return;
+  op->after = std::max(op->after, own.sequence);
+  *reply = std::move(own.object);
+}
+
+}  // namespace
 
 void ReadQuorum::BeginCounting(const NodeStep& step, Operation* op) {
   // After members were removed, fewer than R replicas may serve a key until the target serves. The
@@ -238,7 +256,9 @@ ReadProgress ReadQuorum::OnResponse(const NodeStep& step, Operation* op, NodeId 
     case ReadStatus::kNothing: AddReply(step, op, from, response.behind, 0, Object()); break;
     case ReadStatus::kFailed: op->MarkFailed(from); break;
     case ReadStatus::kObject: {
-      if (!context_->pulls.Ready(step, from, op->Ref(), response.object, Pulls::Purpose::kRead)) {
+      const bool repairs = IsOffer(response.object) && RepairsOwnCopyFirst(*context_, *op);
+      const auto purpose = repairs ? Pulls::Purpose::kMerge : Pulls::Purpose::kRead;
+      if (!context_->pulls.Ready(step, from, op->Ref(), response.object, purpose)) {
         operations_->AllowTransfer(op, Pulls::SizeOf(response.object));
         return ReadProgress::kWaits;
       }
@@ -248,7 +268,8 @@ ReadProgress ReadQuorum::OnResponse(const NodeStep& step, Operation* op, NodeId 
         op->MarkFailed(from);
         break;
       }
-      const uint64_t hash = VersionHash(op->position, object);
+      const uint64_t hash = Pulls::HashOf(op->position, response.object, object);
+      if (repairs) RepairOwnCopy(context_, step, op, &object);
       AddReply(step, op, from, response.behind, hash, std::move(object));
       break;
     }
