@@ -274,7 +274,7 @@ int64_t Node::NextDeadline() const {
                 audience()->NextDeadline(), users()->NextDeadline(), parts_->backups.NextDeadline(),
                 parts_->backup_source.NextDeadline(), parts_->context.offers.NextDeadline(),
                 parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline(),
-                parts_->context.long_turns.NextDeadline(),
+                parts_->context.long_turns.NextDeadline(), parts_->pacer.NextDeadline(),
                 parts_->sites.is_in_use() ? parts_->sites.NextDeadline() : INT64_MAX});
   if (!ready()) return serving;
   return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),

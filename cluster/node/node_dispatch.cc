@@ -205,6 +205,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   context.long_turns.Tick(step);
   context.offers.Tick(step);
   context.pulls.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
+  pacer.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
   strict.Tick(step);
   if (sites.is_in_use()) sites.Tick(step);
   AdoptState(step);  // a ring of one decides a switch at once

@@ -40,6 +40,7 @@
 #include "cluster/requests/replica_service.h"
 #include "cluster/requests/script_survey.h"
 #include "cluster/requests/sync_survey.h"
+#include "cluster/sites/pacer.h"
 #include "cluster/sites/sites.h"
 #include "cluster/strict/databases.h"
 
@@ -93,6 +94,9 @@ struct Node::Parts {
     strict.On(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const SiteMessage auto& m) { sites.On(step, from, m); }
+  void On(const NodeStep& step, NodeId from, const SiteWrites& m) {
+    pacer.OnParcel(step, from, [&] { sites.On(step, from, m); });
+  }
   void On(const NodeStep& step, NodeId from, const Publish& m) {
     context.audience.OnPublish(step, from, m);
   }
@@ -388,6 +392,7 @@ struct Node::Parts {
   Reaper reaper;
   AntiEntropy anti_entropy;
   strict::Databases strict;
+  sites::Pacer pacer{context.options.stopwatch};
   sites::Sites sites;
   BackupSource backup_source;
   BackupReader backups;
