@@ -14,9 +14,14 @@ namespace cartwheel {
 bool Pulls::ReadyToMerge(const NodeStep& step, NodeId from, const KeyRef& key,
                          std::string_view bytes) {
   Replica& replica = context_->replica;
-  if (replica.OpenBytes(key.place()) < context_->options.parts_from_bytes) return true;
   // Park would drop the message.
   if (pulls_.size() >= kMostOfOneKey || step.fields.empty()) return true;
+  // Within one site, a batch is concurrent only with recent writes, and those have opened the key.
+  const bool is_recent =
+      context_->other_sites == nullptr && FrameType(step.fields) == WritesRequest::kType;
+  const size_t own_bytes =
+      is_recent ? replica.OpenBytes(key.place()) : replica.CollectionBytes(key);
+  if (own_bytes < context_->options.parts_from_bytes) return true;
   Object object;
   if (StandsIn(bytes) || IsEdit(bytes) || !DecodeObject(bytes, &object, step.source)) return true;
   const uint64_t hash = VersionHash(key.position, object);
@@ -46,10 +51,14 @@ void Pulls::OnPulled(const NodeStep& step, At pull, const Object& object, Run ru
 
 void Pulls::AdvanceMerge(const NodeStep& step, At pull, Run run) {
   CHECK(pull->request == 0 && !pull->taker);
+  if (pull->fields.empty()) return void(pulls_.erase(pull));
   if (!context_->replica.AdvanceMerge(pull->Ref(), pull->merge.get())) return;
   const std::shared_ptr<SlicedMerge> merge = pull->merged.emplace_back(std::move(pull->merge));
   CODE_PROBE_IF(context_, "context/merge-takes-slices", merge->passes() > 1);
   DeliverToAll(step, pull, merge->theirs(), run);
+  // Freeing both old versions visits each changed block again. So a pull without a message
+  // holds them until a later turn.
+  if (merge->passes() > 1 && pulls_.size() < kMostPulls) pulls_.emplace_back().merge = merge;
 }
 
 }  // namespace cartwheel
