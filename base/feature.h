@@ -49,6 +49,7 @@ enum class Feature : uint32_t {
   kRoutedMessages = 3,      // messages go only to sites, and shard messages to nodes, that listen
   kMixedRuns = 3,           // batches carry any call of one slot, and serve caches
   kSiteCopies = 3,          // a site may keep fewer copies than N; the state has sections
+  kRemovals = 3,            // removed elements keep cuts, and a collection's expiry names its value
   kPlainTable = 3,          // the tree lists changing records, to compress them later
 };
 

@@ -6,6 +6,7 @@
 #include "storage/cell.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/paged_record.h"
+#include "storage/collection/removal.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
 
@@ -49,6 +50,7 @@ void DueTimes::Lower(const DueTimes& other) {
   if (LacksTombstone(object)) NoteEnd(kAtOnceMs, &times);
   if (object.elements) {
     NoteEnd(KeyExpiryOf(*object.elements), &times);
+    if (!object.siblings.empty()) NoteEnd(RemnantsEndOf(object), &times);
     NoteFirstDeadline(object.elements->FirstDeadline(), &times);
   }
   bool may_go = object.context.size() > kLongContext;
@@ -88,7 +90,7 @@ DueTimes DueOf(const Cell& cell) {
   if (!record) return {};
   Glance glance;
   if (!GlanceAt(record->outline, kLongContext, &glance)) return DueOfDecoded(image);
-  if (!glance.kind && !record->has_value) return DueOfDecoded(image);
+  if (!record->has_value && (!glance.kind || !glance.elements.empty())) return DueOfDecoded(image);
   DueTimes times;
   if (glance.kind == Kind::kValue) NoteEnd(glance.expires_at_ms, &times);
   if (!glance.elements.empty()) {

@@ -6,6 +6,7 @@
 
 #include "cluster/replica/sweeps.h"
 #include "storage/collection/liveness.h"
+#include "storage/collection/removal.h"
 
 namespace cartwheel {
 
@@ -61,7 +62,8 @@ void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* 
   if (wall_ms >= due.at_ms && replica_->LeaveToHome(key)) emptying_.PutOff(due);
   if (replica_->IsStrict(key.db)) return;
   const bool is_empty = LacksTombstone(object);
-  const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
+  int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
+  if (object.elements && !is_empty && over_ms == 0) over_ms = RemnantsEndOf(object);
   if ((is_empty || over_ms != 0) && over_ms <= wall_ms) {
     emptying_.PutOff(due);
     CODE_PROBE_IF(this, "replica/collection-outlives-expiry", IsAlive(object, {wall_ms, 0}));

@@ -8,6 +8,7 @@
 #include "storage/collection/events.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/merge.h"
+#include "storage/collection/removal.h"
 #include "storage/shown.h"
 #include "storage/successor.h"
 
@@ -132,6 +133,8 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
     const uint64_t latest = std::max(current.object.LatestTime(), FloorAt(key.position));
     sibling.time = LaterThan(latest, sibling.time);
   }
+  const bool notes_removal = current.object.elements && NotesRemovals(key.db);
+  if (notes_removal) sibling.time = LaterThan(current.object.LatestTime(), sibling.time);
   sibling.operation = version.operation;
   sibling.expires_at_ms = version.expires_at_ms;
   sibling.kind = version.kind;
@@ -150,6 +153,9 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   const size_t bytes_before = BytesOf(current);
   Object next = std::move(current.object);
   const size_t siblings_before = CountVersions(next);
+  ElementTombstones tombstones;
+  if (notes_removal && version.kind == Kind::kTombstone) tombstones = {next, self_, sibling.time};
+  Dot next_dot{sibling.dot.actor, sibling.dot.counter + 1};
   if (version.plain) {
     // A plain write covers all siblings here, so its delta is the whole new object.
     if (!TryPutInto(&next, version.context, std::move(sibling))) return LostPage();
@@ -157,6 +163,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
     if (PastBounds(minted.delta, siblings_before, bytes_before)) {
       return Error(ErrorCode::kTooMany, "the value is past object-max-bytes");
     }
+    if (!tombstones.empty()) tombstones.MoveInto(&minted.delta, &next_dot);
     minted.sequence =
         Store(key, minted.delta, VersionHash(key.position, minted.delta), mark, current);
     return minted;
@@ -167,6 +174,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   if (PastBounds(next, siblings_before, bytes_before)) {
     return Error(ErrorCode::kTooMany, "the key has too many siblings: merge them first");
   }
+  if (!tombstones.empty()) tombstones.MoveInto(&next, &next_dot, &minted.delta);
   if (next.siblings.size() > 1) ++counters_->siblings_created;
   NoteMany(key, next);
   minted.sequence = Store(key, next, VersionHash(key.position, next), mark, current);
@@ -253,6 +261,8 @@ VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
     if (version.origin.dot.counter != 0) next.siblings[i].origin = version.origin;
   }
   CoverReplaced(std::move(seen), by.time, &next);
+  if (deletes && current.object.elements && NotesRemovals(key.db))
+    ElementTombstones(current.object, self_, by.time).MoveInto(&next, &dot);
   NoteMany(key, next);
   if (!NeedsPieces(next)) {
     delta_.clear();

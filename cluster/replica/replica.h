@@ -209,6 +209,9 @@ class Replica {
   // --- new versions (replica.cc, replica_merge.cc)
   // Whether the ring's level allows origins and cuts (storage/successor.h).
   void set_keeps_origins(bool keeps) { keeps_origins_ = keeps; }
+  // The same for Events::notes_removals.
+  void set_notes_removals(bool notes) { notes_removals_ = notes; }
+  bool NotesRemovals(uint32_t db) const { return notes_removals_ && !is_cache() && !IsStrict(db); }
   // The increments that a write over all of the object replaces, if the ring keeps cuts.
   Boxed<Counter> CutsOver(const Object& object) const;
   // Applies a write here under a new dot. If this node has minted the operation before, returns its
@@ -451,6 +454,7 @@ class Replica {
   PageCache* page_cache_ = nullptr;  // while pages are allowed
   bool opens_hints_ = false;
   bool keeps_origins_ = false;
+  bool notes_removals_ = false;
   bool is_alone_ = false;
   std::vector<Salvaged> salvages_;
   std::multimap<uint64_t, std::weak_ptr<SlicedMerge>> merges_;  // by the incoming version's hash

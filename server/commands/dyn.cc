@@ -109,6 +109,7 @@ std::vector<Sibling> VersionsOf(const Object& object, std::string_view name) {
   if (!object.elements) return versions;
   for (const ElementKind kind : {ElementKind::kHash, ElementKind::kSet, ElementKind::kSortedSet}) {
     for (const Entry& entry : object.elements->Get(kind, KeyOf(kind, name)).entries) {
+      if (entry.is_tombstone()) continue;
       Sibling& version = versions.emplace_back();
       version.dot = entry.dot;
       version.time = entry.time;

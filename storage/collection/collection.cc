@@ -13,6 +13,7 @@
 #include "storage/collection/list_place.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/merge.h"
+#include "storage/collection/removal.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
@@ -110,7 +111,13 @@ Element Collection::ShownOf(Element element) const {
   if (kind_ == ElementKind::kHash && (expired_ > 0 || element.entries.size() > 1)) {
     KeepShownEntries(view_.wall_ms, &element);
   }
+  if (element.IsBare()) element.entries.clear();
   return element;
+}
+
+// A write goes on from tombstones as from the number 0, so it keeps their cuts.
+Element Collection::ReplacedOf(const Element& element) const {
+  return element.IsBare() ? element : ShownOf(element);
 }
 
 std::string_view Collection::Shown(const Element& element) {
@@ -141,13 +148,25 @@ std::optional<double> Collection::GetScore(std::string_view name) {
     found_.reset();
     DeleteAll(ended_ms_, object_, events_);
   }
-  removed_expired_ = removed_expired_ || ended_by_fields_;
+  removed_expired_ = std::exchange(ended_by_fields_, false) || removed_expired_;
   EndValues(object_, events_);
   EndOtherKinds(kind_, object_, events_);
   // An EXPIRE that was concurrent with a DEL must not end the key's next life.
-  if (Count() == 0 && expires_at_ms() != 0 && LacksNothing(*object_, *object_)) {
+  if (Count() != 0 || object_->context.empty()) return;
+  if (object_->elements && !LacksNothing(*object_, *object_)) return;
+  if (events_->notes_removals) {
+    StartValue(object_, events_);
+  } else if (expires_at_ms() != 0) {
     ChangeElement(ElementKind::kExpiry, {}, std::nullopt, object_, events_);
   }
+}
+
+// Deletes a key that has ended, for a sweep.
+void Collection::Purge() {
+  has_ended_ = begun_ = false;
+  found_.reset();
+  PurgeAll(ended_ms_, object_, events_);
+  removed_expired_ = std::exchange(ended_by_fields_, false) || removed_expired_;
 }
 
 void Collection::Write(const Elements::Located& old, std::optional<Entry> entry) {
@@ -155,7 +174,7 @@ void Collection::Write(const Elements::Located& old, std::optional<Entry> entry)
   Work(kWriteElementWork + old.key.rest.size());
   found_.reset();
   if (entry) entry->expires_at_ms = expires_at_ms();
-  const bool counts = expired_ > 0 || (entry && entry->deadline_ms != 0);
+  const bool counts = expired_ > 0 || (entry && entry->deadline_ms > 0);
   if (expired_ > 0 && HasExpired(old.element, view_.wall_ms)) {
     // The new field must not take the expired one's place in the order.
     ChangeElement(old, std::nullopt, object_, events_);
@@ -203,7 +222,7 @@ bool Collection::WasJustPut(const Element& old, std::string_view value, int64_t 
   entry.deadline_ms = deadline_ms;
   entry.value = value;
   if (std::ranges::any_of(old.element.entries, HasCounter))
-    Succeed(ShownOf(old.element), {}, &entry);
+    Succeed(ReplacedOf(old.element), {}, &entry);
   Write(old, std::move(entry));
 }
 
@@ -216,7 +235,7 @@ void Collection::PutNumber(std::string_view name, std::string_view value, std::s
   Entry entry;
   entry.value = value;
   const Elements::Located located = Locate(own_name.view());
-  const Element old = ShownOf(located.element);
+  const Element old = ReplacedOf(located.element);
   entry.deadline_ms = DeadlineOf(old);
   if (amount && InRange(*amount) && ParseAmount(sum)) {
     if (!old.entries.empty()) {
@@ -232,6 +251,8 @@ void Collection::PutNumber(std::string_view name, std::string_view value, std::s
   }
   Succeed(old, entry.counter ? amount : std::nullopt, &entry);
   Write(located, std::move(entry));
+  if (located.data.empty() && events_->notes_removals)
+    TrimTombstones(kind_, located.key, object_, events_);
 }
 
 void Collection::PutSum(std::string_view name, std::string_view sum, std::optional<Amount> amount) {
@@ -250,9 +271,13 @@ void Collection::PutScoreSum(std::string_view name, double sum, std::optional<Am
   if (Count() == 1) {
     found_.reset();
     RemoveLast(kind_, old.key, object_, events_);
+    begun_ = false;  // the next write starts a new value
     const size_t expired = expired_;
     CountExpiredAgain();
     removed_expired_ = removed_expired_ || expired_ < expired;
+  } else if (events_->notes_removals && std::ranges::any_of(old.element.entries, HasCounter)) {
+    Write(old, TombstoneOf(kind_, old.element));
+    TrimTombstones(kind_, old.key, object_, events_);
   } else {
     Write(old, std::nullopt);
   }
@@ -300,7 +325,7 @@ void Collection::RemoveExpired(size_t most) {
   if (has_ended_) {
     // If the key's own expiry has passed, its home asks all replicas before it deletes the key.
     const bool is_over = ended_by_fields_ || ended_ms_ == 0;
-    if (is_over && object_->Newest(view_) == nullptr) Begin();
+    if (is_over && object_->Newest(view_) == nullptr) Purge();
     return;
   }
   if (expired_ == 0) return;
@@ -357,7 +382,7 @@ Collection::Cursor Collection::AtPlace(Order order, const ElementTable& table,
   return cursor;
 }
 
-// Bare elements (without entries) and expired fields have no rank.
+// Bare elements and expired fields have no rank.
 bool Collection::RanksAreThoseOf(const ElementTable& table) const {
   return table.size() == Count();
 }
@@ -416,8 +441,10 @@ int64_t Collection::expires_at_ms() const {
 }
 
 void Collection::DeleteIfOver() {
-  if (has_ended_) return Begin();
-  if (LacksTombstone(*object_)) DeleteEmpty(object_, events_);
+  if (has_ended_) return Purge();
+  if (LacksTombstone(*object_)) return DeleteEmpty(object_, events_);
+  const int64_t end_ms = RemnantsEndOf(*object_);
+  if (end_ms != 0 && end_ms <= view_.wall_ms) Purge();
 }
 
 void Collection::SetExpiry(int64_t expires_at_ms) {

@@ -180,6 +180,7 @@ class Collection {
   Element ElementOf(std::string_view name) const { return ShownOf(Locate(name).element); }
   Element ElementAt(ElementTable::Place place) const;
   Element ShownOf(Element element) const;
+  Element ReplacedOf(const Element& element) const;
   bool HoldsOnlyExpiredFields() const;
   void CountExpiredAgain();
   std::string_view Shown(const Element& element);
@@ -195,6 +196,7 @@ class Collection {
     if (!begun_) BeginWriting();
   }
   void BeginWriting();
+  void Purge();
   void Write(const Elements::Located& old, std::optional<Entry> entry);
   void PutNumber(std::string_view name, std::string_view value, std::string_view sum,
                  std::optional<Amount> amount);

@@ -38,6 +38,7 @@ int64_t DeadlineOf(const Element& field) {
   }
   // An extension keeps the increments that the other side has made before the deadline.
   const auto is_shown = [&](const Entry& entry) {
+    if (entry.is_tombstone()) return true;
     return !IsPastDeadline(entry, wall_ms) || std::ranges::any_of(entries, [&](const Entry& other) {
       return !IsPastDeadline(other, wall_ms) && CarriesOn(other, entry);
     });

@@ -81,7 +81,7 @@ bool Edit::DecodeChange(Reader* in, const ActorIndex& actors) {
 
 bool Edit::HasValue() const {
   return std::ranges::any_of(changes_, [](const Change& change) {
-    return change.kind != ElementKind::kExpiry && !change.element.empty();
+    return change.kind != ElementKind::kExpiry && !change.element.IsBare();
   });
 }
 

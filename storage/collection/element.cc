@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "storage/collection/value_start.h"
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 
@@ -23,7 +24,7 @@ constexpr uint8_t kHasDeadline = 8;
 constexpr uint8_t kKeepsValue = 16;
 constexpr uint8_t kHasCuts = 32;
 constexpr uint8_t kBeganFromNothing = 64;
-constexpr uint8_t kAllEntryFlags = 127;
+constexpr uint8_t kIsTombstone = 128;
 constexpr size_t kActorBytes = 16;
 constexpr size_t kLeastEntryBytes = 12;
 constexpr size_t kLeastCoverRunBytes = 3;
@@ -53,6 +54,10 @@ void PutRun(const DotRun& run, ActorIndex* actors, std::string* out) {
     if (!has_cuts || (flags & kKeepsValue) != 0) return false;
     entry->written = Entry::kFromNothing;
   }
+  if ((flags & kIsTombstone) != 0) {
+    if (!has_cuts || (flags & kHasDeadline) != 0) return false;
+    entry->deadline_ms = Entry::kRemoved;
+  }
   return (flags & kHasCounter) != 0 && ReadCounter(reader, {}, has_cuts, &entry->counter);
 }
 
@@ -61,7 +66,7 @@ uint8_t NumberFlagsOf(const Entry& entry) {
   const uint8_t written = entry.written != 0 ? kKeepsValue : 0;
   if (!entry.counter) return written;
   if (!entry.counter->has_cuts) return kHasCounter | written;
-  return kHasCounter | kHasCuts |
+  return kHasCounter | kHasCuts | (entry.is_tombstone() ? kIsTombstone : 0) |
          (entry.written == Entry::kFromNothing ? kBeganFromNothing : written);
 }
 
@@ -70,8 +75,8 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
   const uint64_t actor = reader->Varint();
   const uint64_t counter = reader->Varint();
   entry->time = reader->Fixed64();
-  if (flags > kAllEntryFlags || actor >= actors.size() || counter == 0 ||
-      counter > CausalContext::kMaxCounter || entry->time > kLatestTime) {
+  if (actor >= actors.size() || counter == 0 || counter > CausalContext::kMaxCounter ||
+      entry->time > kLatestTime) {
     return false;
   }
   entry->dot = {actors[static_cast<size_t>(actor)], counter};
@@ -79,7 +84,7 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
     entry->expires_at_ms = static_cast<int64_t>(reader->Varint());
     if (entry->expires_at_ms == 0) return false;
   }
-  if ((flags & (kHasCounter | kHasCuts | kBeganFromNothing)) != 0 &&
+  if ((flags & (kHasCounter | kHasCuts | kBeganFromNothing | kIsTombstone)) != 0 &&
       !ReadNumber(reader, flags, entry))
     return false;
   if ((flags & kHasInsertion) != 0) {
@@ -114,6 +119,7 @@ const Entry* Element::Find(const Dot& dot) const {
 Insertion Element::Inserted() const {
   Insertion first;
   for (const Entry& entry : entries) {
+    if (entry.is_tombstone()) continue;
     const Insertion own = entry.Inserted();
     if (first.counter == 0 || own < first) first = own;
   }
@@ -169,9 +175,14 @@ bool IsKeyOf(ElementKind kind, const ElementKey& key) {
 
 double ScoreOf(std::string_view value) { return std::bit_cast<double>(GetFixed64(value.data())); }
 
+std::string_view ZeroOf(ElementKind kind) {
+  static constexpr char kZeroScore[sizeof(double)] = {};
+  return kind == ElementKind::kSortedSet ? std::string_view(kZeroScore, sizeof(double)) : "0";
+}
+
 bool IsValueOf(ElementKind kind, std::string_view value) {
   switch (kind) {
-    case ElementKind::kExpiry:
+    case ElementKind::kExpiry: return ValueStart::IsSound(value);
     case ElementKind::kSet: return value.empty();
     case ElementKind::kSortedSet:
       return value.size() == sizeof(double) && !std::isnan(ScoreOf(value));
@@ -181,6 +192,10 @@ bool IsValueOf(ElementKind kind, std::string_view value) {
 
 bool IsEntryOf(ElementKind kind, const Entry& entry) {
   if (!IsValueOf(kind, entry.value)) return false;
+  if (entry.is_tombstone()) [[unlikely]] {
+    return (kind == ElementKind::kHash || kind == ElementKind::kSortedSet) && entry.counter &&
+           !entry.counter->Counts() && entry.value == ZeroOf(kind);
+  }
   return kind == ElementKind::kHash ||
          (entry.deadline_ms == 0 &&
           (entry.written == 0 || (entry.counter && entry.counter->has_cuts)));
@@ -268,7 +283,7 @@ uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& ele
     const uint8_t number = NumberFlagsOf(entry);
     writer.Byte((entry.expires_at_ms != 0 ? kExpires : 0) | number |
                 (entry.inserted.counter != 0 ? kHasInsertion : 0) |
-                (entry.deadline_ms != 0 ? kHasDeadline : 0));
+                (entry.deadline_ms > 0 ? kHasDeadline : 0));
     writer.Varint(actors->Note(entry.dot.actor));
     writer.Varint(entry.dot.counter);
     writer.Fixed64(entry.time);
@@ -278,7 +293,7 @@ uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& ele
       writer.Varint(entry.time - entry.inserted.time);
       writer.Varint(entry.inserted.counter);
     }
-    if (entry.deadline_ms != 0) writer.Varint(static_cast<uint64_t>(entry.deadline_ms));
+    if (entry.deadline_ms > 0) writer.Varint(static_cast<uint64_t>(entry.deadline_ms));
     if ((number & kKeepsValue) != 0) writer.Varint(entry.time - entry.written);
     writer.Bytes(entry.value);
   }
@@ -299,6 +314,10 @@ uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& ele
   }
   if (count % 2 == 0) return reader.done();
   return DecodeRuns(&reader, actors, &element->cover) && reader.done() && !element->cover.empty();
+}
+
+bool MayHaveCounter(std::string_view bytes) {
+  return bytes[0] != 2 || (static_cast<uint8_t>(bytes[1]) & kHasCounter) != 0;
 }
 
 [[gnu::flatten, gnu::noinline]] bool ReadLoneEntry(std::string_view bytes, LoneEntry* entry) {

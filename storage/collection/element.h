@@ -44,6 +44,7 @@ struct Insertion {
 
 struct Entry {
   static constexpr uint64_t kFromNothing = 1;
+  static constexpr int64_t kRemoved = -1;
 
   Dot dot;
   uint64_t time = 0;  // hybrid logical clock: later than all that the entry replaced
@@ -55,11 +56,13 @@ struct Entry {
   // Set if the entry has overwritten a field of a hash, which keeps its place in the order.
   Insertion inserted = {};
   // When this version of a hash's field ends, 0: never (storage/collection/deadlines.h).
+  // A tombstone has kRemoved (storage/collection/removal.h).
   int64_t deadline_ms = 0;
   // The hybrid time of its origin, if the entry has only changed a field's deadline. From level 2
   // on, increments set it too. A number that has begun from nothing has kFromNothing.
   uint64_t written = 0;
 
+  bool is_tombstone() const { return deadline_ms == kRemoved; }
   Insertion Inserted() const {
     return inserted.counter != 0 ? inserted : Insertion{time, dot.counter};
   }
@@ -79,6 +82,15 @@ struct Element {
   CausalContext cover;
 
   bool empty() const { return entries.empty() && cover.empty(); }
+  // The newest entry that is no tombstone, or nullptr.
+  const Entry* NewestValue() const {
+    for (const Entry& entry : entries) {
+      if (!entry.is_tombstone()) return &entry;
+    }
+    return nullptr;
+  }
+  // Whether it has nothing but a cover or tombstones. Programs do not see such an element.
+  bool IsBare() const { return NewestValue() == nullptr; }
   const Entry* Find(const Dot& dot) const;
   // The earliest insertion of its entries.
   Insertion Inserted() const;
@@ -108,6 +120,8 @@ ElementKey KeyOf(ElementKind kind, std::string_view name);
 bool IsNameOf(ElementKind kind, std::string_view name);
 bool IsKeyOf(ElementKind kind, const ElementKey& key);
 double ScoreOf(std::string_view value);
+// The number 0 as a field's value, or as a score.
+std::string_view ZeroOf(ElementKind kind);
 // Scores are doubles of 8 bytes, and no NaN. Members of sets have no value.
 bool IsValueOf(ElementKind kind, std::string_view value);
 // The same for a whole entry. Only fields of hashes have deadlines.
@@ -129,6 +143,7 @@ uint64_t ContextHash(const CausalContext& context, uint64_t seed);
 //            [age:varint counter:varint when flags & 4] [deadline_ms:varint when flags & 8]
 //            [age:varint when flags & 16] value
 //            From level 2 on: with flags & 32 the counter has cuts; flags & 64: it is from nothing
+//            From level 3 on: flags & 128: it is a tombstone
 //   runs := count:varint { actor:varint first:varint more:varint }
 // An entry's counter is that of storage/object.h, with all actors in full.
 // The flags from 4 on exist from level 1 on. An `age` counts back from `time`. The first gives
@@ -146,6 +161,8 @@ struct LoneEntry {
 };
 // Returns false for any other element, and for bytes that end too early or too late.
 bool ReadLoneEntry(std::string_view bytes, LoneEntry* entry);
+// A quick test of an intact element's bytes.
+bool MayHaveCounter(std::string_view bytes);
 
 void EncodeRuns(const CausalContext& context, ActorIndex* actors, std::string* out);
 bool DecodeRuns(Reader* reader, const ActorIndex& actors, CausalContext* context);

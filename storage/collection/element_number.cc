@@ -7,9 +7,28 @@
 
 #include "base/coding.h"
 #include "base/whole_number.h"
+#include "storage/collection/removal.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
+namespace {
+
+// A tombstone's 0 replaces the number that it has removed, and no plain write that it has not seen.
+bool HasRemovedOriginIn(const Element& element, const Entry& tombstone) {
+  return element.IsBare() || std::ranges::any_of(element.entries, [&](const Entry& copy) {
+           return !copy.is_tombstone() && copy.counter && copy.written > Entry::kFromNothing &&
+                  copy.written <= tombstone.written;
+         });
+}
+
+// Such an entry has the time of the removed origin, and ranks just above that origin's copies.
+[[gnu::noinline]] void RankAfterRemoval(const Element& element, const Entry& entry,
+                                        Origin* origin) {
+  origin->dot.actor = {UINT64_MAX, UINT64_MAX};
+  if (entry.is_tombstone() && !HasRemovedOriginIn(element, entry)) origin->from_nothing = true;
+}
+
+}  // namespace
 
 bool MayAddUp(const Element& element) {
   return element.entries.size() > 1 &&
@@ -30,6 +49,8 @@ bool MayAddUp(const Element& element) {
     if (sibling.has_cuts() && entry.written != 0) {
       sibling.origin = sibling.OwnOrigin();
       sibling.origin->from_nothing = entry.written == Entry::kFromNothing;
+      if (sibling.operation == BaseAfterRemoval(entry.written))
+        RankAfterRemoval(element, entry, &*sibling.origin);
     }
     versions.siblings.push_back(std::move(sibling));
   }

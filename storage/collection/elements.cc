@@ -84,7 +84,7 @@ Element Elements::At(ElementKind kind, ElementTable::Place place) const {
 
 void Elements::Note(Group* group, const ElementKey& key, const Element& element) {
   sum_ += ElementHash(group->kind, key, element);
-  group->bare += element.entries.empty() ? 1 : 0;
+  group->bare += element.IsBare() ? 1 : 0;
   if (!element.cover.empty()) {
     ++covered_;
     covers_.Join(element.cover);
@@ -98,7 +98,7 @@ void Elements::Note(Group* group, const ElementKey& key, const Element& element)
 
 void Elements::Forget(Group* group, const ElementKey& key, const Element& element) {
   sum_ -= ElementHash(group->kind, key, element);
-  group->bare -= element.entries.empty() ? 1 : 0;
+  group->bare -= element.IsBare() ? 1 : 0;
   if (!element.cover.empty() && --covered_ == 0) covers_.Clear();
 }
 

@@ -51,7 +51,7 @@ class Elements {
     const BlockList& blocks = groups_.back().table.blocks();
     return blocks.bytes() > kCachedBytes ? &blocks : nullptr;
   }
-  // How many elements of the kind have entries.
+  // How many elements of the kind are not bare.
   size_t Count(ElementKind kind) const;
   bool HasEntries() const;
   // The kind of a collection that has just one beside its expiry, with entries and no deadline.
@@ -178,7 +178,7 @@ class Elements {
   //               [first_deadline_ms:varint when flags & 4] covered:varint
   //               cover:runs sibling_cover:runs { kind:byte bare:varint table }*
   // `sum` is that of the elements' hashes, `age` is latest - earliest. flags & 1: MayHaveStrays,
-  // flags & 2: MayExpire. `covered` elements have covers, `bare` ones have nothing else.
+  // flags & 2: MayExpire. `covered` elements have covers, `bare` ones have no value.
   // flags & 4 exists from level 1 on.
   // An interruption ends the bytes early. Decode then refuses them.
   void Encode(std::string* out) const;
@@ -239,7 +239,7 @@ class Elements {
   struct Group {
     ElementKind kind;
     ElementTable table = {};
-    size_t bare = 0;  // elements without entries
+    size_t bare = 0;  // see Element::IsBare
   };
 
   Group* FindGroup(ElementKind kind);

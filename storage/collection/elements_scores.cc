@@ -19,18 +19,19 @@ void Elements::OrderEarly() const {
   // A short script would gain nothing if it gave up after this work.
   WorkMeter* const pausing = meter != nullptr && meter->pauses() ? meter : nullptr;
   const BlockList& blocks = Find(ElementKind::kSortedSet)->blocks();
+  const bool has_bare = Find(ElementKind::kSortedSet)->size() != Count(ElementKind::kSortedSet);
   for (BlockList::Spot spot; spot != blocks.end(); spot = blocks.After(spot)) {
     const ElementBlock block = blocks[spot];
     for (size_t index = 0; index < block.count(); ++index) {
       const PackedElement member = block.At(index);
       Spend(pausing, kReadElementWork);
-      if (LoneEntry entry; ReadLoneEntry(member.data, &entry)) {
+      if (LoneEntry entry; !has_bare && ReadLoneEntry(member.data, &entry)) {
         places.push_back({{OrderOfScore(ScoreOf(entry.value)), member.key.rest}, {}});
         continue;
       }
       Element element;
       Read(member.data, &element);
-      if (!element.entries.empty())
+      if (!element.IsBare())
         places.push_back({{OrderOfScore(ShownScore(element)), member.key.rest}, {}});
     }
   }
@@ -46,8 +47,7 @@ void Elements::OrderEarly() const {
   Scores& scores = *scores_;
   if (!scores) return;
   const auto order_of = [](const Element& element) {
-    return element.entries.empty() ? std::nullopt
-                                   : std::optional(OrderOfScore(ShownScore(element)));
+    return element.IsBare() ? std::nullopt : std::optional(OrderOfScore(ShownScore(element)));
   };
   const std::optional<uint64_t> from = order_of(old);
   const std::optional<uint64_t> to = order_of(next);

@@ -6,6 +6,8 @@
 #include "base/feature.h"
 #include "storage/collection/edit.h"
 #include "storage/collection/merge.h"
+#include "storage/collection/removal.h"
+#include "storage/collection/value_start.h"
 #include "storage/successor.h"
 
 namespace cartwheel {
@@ -89,7 +91,8 @@ void ChangeElement(const Elements::Located& located, std::optional<Entry> entry,
   if (entry) {
     entry->dot = dot;
     entry->time = events->time;
-    if (kind == ElementKind::kHash && Has(events->level, Feature::kFieldOrder))
+    if (kind == ElementKind::kHash && Has(events->level, Feature::kFieldOrder) &&
+        !entry->is_tombstone())
       entry->inserted = old.Inserted();
     changed.entries.push_back(*std::move(entry));
   }
@@ -129,16 +132,29 @@ void CoverReplaced(CausalContext seen, uint64_t time, Object* next) {
   *object = std::move(next);
 }
 
-void DeleteAll(int64_t ended_ms, Object* object, Events* events) {
+void PurgeAll(int64_t ended_ms, Object* object, Events* events) {
   Sibling tombstone;
   tombstone.expires_at_ms = ended_ms;
   tombstone.kind = Kind::kTombstone;
   ReplaceAll(std::move(tombstone), object, events);
 }
 
+[[gnu::noinline]] void DeleteAll(int64_t ended_ms, Object* object, Events* events) {
+  ElementTombstones tombstones;
+  if (events->notes_removals) tombstones = {*object, events->next.actor.node, events->time};
+  PurgeAll(ended_ms, object, events);
+  if (tombstones.empty()) return;
+  tombstones.MoveInto(object, &events->next);
+  events->delta = *object;
+}
+
 [[gnu::noinline]] void RemoveLast(ElementKind kind, const ElementKey& key, Object* object,
                                   Events* events) {
-  if (!LacksNothing(*object, *object)) ChangeElement(kind, key, std::nullopt, object, events);
+  if (!LacksNothing(*object, *object)) {
+    const Elements::Located old = object->elements->Locate(kind, key);
+    ChangeElement(old, events->notes_removals ? TombstoneOf(kind, old.element) : std::nullopt,
+                  object, events);
+  }
   DeleteEmpty(object, events);
 }
 
@@ -190,11 +206,15 @@ void EndValues(Object* object, Events* events) {
 void EndOtherKinds(ElementKind kind, Object* object, Events* events) {
   if (!object->elements) return;
   const Elements& elements = *object->elements;
-  const size_t others =
-      elements.size() - elements.Count(kind) - elements.Count(ElementKind::kExpiry);
+  if (elements.OnlyKind() == kind) return;
+  size_t others = 0;
+  for (uint8_t other = 1; other <= static_cast<uint8_t>(kLastElementKind); ++other) {
+    if (other != static_cast<uint8_t>(kind))
+      others += elements.Count(static_cast<ElementKind>(other));
+  }
   if (others == 0) return;
   const auto names = elements.NamesOf([&](ElementKind other, const ElementKey&, const Element& e) {
-    return other != kind && other != ElementKind::kExpiry && !e.entries.empty();
+    return other != kind && other != ElementKind::kExpiry && !e.IsBare();
   });
   for (const ElementName& name : names) {
     ChangeElement(name.kind, name.key(), std::nullopt, object, events);
@@ -204,6 +224,22 @@ void EndOtherKinds(ElementKind kind, Object* object, Events* events) {
 void SetKeyExpiry(int64_t expires_at_ms, Object* object, Events* events) {
   Entry entry;
   entry.expires_at_ms = expires_at_ms;
+  const Elements::Located old = ElementsOf(object)->Locate(ElementKind::kExpiry, {});
+  if (old.element.entries.size() == 1) entry.value = old.element.entries.front().value;
+  std::string bytes;
+  if (entry.value.empty() && events->notes_removals) {
+    ValueStart start = ValueStart::Of(old.element);
+    if (start.began == 0) start.began = std::min(object->elements->earliest(), events->time);
+    entry.value = bytes = start.Encode();
+  }
+  ChangeElement(old, std::move(entry), object, events);
+}
+
+[[gnu::noinline]] void StartValue(Object* object, Events* events) {
+  const std::string start =
+      ValueStart{events->time, std::min(object->LatestTime(), events->time)}.Encode();
+  Entry entry;
+  entry.value = start;
   ChangeElement(ElementKind::kExpiry, {}, std::move(entry), object, events);
 }
 

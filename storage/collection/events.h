@@ -29,7 +29,10 @@ struct Events {
   uint64_t time = 0;       // of all events; later than all entries and siblings they replace
   uint64_t operation = 0;  // for siblings
   Object delta = {};
-  uint32_t level = 0;               // the ring's feature level, which decides the form of entries
+  uint32_t level = 0;  // the ring's feature level, which decides the form of entries
+  // Whether removals leave tombstones, and expiries name their value. That needs level 3. Caches
+  // and strict databases merge no concurrent writes, so they go without.
+  bool notes_removals = false;
   Boxed<StringEvents> string = {};  // if the delta is chunked, it has no chunks
 
   // While it is open, it has the changes, and the delta has only their dots.
@@ -68,6 +71,8 @@ void ReplaceAll(Sibling&& sibling, Object* object, Events* events);
 // DEL. If the key has ended, `ended_ms` says when. So a later number does not add up with the ended
 // one (storage/counter/counter.h).
 void DeleteAll(int64_t ended_ms, Object* object, Events* events);
+// The same for a sweep. It leaves no tombstones of elements (storage/collection/removal.h).
+void PurgeAll(int64_t ended_ms, Object* object, Events* events);
 
 // Removes the last element that this replica has, and the key with it. Unlike DEL it spares
 // elements that the replica lacks, even if covers name them.
@@ -85,5 +90,8 @@ void EndOtherKinds(ElementKind kind, Object* object, Events* events);
 
 // EXPIRE, or PERSIST with 0. The expiry belongs to the key and not to its elements.
 void SetKeyExpiry(int64_t expires_at_ms, Object* object, Events* events);
+// Before the first element of a key that has had another value. No expiry of that value will end
+// the new one (storage/collection/value_start.h).
+void StartValue(Object* object, Events* events);
 
 }  // namespace cartwheel

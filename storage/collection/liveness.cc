@@ -5,15 +5,19 @@
 #include <utility>
 
 #include "storage/collection/deadlines.h"
+#include "storage/collection/value_start.h"
 
 namespace cartwheel {
 namespace {
 
-// Concurrent EXPIREs act like one with their latest time and their latest expiry.
+// Concurrent EXPIREs act like one with their latest time and their latest expiry. Those of a value
+// that another side has replaced do not count.
 [[gnu::noinline]] LoneEntry JoinedExpiry(const Elements& elements) {
   const Element element = elements.Get(ElementKind::kExpiry, {});
+  const uint64_t previous_end = ValueStart::Of(element).previous_end;
   LoneEntry joined;
   for (const Entry& entry : element.entries) {
+    if (ValueStart::Of(entry.value).began < previous_end) continue;
     joined.time = std::max(joined.time, entry.time);
     joined.expires_at_ms = std::max(joined.expires_at_ms, entry.expires_at_ms);
   }
@@ -65,7 +69,7 @@ class Endings {
   bool any() const { return any_; }
   // 0 if it has not expired.
   int64_t ExpiredAt(const Entry& entry) const {
-    const int64_t end_ms = alone_ ? own_.EndOf(entry) : 0;
+    const int64_t end_ms = alone_ && !entry.is_tombstone() ? own_.EndOf(entry) : 0;
     return end_ms <= view_.wall_ms ? end_ms : 0;
   }
   bool HasEnded(const Entry& entry) const {
@@ -97,10 +101,11 @@ std::optional<int64_t> OwnExpiryOf(const Elements::Ends& ends) {
   if (!elements.MayExpire()) return 0;
   const OwnExpiry own(elements);
   if (!own.LeavesItToEntries()) return own.at_ms;
-  int64_t latest_ms = 0;
+  int64_t latest_ms = own.at_ms;
   bool ends = true;
-  elements.ForEachWhileReadable([&](ElementKind, const ElementKey&, const Element& element) {
+  elements.ForEachWhileReadable([&](ElementKind kind, const ElementKey&, const Element& element) {
     for (const Entry& entry : element.entries) {
+      if (entry.is_tombstone() || (kind == ElementKind::kExpiry && !entry.value.empty())) continue;
       ends = ends && own.EndOf(entry) != 0;
       latest_ms = std::max(latest_ms, own.EndOf(entry));
     }
@@ -140,9 +145,9 @@ KeyType TypeOf(const Object& object, const View& view) {
   if (types < 2 && !endings.any()) return last;
   uint64_t newest = string != nullptr ? string->OwnOrigin().time : 0;
   elements.ForEachWhileReadable([&](ElementKind kind, const ElementKey&, const Element& element) {
-    if (kind == ElementKind::kExpiry || element.entries.empty()) return;
+    if (kind == ElementKind::kExpiry || element.IsBare()) return;
     if (HasExpired(element, view.wall_ms)) return;
-    const Entry& entry = element.entries.front();
+    const Entry& entry = *element.NewestValue();
     if (endings.HasEnded(entry) || (type != KeyType::kNone && entry.time <= newest)) return;
     newest = entry.time;
     type = static_cast<KeyType>(kind);
@@ -169,16 +174,20 @@ int64_t DropEnded(const View& view, Object* object, Events* events) {
       });
   for (const ElementName& name : names) {
     Element element = object->elements->Get(name.kind, name.key());
+    const uint64_t previous_end =
+        name.kind == ElementKind::kExpiry ? ValueStart::Of(element).previous_end : 0;
     auto& entries = element.entries;
-    entries.erase(std::remove_if(entries.begin(), entries.end(),
-                                 [&](const Entry& entry) { return endings.HasEnded(entry); }),
-                  entries.end());
+    // The expiry of a replaced value must not outlast the entry that overrules it.
+    const auto goes = [&](const Entry& entry) {
+      return endings.HasEnded(entry) || ValueStart::Of(entry.value).began < previous_end;
+    };
+    entries.erase(std::remove_if(entries.begin(), entries.end(), goes), entries.end());
     if (events == nullptr) {
       object->elements->Set(name.kind, name.key(), element);
     } else {
       const int64_t deadline_ms = DeadlineOf(element);
       KeepShownEntries(view.wall_ms, &element);
-      auto newest = entries.empty() ? std::nullopt : std::optional(std::move(entries.front()));
+      auto newest = element.IsBare() ? std::nullopt : std::optional(*element.NewestValue());
       if (newest) newest->deadline_ms = deadline_ms;
       ChangeElement(name.kind, name.key(), std::move(newest), object, events);
     }

@@ -41,12 +41,13 @@ uint64_t WorkOf(const ProgramCall& call, const ProgramSettings& settings) {
   return may_be_long ? settings.inline_work / kShareOfScripts : settings.inline_work;
 }
 
-Events NewEvents(NodeContext* context, const Object& object, uint64_t mark, int64_t wall_ms,
-                 uint64_t time) {
-  return {.next = context->replica.FirstDot(object, mark, wall_ms),
+Events NewEvents(NodeContext* context, const Workspace::Entry& entry, uint64_t mark,
+                 int64_t wall_ms, uint64_t time) {
+  return {.next = context->replica.FirstDot(entry.object, mark, wall_ms),
           .time = time,
           .operation = context->NewOperation(),
-          .level = context->state->level};
+          .level = context->state->level,
+          .notes_removals = context->replica.NotesRemovals(entry.key.db)};
 }
 
 bool HasEvents(const Workspace::Entry& entry) { return entry.events && !entry.events->empty(); }
@@ -325,7 +326,7 @@ Events Runner::FirstEvents(const Workspace::Entry& entry) {
   if (host_ == nullptr)
     return {.next = {Workspace::kNobody, 1}, .time = entry.object.LatestTime() + 1};
   Taken& taken = taken_[entry.number];
-  Events events = NewEvents(context_, entry.object, taken.mark, step_->now.wall_ms, Time());
+  Events events = NewEvents(context_, entry, taken.mark, step_->now.wall_ms, Time());
   // If only keys with an expiry may be evicted, the replicas may need the whole collection.
   const bool may_edit = writes_ == nullptr || context_->replica.evicts() != Evicts::kExpiring;
   if (may_edit && taken.journal.Begin(entry.object, events.next)) events.journal = &taken.journal;
@@ -422,7 +423,7 @@ void Runner::Equip(NodeContext* context, std::shared_ptr<const Copies> copies,
                    Workspace::Loader load_late, Workspace* workspace) {
   workspace->set_loader(std::move(load_late));
   workspace->set_minter([context, all = std::move(copies)](const Workspace::Entry& entry) {
-    return NewEvents(context, entry.object, all->sources[entry.number].mark, all->wall_ms,
+    return NewEvents(context, entry, all->sources[entry.number].mark, all->wall_ms,
                      all->time_of(entry));
   });
 }

@@ -385,9 +385,9 @@ TEST_F(TwoSides, AResetOfAnElementTakesOnlyWhatItHasSeen) {
   Apart({{"hset", "k", "f", "40"}}, {{"hincrby", "k", "f", "1"}});
   EXPECT_EQ(Both({"hget", "k", "f"}), "41");
   Apart({{"hdel", "k", "f"}}, {{"hincrby", "k", "f", "1"}});
-  EXPECT_EQ(Both({"hget", "k", "f"}), "42") << "a removal keeps no cut";
+  EXPECT_EQ(Both({"hget", "k", "f"}), "1") << "a removal keeps its cuts";
   Apart({{"hdel", "k", "f"}}, {{"hexpire", "k", "60", "fields", "1", "f"}});
-  EXPECT_EQ(Both({"hget", "k", "f"}), "42") << "an extension survives a removal";
+  EXPECT_EQ(Both({"hget", "k", "f"}), "0") << "an extension survives a removal, which resets";
   Begin({{"del", "k"}, {"zincrby", "k", "100", "m"}});
   Apart({{"zadd", "k", "0.5", "m"}}, {{"zincrby", "k", "2", "m"}});
   EXPECT_EQ(Both({"zscore", "k", "m"}), "2.5");

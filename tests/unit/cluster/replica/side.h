@@ -34,6 +34,7 @@ class Side {
   void Rise(uint32_t level) {
     level_ = level;
     replica_->set_keeps_origins(Has(level, Feature::kOrigins));
+    replica_->set_notes_removals(Has(level, Feature::kRemovals));
   }
 
   // Runs the commands in one round, and returns the last reply.
@@ -42,6 +43,7 @@ class Side {
     Workspace workspace;
     Workspace::Entry& entry = workspace.Add({0, key_.bytes}, view());
     CHECK(replica_->Take(key_, true, &taken, &entry.object));
+    replica_->GiveBack(key_, &taken, &entry.object, true);  // the events have no journal
     if (taken.is_cell) entry.cell = &taken.cell;
     UniteSiblings(&entry.object, view());
     const uint64_t latest = taken.is_cell ? taken.cell.hybrid_time() : entry.object.LatestTime();
@@ -50,7 +52,11 @@ class Side {
     workspace.set_minter([&](const Workspace::Entry& of) {
       const Dot first = replica_->FirstDot(of.object, taken.mark, wall_ms);
       taken.mark = first.actor.birth;
-      return Events{.next = first, .time = time, .operation = NewOperation(), .level = level_};
+      return Events{.next = first,
+                    .time = time,
+                    .operation = NewOperation(),
+                    .level = level_,
+                    .notes_removals = replica_->NotesRemovals(0)};
     });
     ProgramOutcome outcome;
     for (const Command& words : commands) {
