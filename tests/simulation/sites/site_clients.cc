@@ -62,7 +62,7 @@ void SiteClients::OnNodeDown(int node) {
 
 void SiteClients::Act(int node) {
   const std::string number = std::to_string(last_id_);
-  switch (random_.Below(12)) {
+  switch (random_.Below(15)) {
     case 0:
     case 1: return Count(node, 0, fmt::format("count:{}", random_.Below(3)));
     case 2: return Create(node, "element:" + number);
@@ -73,6 +73,9 @@ void SiteClients::Act(int node) {
     case 7: return WritePair(node);
     case 8: return ReadPair(node);
     case 9: return UseQueue(node);
+    case 10:
+    case 11: return UseTally(node);
+    case 12: return UseRenewed(node);
     default: return Count(node, kHomedDb, "number");
   }
 }
@@ -143,9 +146,8 @@ void SiteClients::UseQueue(int node) {
 }
 
 void SiteClients::ReadAll(int node, const std::function<void()>& await_answers) {
-  // A slow disk serves the reads of one set one by one, and each has a deadline.
-  constexpr size_t kMostOpenReads = 32;
   is_final_ = true;
+  ReadMerged(node, await_answers);
   for (const auto& entry : counters_) {
     const std::string& key = entry.first.second;
     Ask(node, entry.first.first, {"get", key},

@@ -1,6 +1,6 @@
 // SiteClients: clients of all sites, and the checks of their answers. They count, fill and empty a
 // set, write and delete keys, and write pairs of keys together. In database 1 they draw numbers and
-// share a queue.
+// share a queue. They also collect counted elements, and write collections anew.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +45,9 @@ class SiteClients {
   const Checker::Counts& counts() const { return counts_; }
 
  private:
+  // A slow disk serves the reads of one set one by one, and each has a deadline.
+  static constexpr size_t kMostOpenReads = 32;
+
   struct Reply {
     bool is_answered = false;
     bool lasts = false;  // no loss of a site may take the write away
@@ -67,6 +70,16 @@ class SiteClients {
     bool must_go = false;
     bool is_removed = false;  // somebody has tried
   };
+  // A field or score. Each increment is another bit.
+  struct CountedElement {
+    int bits = 0;
+    std::map<int, int64_t> collected_in;  // by site: the bits that removals have seen
+  };
+  struct Renewed {
+    int steps = 0;
+    bool is_new = false;   // a client has deleted the old value, and written a new one
+    bool expires = false;  // an EXPIRE has seen the new value
+  };
 
   void Submit(int node, ClientOp op, uint32_t db, Then then);
   void Ask(int node, uint32_t db, const std::vector<std::string_view>& words, Then then);
@@ -77,6 +90,11 @@ class SiteClients {
   void ReadPair(int node);
   void UseQueue(int node);
   void Fail(std::string why);
+  // site_clients_merges.cc
+  void Exec(int node, const std::vector<std::vector<std::string>>& commands, Then then);
+  void UseTally(int node);
+  void UseRenewed(int node);
+  void ReadMerged(int node, const std::function<void()>& await_answers);
 
   World* world_;
   Random random_;
@@ -87,6 +105,8 @@ class SiteClients {
   std::map<std::pair<uint32_t, std::string>, Counted> counters_;
   std::map<std::string, Thing> things_;  // elements begin with 'e'
   std::vector<std::string> names_;
+  std::vector<CountedElement> tallies_;
+  std::vector<Renewed> renewed_;
   std::set<int64_t> drawn_{0};
   std::set<std::string> popped_;
   std::optional<std::string> failure_;
