@@ -161,7 +161,9 @@ void PurgeAll(int64_t ended_ms, Object* object, Events* events) {
 [[gnu::noinline]] void DeleteEmpty(Object* object, Events* events) {
   // If the replica lacks nothing, it leaves just a tombstone, which is smaller.
   if (LacksNothing(*object, *object)) return DeleteAll(0, object, events);
-  if (object->elements && object->elements->Count(ElementKind::kExpiry) != 0) {
+  // Without an earlier event, the key is empty only because its elements have yet to arrive. They
+  // need their expiry.
+  if (!events->empty() && object->elements && object->elements->Count(ElementKind::kExpiry) != 0) {
     ChangeElement(ElementKind::kExpiry, {}, std::nullopt, object, events);
   }
   if (!object->siblings.empty()) return;

@@ -243,6 +243,15 @@ TEST_F(RemovedField, LeavesOnlyTheKeysTombstoneInTheEnd) {
   EXPECT_NE(DueOf(object)[DueKind::kReaping], kNotDue);
 }
 
+TEST_F(RemovedField, ASweepSparesAnExpiryThatHasOvertakenTheElements) {
+  a_({"pexpire", "k", "60"});
+  Object object = a_.sent.back();
+  Events events{.next = {{9, 9}, 1}, .time = object.LatestTime() + 1};
+  Collection(ElementKind::kHash, a_.view(), &object, &events).DeleteIfOver();
+  a_.Merge(object);
+  EXPECT_EQ(a_({"pttl", "k"}), "60");
+}
+
 TEST_F(RemovedField, TombstonesDoNotPileUp) {
   for (int i = 0; i < 600; ++i) {
     a_.wall_ms += 1000;
