@@ -51,6 +51,7 @@ enum class Feature : uint32_t {
   kSiteCopies = 3,          // a site may keep fewer copies than N; the state has sections
   kRemovals = 3,            // removed elements keep cuts, and a collection's expiry names its value
   kPlainTable = 3,          // the tree lists changing records, to compress them later
+  kSegments = 3,            // long transfers travel in segments
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -22,6 +22,7 @@
 #include "cluster/context/homes.h"
 #include "cluster/context/key_questions.h"
 #include "cluster/context/known_ring.h"
+#include "cluster/context/link_gauge.h"
 #include "cluster/context/liveness.h"
 #include "cluster/context/load_gauge.h"
 #include "cluster/context/local_writes.h"
@@ -32,6 +33,8 @@
 #include "cluster/context/pulls.h"
 #include "cluster/context/ring_clock.h"
 #include "cluster/context/ring_users.h"
+#include "cluster/context/segment_receiver.h"
+#include "cluster/context/segment_sender.h"
 #include "cluster/context/sloppy_answers.h"
 #include "cluster/context/timeouts.h"
 #include "cluster/context/tool_watch.h"
@@ -69,6 +72,9 @@ struct NodeContext : KnownRing {
   CatchUp catch_up;
   Replica replica;
   Waits waits{&options, &replica, &counters};
+  LinkGauge links{this};
+  SegmentSender segments{this};
+  SegmentReceiver segment_receiver{this};
   Offers offers{this};
   Pulls pulls{this};
   LongTurns long_turns{this};

@@ -77,6 +77,11 @@ Result<RecordView> Offers::Whole(const Position& position, ScannedRecord* record
   return view;
 }
 
+void Offers::Keep(std::string_view offer, int64_t mono_us) {
+  const auto offered = offers_.find(Reader(offer.substr(kOfferMagic.size())).Fixed64());
+  if (offered != offers_.end()) offered->second.used_us = mono_us;
+}
+
 bool Offers::BeginsRepair(const Position& position, NodeId peer, size_t bytes, const Now& now) {
   if (!MayTake(bytes)) return false;
   std::erase_if(repairs_, [&now](const auto& entry) { return entry.second <= now.mono_us; });
@@ -105,6 +110,7 @@ void Offers::AnswerWithVersion(const NodeStep& step, NodeId from, const PartsReq
   }
   context_->counters.parts_bytes_sent += answer.size();
   step.Respond(from, PartsResponse{request.request, {}, answer}, kept.sequence);
+  context_->segments.Carry(step);
 }
 
 void Offers::OnRequest(const NodeStep& step, NodeId from, const PartsRequest& request) {
@@ -115,6 +121,7 @@ void Offers::OnRequest(const NodeStep& step, NodeId from, const PartsRequest& re
   }
   Offered& asked = offered->second;
   asked.was_asked = true;
+  context_->links.NoteProgress(from, asked.added_us, Pulls::SizeOf(asked.bytes), step.now.mono_us);
   // The asker's pulls of the same key, or of the same message, wait for this one.
   for (auto& [hash, other] : offers_) {
     if (other.place == asked.place || other.added_us == asked.added_us)
@@ -145,6 +152,7 @@ bool Offers::Work(const NodeStep& step, Answer* answer) {
   const bool holds = is_known && StillHolds(answer->offer, offered->second);
   step.Respond(answer->to, PartsResponse{answer->request,
                                          holds ? context_->StampOf(step.now) : Stamp(), bytes});
+  context_->segments.Carry(step);
   context_->counters.parts_bytes_sent += bytes.size();
   if (is_known && offered->second.charge) offered->second.charge(bytes.size(), step.now.mono_us);
   // After a lost page, the same version may return with other pages.
@@ -165,7 +173,9 @@ void Offers::Tick(const NodeStep& step) {
   if (offers_.empty() || now_us < next_look_us_) return;
   next_look_us_ = now_us + LifeUs() / 4;
   std::erase_if(offers_, [&](const auto& entry) {
-    return entry.second.used_us + LifeUs() + TransferUs(ByteSize(entry.second.object)) <= now_us;
+    const Offered& offered = entry.second;
+    return offered.used_us + LifeUs() + TransferUs(ByteSize(offered.object)) <= now_us &&
+           !context_->links.AnyAdvances(offered.used_us, now_us);
   });
 }
 

@@ -39,6 +39,9 @@ class Offers {
   Result<RecordView> Whole(const Position& position, ScannedRecord* record, const Now& now,
                            const Charge& charge);
 
+  // The offer still waits in a queue, so it must not end.
+  void Keep(std::string_view offer, int64_t mono_us);
+
   // Returns true once for a key and a peer, while a repair that begins now may be under way.
   bool BeginsRepair(const Position& position, NodeId peer, size_t bytes, const Now& now);
 

@@ -10,6 +10,8 @@
 namespace cartwheel {
 namespace {
 
+constexpr int64_t kPullLookUs = 50'000;
+
 uint64_t HashOfOffer(std::string_view bytes) {
   return Reader(bytes.substr(kOfferMagic.size())).Fixed64();
 }
@@ -125,7 +127,7 @@ bool Pulls::HasAnyFrom(NodeId peer, uint32_t db) const {
 
 bool Pulls::has_slices() const {
   return std::ranges::any_of(
-      pulls_, [](const Pull& pull) { return pull.merge || (pull.taker && pull.request == 0); });
+      pulls_, [](const Pull& pull) { return pull.merge || (pull.taker && !pull.waits()); });
 }
 
 std::vector<Pulls::At> Pulls::Runnable() {
@@ -133,7 +135,7 @@ std::vector<Pulls::At> Pulls::Runnable() {
   std::set<Position> taken;
   for (auto pull = pulls_.begin(); pull != pulls_.end() && taken.size() < kMostAtOnce; ++pull) {
     const bool is_first = taken.insert(pull->Ref().place()).second;
-    if (pull->merge || (is_first && pull->request == 0)) runnable.push_back(pull);
+    if (pull->merge || (is_first && !pull->waits())) runnable.push_back(pull);
   }
   return runnable;
 }
@@ -144,8 +146,11 @@ void Pulls::Tick(const NodeStep& step, Run run) {
   if (pulls_.empty() || now_us < next_us_) return;
   for (auto pull = pulls_.begin(); pull != pulls_.end();) {
     const auto at = pull++;
-    if (at->request != 0 && at->deadline_us <= now_us) BreakOff(at);
+    if (at->request == 0 || at->deadline_us > now_us) continue;
+    at->deadline_us = now_us + kPullLookUs;
+    if (!context_->links.IsUnderWay(at->from, at->asked_us, now_us)) BreakOff(at);
   }
+  SendQuestions(step);
   const std::vector<At> runnable = Runnable();
   if (!runnable.empty()) {
     next_us_ = now_us + Slicer::kPauseUs;
@@ -154,10 +159,48 @@ void Pulls::Tick(const NodeStep& step, Run run) {
   next_us_ = INT64_MAX;
   for (const Pull& pull : pulls_) {
     if (pull.request != 0) next_us_ = std::min(next_us_, pull.deadline_us);
+    if (!pull.question.empty()) next_us_ = std::min(next_us_, now_us + kPullLookUs);
   }
 }
 
-void Pulls::Ask(const NodeStep& step, At pull, uint64_t offer, std::string_view question) {
+void Pulls::Ask(const NodeStep& step, At pull, std::string_view question) {
+  CHECK(!pull->waits() && !question.empty());
+  pull->question = question;
+  pull->asked_us = step.now.mono_us;
+  SendQuestions(step);
+}
+
+size_t Pulls::AnswerBytes(const Pull& pull) const {
+  return std::min<size_t>(pull.offer.size, context_->options.parts_from_bytes);
+}
+
+size_t Pulls::AwaitedBytes(NodeId peer) const {
+  size_t bytes = 0;
+  for (const Pull& pull : pulls_) {
+    if (pull.request != 0 && pull.from == peer) bytes += AnswerBytes(pull);
+  }
+  return bytes;
+}
+
+void Pulls::SendQuestions(const NodeStep& step) {
+  const LinkGauge& links = context_->links;
+  std::vector<Pull*> ready;
+  for (Pull& pull : pulls_) {
+    if (!pull.question.empty()) ready.push_back(&pull);
+  }
+  std::ranges::stable_sort(ready, {}, &Pull::asked_us);
+  for (Pull* const pull : ready) {
+    if (links.IsFar(pull->from) && context_->replica.disk().HoldsBulkWork()) continue;
+    if (AwaitedBytes(pull->from) < links.Window(pull->from, LinkGauge::Direction::kIn)) {
+      SendQuestion(step, pull);
+    }
+  }
+}
+
+void Pulls::SendQuestion(const NodeStep& step, Pull* pull) {
+  const std::string question = std::exchange(pull->question, {});
+  const uint64_t offer = pull->taker ? pull->offer.hash : 0;
+  pull->asked_us = step.now.mono_us;
   pull->request = context_->NewOperation();
   // One element may be as large as a whole collection.
   pull->deadline_us =
@@ -207,7 +250,7 @@ void Pulls::Advance(const NodeStep& step, At pull, Run run) {
     }
     std::string key;
     PutVarint(&key, pull->key.db);
-    return Ask(step, pull, 0, key += pull->key.bytes);
+    return Ask(step, pull, key += pull->key.bytes);
   }
   if (!pull->taker) {
     Object own;
@@ -217,10 +260,11 @@ void Pulls::Advance(const NodeStep& step, At pull, Run run) {
       return DeliverPatches(step, place, run);
     }
     pull->taker = std::make_unique<PartTaker>(std::move(pull->offer), own, context_->slicing());
+    GoOnFromBroken(own, pull);
   }
   switch (pull->taker->Work()) {
     case PartTaker::State::kWorks: break;
-    case PartTaker::State::kAsks: Ask(step, pull, pull->offer.hash, pull->taker->question()); break;
+    case PartTaker::State::kAsks: Ask(step, pull, pull->taker->question()); break;
     case PartTaker::State::kDone:
       ++context_->counters.pulls;
       OnPulled(step, pull, pull->taker->TakeObject(), run);
@@ -262,7 +306,29 @@ void Pulls::Deliver(const NodeStep& step, At pull, Object&& object, Run run) {
       ended.from);
 }
 
+void Pulls::GoOnFromBroken(const Object& own, At pull) {
+  const auto broken = std::ranges::find(broken_, pull->Ref().place(), &Broken::place);
+  if (broken == broken_.end()) return;
+  // Either side's version may have changed much since.
+  const size_t bytes = broken->built.ByteSize();
+  if (bytes / 2 <= pull->offer.size && (!own.elements || own.elements->ByteSize() / 2 <= bytes)) {
+    CODE_PROBE(context_, "context/broken-pull-goes-on");
+    pull->taker->GoOnFrom(std::move(broken->built));
+    pull->answered_us = broken->answered_us;
+  }
+  broken_.erase(broken);
+}
+
+void Pulls::Expire(int64_t mono_us) {
+  broken_.remove_if(
+      [mono_us](const Broken& broken) { return broken.answered_us + kBrokenTransferUs < mono_us; });
+}
+
 void Pulls::BreakOff(At pull) {
+  if (pull->taker && pull->waits() && pull->answered_us != 0) {
+    if (broken_.size() == kMostAtOnce) broken_.pop_front();
+    broken_.push_back({pull->Ref().place(), pull->taker->built(), pull->answered_us});
+  }
   ++context_->counters.pulls_broken_off;
   pulls_.erase(pull);
   next_us_ = 0;  // the next one of its key may begin
@@ -272,6 +338,11 @@ void Pulls::OnResponse(const NodeStep& step, NodeId from, const PartsResponse& r
   const auto pull = std::ranges::find(pulls_, response.request, &Pull::request);
   if (pull == pulls_.end() || response.request == 0 || pull->from != from) return;
   if (response.answer.empty()) return BreakOff(pull);
+  pull->answered_us = step.now.mono_us;
+  context_->links.FitWindow(
+      from, LinkGauge::Direction::kIn,
+      {response.answer.size(), AwaitedBytes(from), pull->answered_us - pull->asked_us,
+       context_->timeouts.ReplicaUs() / 2});
   pull->request = 0;
   // The message's earlier objects stay as old as they are.
   if (pull->pulled.empty() && response.stamp.run != 0) pull->renewed = response.stamp;

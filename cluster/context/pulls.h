@@ -2,12 +2,15 @@
 // object (storage/collection/parts.h). Its handler first asks Ready. Pulls then keeps the message,
 // as if its link had delayed it, and fetches what this node lacks. After that the handler runs
 // again, and Decode gives it the whole object. If a pull breaks off, the message is lost, and
-// nothing has changed here.
+// no copy has changed. The key's next pull goes on from the elements that had come.
 //
 // A patch waits in the same way if this node lacks its parent (storage/collection/patch.h). Its
 // pull first asks the sender for an offer of its newest version.
 //
 // A node runs the pulls of one key one after the other. So a pull reuses the parts of the last one.
+// The questions to one peer take turns within the link's window (docs/internals/transfers.md).
+//
+// Invariant: a pull never has an unsent question while it awaits an answer.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -18,6 +21,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -72,6 +76,8 @@ class Pulls {
   void OnResponse(const NodeStep& step, NodeId from, const PartsResponse& response, Run run);
   void Tick(const NodeStep& step, Run run);
   void OnPeerLost(NodeId peer);
+  // Forgets old broken pulls. Call it regularly.
+  void Expire(int64_t mono_us);
   int64_t NextDeadline() const { return pulls_.empty() ? INT64_MAX : next_us_; }
   bool has_slices() const;
 
@@ -95,10 +101,20 @@ class Pulls {
     Stamp renewed = {};
     std::unique_ptr<PartTaker> taker;
     uint64_t request = 0;  // 0: it awaits no answer
+    std::string question;  // until the window lets it leave
+    int64_t asked_us = 0;  // when the question was ready, and then when it left
+    int64_t answered_us = 0;
     int64_t deadline_us = 0;
     int64_t warm_until_us = 0;
 
+    bool waits() const { return request != 0 || !question.empty(); }
     KeyRef Ref() const { return {position, key.db, key.bytes, hint_for}; }
+  };
+  // What a pull had when it broke off.
+  struct Broken {
+    Position place;
+    Elements built;
+    int64_t answered_us = 0;
   };
   using At = std::list<Pull>::iterator;
 
@@ -114,7 +130,13 @@ class Pulls {
   std::optional<Object> Patched(const KeyRef& key, std::string_view bytes) const;
   // The sender has answered with its version of a patched string.
   void TakeVersion(const NodeStep& step, At pull, std::string_view bytes, Run run);
-  void Ask(const NodeStep& step, At pull, uint64_t offer, std::string_view question);
+  void Ask(const NodeStep& step, At pull, std::string_view question);
+  // About the size of the next answer, and the sum of that over the peer's open questions.
+  size_t AnswerBytes(const Pull& pull) const;
+  size_t AwaitedBytes(NodeId peer) const;
+  void SendQuestions(const NodeStep& step);
+  void SendQuestion(const NodeStep& step, Pull* pull);
+  void GoOnFromBroken(const Object& own, At pull);
   bool ReadyOffer(const NodeStep& step, NodeId from, const KeyRef& key, std::string_view bytes,
                   Purpose purpose);
   bool FindPulled(std::string_view bytes, Object* object) const;
@@ -135,9 +157,10 @@ class Pulls {
   std::vector<At> Runnable();
 
   NodeContext* context_;
-  std::list<Pull> pulls_;  // in the order of arrival
-  Pulled pulled_;          // for the message that is being handled
+  std::list<Pull> pulls_;     // in the order of arrival
+  Pulled pulled_;             // for the message that is being handled
   Merged merged_;          // likewise
+  std::list<Broken> broken_;  // the oldest first
   size_t turn_ = 0;
   int64_t next_us_ = 0;
 };

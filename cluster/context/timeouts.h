@@ -16,6 +16,8 @@ inline constexpr size_t kSlowBytes = 1 << 20;  // a value of this size needs ext
 // overtake other frames, and they may overtake it.
 inline constexpr size_t kLargeMessageBytes = (4 << 20) - 128;
 inline constexpr int64_t kQuestionsPerLease = 5;
+// A receiver keeps what it has of a broken transfer for this long.
+inline constexpr int64_t kBrokenTransferUs = 300'000'000;
 
 // Extra time to send and log a large value: 64 ms for each MiB.
 inline int64_t TransferUs(size_t bytes) {

@@ -28,6 +28,7 @@
 #include "cluster/messages/part_messages.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
+#include "cluster/messages/segment_messages.h"
 #include "cluster/messages/site_messages.h"
 #include "cluster/messages/strict_messages.h"
 #include "cluster/messages/sync_messages.h"
@@ -420,7 +421,7 @@ using DataMessage = std::variant<
     PieceRequest, PieceResponse, SwitchRequest, SwitchResponse, SiteWrites, SiteStored,
     SiteQuestion, SiteAnswer, SiteMarks, SitesRequest, SitesResponse, BirthRequest, BirthResponse,
     HomeCall, HomeAnswer, HomeRenewal, DrainReport, SiteFull, StopNotice, StopHeard, LongTurnNotice,
-    LongTurnHeard>;
+    LongTurnHeard, FrameSegment, SegmentHeard>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -268,6 +268,8 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.liveness.Suspect(link.peer);
   context.audience.OnPeerLost(step, link.peer);
   context.users.LookSoon();
+  context.links.OnPeerLost(link.peer, step.now.mono_us);
+  context.segments.OnPeerLost(link.peer);
   context.pulls.OnPeerLost(link.peer);
   context.long_turns.OnPeerLost(link.peer);
   health.OnPeerLost(link.peer);
@@ -307,6 +309,10 @@ void Node::Parts::NoticePause(const NodeStep& step) {
 
 void Node::Parts::Probe(const NodeStep& step) {
   prober.Probe(step);
+  context.links.Expire(step.now.mono_us);
+  context.segments.Expire(step);
+  context.segment_receiver.Expire(step.now.mono_us);
+  context.pulls.Expire(step.now.mono_us);
   for (const auto& [node, alive] : context.liveness.TakeTransitions()) {
     membership.SetAlive(node, alive);
     context.counters.nodes_lost += alive ? 0 : 1;

@@ -146,6 +146,12 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const PartsResponse& m) {
     context.pulls.OnResponse(step, from, m, std::bind_front(&Parts::DispatchAgain, this));
   }
+  void On(const NodeStep& step, NodeId from, const FrameSegment& m) {
+    context.segment_receiver.OnSegment(step, from, m, std::bind_front(&Parts::DispatchAgain, this));
+  }
+  void On(const NodeStep& step, NodeId from, const SegmentHeard& m) {
+    context.segments.OnHeard(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const LongTurnNotice& m) {
     context.long_turns.On(step, from, m);
   }
@@ -344,11 +350,7 @@ struct Node::Parts {
   }
 
   // Whether the node is a member of another site.
-  bool IsFar(NodeId node) const {
-    if (context.other_sites == nullptr) return false;
-    const Member* const member = context.whole().Find(node);
-    return member != nullptr && member->site != context.site;
-  }
+  bool IsFar(NodeId node) const { return context.links.IsFar(node); }
   // Tells membership whether this node has data: it never gives up a ring of one that holds data.
   void NoteData() {
     if (membership.state().members.size() > 1) return;

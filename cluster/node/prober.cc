@@ -72,6 +72,7 @@ void Prober::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {
   if (pong.request == 0 || pong.request > now_us) return;  // the ping was not of this run
   const auto took_us = static_cast<int64_t>(now_us - pong.request);
   context_.liveness.Measure(from, took_us, step.now.mono_us);
+  context_.links.OnPong(from, step.now.mono_us - took_us, step.now.mono_us);
   context_.transit.Correct(from, pong.stamp, took_us, step.now.mono_us);
 }
 

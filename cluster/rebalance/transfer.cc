@@ -101,6 +101,7 @@ void Transfer::OnRequest(const NodeStep& step, NodeId from, const TransferReques
     context_->counters.transfer_bytes_sent += objects.size();
   }
   step.Respond(from, response, context_->replica.disk().sequences().applied);
+  context_->segments.Carry(step);
 }
 
 void Transfer::Give(const NodeStep& step, const std::vector<SlotSums>& slots,
@@ -207,7 +208,8 @@ void Transfer::Tick(const NodeStep& step) {
 int64_t Transfer::NextDeadline() const { return gains_.empty() || complete() ? kNever : next_us_; }
 
 void Transfer::Advance(const NodeStep& step, NodeId source, Flow* flow) {
-  if (flow->waits && context_->pulls.HasAnyFrom(source)) {
+  if (flow->waits && (context_->pulls.HasAnyFrom(source) ||
+                      context_->links.IsUnderWay(source, flow->asked_us, step.now.mono_us))) {
     flow->due_us = step.now.mono_us + context_->timeouts.ReplicaUs();
     return;
   }
@@ -300,6 +302,7 @@ void Transfer::Ask(const NodeStep& step, NodeId source, Flow* flow) {
   }
   flow->request = ++last_request_;
   flow->waits = true;
+  flow->asked_us = step.now.mono_us;
   const int64_t patience_us = 2 * context_->timeouts.ReplicaUs() + TransferUs(2 * kBatchBytes);
   flow->due_us = step.now.mono_us + (patience_us << flow->patience);
   step.Request(source, TransferRequest{.request = flow->request,

@@ -69,6 +69,7 @@ class Transfer {
     bool counts = true;  // no answer said that the source is behind
     bool gives = true;   // the source gave its last batch; if not, other sources take its turns
     int patience = 0;    // how often the time for an answer was doubled
+    int64_t asked_us = 0;
     int64_t due_us = 0;  // when to give up, or to ask
   };
 

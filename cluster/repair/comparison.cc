@@ -371,7 +371,8 @@ void Comparison::Tick(const NodeStep& step) {
   if (held_) return CompareWhenRead(step);
   const bool pauses =
       phase_ == ComparePhase::kWaiting || (phase_ == ComparePhase::kMissed && !waits_for_answer_);
-  if (!pauses && fetches() && context_->pulls.HasAnyFrom(peer_)) {
+  const bool is_slow = context_->links.IsUnderWay(peer_, due_us_ - PatienceUs(), step.now.mono_us);
+  if (!pauses && (is_slow || (fetches() && context_->pulls.HasAnyFrom(peer_)))) {
     due_us_ = step.now.mono_us + PatienceUs();
     return;
   }

@@ -50,10 +50,18 @@ int64_t Handoff::NextDeadline() const {
   return IsIdle() ? std::numeric_limits<int64_t>::max() : next_us_;
 }
 
+bool Handoff::IsUnderWay(const Copy& copy, int64_t mono_us) const {
+  return std::ranges::any_of(context_->HoldersOf(copy.position.slot), [&](NodeId node) {
+    return !Contains(copy.confirmed, node) &&
+           context_->links.IsUnderWay(node, copy.sent_us, mono_us);
+  });
+}
+
 void Handoff::Tick(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
   if (IsIdle() || now_us < next_us_) return;
   while (!copies_.empty() && copies_.begin()->second.deadline_us <= now_us) {
+    if (IsUnderWay(copies_.begin()->second, now_us)) break;
     CODE_PROBE(context_, "repair/handoff-times-out");
     Forget(copies_.begin()->first);
   }
@@ -139,6 +147,7 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   copy.position = context_->Locate(record->db, record->key).position;
   copy.hash = record->version_hash;
   copy.bytes = scanned.ByteSize();
+  copy.sent_us = step.now.mono_us;
   copy.deadline_us =
       step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + kSyncUs + 2 * TransferUs(copy.bytes);
   const NodeList replicas = context_->HoldersOf(copy.position.slot);
@@ -152,7 +161,7 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   if (!context_->HasQuorum(copy.position.slot, alive)) return;
 
   const uint64_t id = ++last_id_;
-  const size_t frames_before = step.effects->outbox.frames.size();
+  uint64_t sent = 0;
   std::string context;
   EncodeContext(object.context, &context);
   for (const NodeId node : replicas) {
@@ -161,7 +170,7 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
                                                        Object(object), step.now);
       if (merged) copy.own_after = std::max<uint64_t>(merged->sequence, 1);
     } else if (node == target) {
-      if (alive(node)) SendCopy(step, id, copy, node);
+      if (alive(node)) sent += SendCopy(step, id, copy, node);
     } else if (alive(node)) {
       step.Request(node, HoldsRequest{.request = id,
                                       .epoch = context_->epoch(),
@@ -169,9 +178,9 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
                                       .key = copy.key.bytes,
                                       .context = context,
                                       .slot = context_->SlotOf(copy.key)});
+      sent += step.effects->outbox.sends.back().bytes;
     }
   }
-  const uint64_t sent = step.effects->outbox.frames.size() - frames_before;
   context_->counters.hints_bytes_sent += sent;
   if (target == kLeftOvers) {
     limit_.TakeAs(sent, context_->load.CostOf(sent, step.now.mono_us), step.now.mono_us);
@@ -183,14 +192,14 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   copies_.emplace(id, std::move(copy));
 }
 
-void Handoff::SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, NodeId to) {
+size_t Handoff::SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, NodeId to) {
   const auto charge = [this](uint64_t bytes, int64_t mono_us) {
     context_->counters.hints_bytes_sent += bytes;
     limit_.Take(bytes, mono_us);
   };
   std::string_view object;
   const auto head = context_->offers.Encoded(Ref(copy), step.now, &object, charge);
-  if (!head || head->hash != copy.hash) return;
+  if (!head || head->hash != copy.hash) return 0;
   step.Request(to, MergeRequest{.request = id,
                                 .epoch = context_->epoch(),
                                 .synced = true,
@@ -200,6 +209,9 @@ void Handoff::SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, Node
                                 .object = object,
                                 .slot = context_->SlotOf(copy.key)});
   limit_.Take(object.size(), step.now.mono_us);
+  const size_t bytes = step.effects->outbox.sends.back().bytes;
+  context_->segments.Carry(step);
+  return bytes;
 }
 
 bool Handoff::OnMergeResponse(NodeId from, const MergeResponse& response) {
@@ -215,9 +227,8 @@ void Handoff::OnHoldsResponse(const NodeStep& step, NodeId from, const HoldsResp
   const auto it = copies_.find(response.request);
   if (it == copies_.end() || response.placement != context_->placement()) return;
   if (response.holds) return Confirm(response.request, from);
-  const size_t frames_before = step.effects->outbox.frames.size();
-  SendCopy(step, it->first, it->second, from);
-  context_->counters.hints_bytes_sent += step.effects->outbox.frames.size() - frames_before;
+  it->second.sent_us = step.now.mono_us;
+  context_->counters.hints_bytes_sent += SendCopy(step, it->first, it->second, from);
 }
 
 // Where this node is itself a replica, it confirms the copy once its own merge is synced.

@@ -69,6 +69,7 @@ class Handoff {
     bool needs_target = false;
     bool gives_up = false;   // the hint is too old or lacks room, so it needs no target
     uint64_t own_after = 0;  // if this node is now a replica: the sequence of its own copy
+    int64_t sent_us = 0;
     int64_t deadline_us = 0;
     size_t bytes = 0;
     absl::InlinedVector<NodeId, 4> confirmed;
@@ -84,13 +85,15 @@ class Handoff {
   using Found = LeftOvers::Found;
 
   bool IsIdle() const;
+  bool IsUnderWay(const Copy& copy, int64_t mono_us) const;
   void ConfirmOwn();
   void Go(const NodeStep& step, NodeId target, Walk* walk);
   // These find the next copies of a walk, and return true at its end.
   bool NextHints(NodeId target, Walk* walk, std::vector<Found>* found) const;
   bool NextLeftOvers(const NodeStep& step, Walk* walk, std::vector<Found>* found);
   void Offer(const NodeStep& step, NodeId target, const Found& found);
-  void SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, NodeId to);
+  // Returns the size of the message.
+  size_t SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, NodeId to);
   void Confirm(uint64_t id, NodeId node);
   void Forget(uint64_t id);
   bool IsOverCap(const Object& object, const Now& now) const;

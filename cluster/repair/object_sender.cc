@@ -128,6 +128,7 @@ void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
                             .slot = position.slot},
                (*found)->sequence);
   const uint64_t bytes = step.effects->outbox.frames.size() - frames_before;
+  context_->segments.Carry(step);
   context_->counters.anti_entropy_bytes_sent += bytes;
   limit_.Take(bytes, step.now.mono_us);
   const uint64_t size = std::max<uint64_t>(bytes, Pulls::SizeOf(record->object));
@@ -140,6 +141,10 @@ void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
 void ObjectSender::Tick(const NodeStep& step) {
   while (!flights_.empty() && flights_.begin()->second.deadline_us <= step.now.mono_us) {
     const Flight flight = flights_.begin()->second;
+    if (context_->links.IsUnderWay(jobs_.at(flight.job).to, flight.sent_us, step.now.mono_us)) {
+      flights_.begin()->second.deadline_us = step.now.mono_us + context_->timeouts.ReplicaUs();
+      break;
+    }
     flights_.erase(flights_.begin());
     Land(flight);
     // The next comparison finds a lost object again. If the peer has been silent since, the job

@@ -183,7 +183,11 @@ void Receiver::Check(const NodeStep& step, Pending::iterator at) {
 }
 
 void Receiver::Expire(int64_t mono_us) {
-  std::erase_if(pending_, [mono_us](const auto& entry) { return entry.second.until_us < mono_us; });
+  std::erase_if(pending_, [&](const auto& entry) {
+    const Storing& storing = entry.second;
+    return storing.until_us < mono_us &&
+           (storing.is_answered || !context_->links.AnyAdvances(storing.until_us, mono_us));
+  });
 }
 
 }  // namespace cartwheel::sites

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/strict/shared/bundle.h"
+#include "cluster/strict/shared/far_lane.h"
 
 namespace cartwheel::strict {
 
@@ -147,15 +148,16 @@ void Database::On(const NodeStep& step, NodeId from, const CallsResponse& respon
 }
 
 void Database::On(const NodeStep& step, NodeId from, const PieceRequest& request) {
-  if (tenure_ || request.depth == 0) pieces_.Give(step, from, request);
+  if (tenure_ || request.depth == 0) return pieces_.Give(step, from, request);
+  if (follower_) follower_->OnRequest(step, from, request);
 }
 
 void Database::On(const NodeStep& step, NodeId from, const PieceResponse& response) {
   if (response.request == 0) {
     // A copy compares sums, so no other write may come between.
     if (!follower_ || !follower_->copies()) pieces_.Mend(step, from, response);
-  } else if (follower_ && from == follower_->ballot().node) {
-    follower_->OnPiece(step, response);
+  } else if (follower_) {
+    follower_->OnPiece(step, from, response);
   }
 }
 
@@ -212,7 +214,10 @@ bool Database::Coordinate(const NodeStep& step) {
   const NodeId way = election_.way();
   desk_.lane()->Work(step, election_.home(), way, !desk_.blocked()->empty(),
                      [&](const CallsRequest& request, const Bytes& calls) {
-                       if (way != group_.self()) return step.RequestWith(way, request, calls);
+                       if (way != group_.self()) {
+                         step.RequestWith(way, request, calls);
+                         return CarryIfFar(step, group_, way);
+                       }
                        if (tenure_) tenure_->OnCalls(way, request, calls);
                        has_own_calls = true;
                      });

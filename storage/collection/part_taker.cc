@@ -94,7 +94,9 @@ void PartTaker::Judge(Run run, uint64_t print) {
     own = table->RankOf(until) - table->RankOf(from);
     if (own == run.count && table->PrintBefore(until) - table->PrintBefore(from) == print) return;
   }
-  run.divides = run.count > built_.shape_.most_on_shelf / 2U && own >= run.count / 2;
+  // The elements of a broken pull lie together, so dividing finds even a few.
+  run.divides = goes_on_ ? run.count > 1 && own > 0
+                         : run.count > built_.shape_.most_on_shelf / 2U && own >= run.count / 2;
   runs_.push_back(std::move(run));
 }
 

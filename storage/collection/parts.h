@@ -78,6 +78,13 @@ class PartTaker {
   State Work();
   const std::string& question() const { return question_; }
   void TakeAnswer(std::string_view answer);
+  // After kAsks: the elements so far. A later taker of any version of the key may go on from them.
+  const Elements& built() const { return built_; }
+  // Before the first slice.
+  void GoOnFrom(Elements built) {
+    built_ = std::move(built);
+    goes_on_ = true;
+  }
   // After kDone.
   Object TakeObject() { return std::move(offer_.outline); }
 
@@ -115,6 +122,7 @@ class PartTaker {
   std::string question_;  // empty unless it awaits an answer
   std::string answer_;
   bool is_built_ = false;
+  bool goes_on_ = false;
   PausingWork work_;
 };
 

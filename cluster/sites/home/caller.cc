@@ -65,15 +65,19 @@ void Caller::SendUnsent(const NodeStep& step, uint32_t db) {
   if (found == gateways_.end()) return;
   const int64_t now_us = step.now.mono_us;
   for (Way& way = found->second; !way.unsent.empty(); way.unsent.pop_front()) {
+    if (context_->segments.Carries(way.gateway, way.ticket)) return;
     Call& call = calls_.at(way.unsent.front());
     const EncodedOperation encoded = EncodeOperation(call.op, now_us);
     const size_t bytes = encoded.operation.size() + encoded.bytes.size();
-    const bool is_large = bytes >= kLargeMessageBytes;
+    constexpr auto kCall = SegmentSender::Traffic::kCall;
+    const bool is_long = context_->segments.IsLong(way.gateway, bytes, kCall);
+    const bool is_large = is_long || bytes >= kLargeMessageBytes;
     if ((is_large || way.sends_large) && way.sent > 0 && now_us < way.arrived_us) return;
     step.RequestWith(way.gateway,
                      HomeCall{static_cast<uint64_t>(way.unsent.front()), context_->epoch(),
                               context_->StampOf(step.now), encoded.operation},
                      encoded.bytes);
+    way.ticket = call.ticket = is_long ? context_->segments.Carry(step, kCall) : 0;
     call.stage = CallStage::kSent;
     ++way.sent;
     way.sends_large = is_large;
@@ -99,6 +103,7 @@ Caller::Call Caller::Close(Calls::iterator at) {
   Way& way = gateways_.at(call.db);
   if (call.stage == CallStage::kUnsent) way.unsent.erase(std::ranges::find(way.unsent, order));
   if (call.stage == CallStage::kSent) --way.sent;
+  context_->segments.Cancel(way.gateway, call.ticket);
   if (--way.calls == 0) gateways_.erase(call.db);
   return call;
 }
@@ -226,6 +231,7 @@ void Caller::Renew(const NodeStep& step) {
   std::map<NodeId, std::string> renewals;
   for (const auto& [request, call] : calls_) {
     if (call.stage == CallStage::kUnsent) continue;
+    if (context_->segments.Carries(gateways_.at(call.db).gateway, call.ticket)) continue;
     if (call.end == WaitEnd::kNot && step.now.mono_us < call.renew_us) continue;
     std::string& calls = renewals[gateways_.at(call.db).gateway];
     PutVarint(&calls, static_cast<uint64_t>(request));

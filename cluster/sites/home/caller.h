@@ -47,6 +47,7 @@ class Caller {
     WaitEnd end = WaitEnd::kNot;
     CallStage stage = CallStage::kUnsent;
     int64_t renew_us = 0;  // when its renewals begin
+    uint64_t ticket = 0;   // of its segments
   };
   using Calls = std::map<int64_t, Call>;  // by their order, which is also the request
   struct Way {
@@ -56,6 +57,7 @@ class Caller {
     size_t sent = 0;           // calls in that stage
     bool sends_large = false;  // the latest of them
     int64_t arrived_us = 0;    // by then, none of them is still on its way
+    uint64_t ticket = 0;       // of the latest call
   };
   // The database's operations wait until this node knows the epoch, and no call is open.
   struct Pause {

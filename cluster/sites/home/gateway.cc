@@ -20,7 +20,7 @@ void Gateway::OnCall(const NodeStep& step, NodeId from, const HomeCall& call) {
   // A call runs once, in its order, and not after its sender has given it up.
   const uint32_t db = DatabaseOf(*op).value_or(0);
   const std::pair number(call.stamp.run, call.request);
-  const bool is_late = context_->transit.Waited(from, call.stamp, now_us) >
+  const bool is_late = context_->transit.Waited(from, step.SentAt(call.stamp), now_us) >
                        context_->timeouts.FarTransitUs(call.operation.size() + call.bytes.size());
   std::pair<uint64_t, uint64_t>& latest = latest_[{from, db}];
   CODE_PROBE_IF(context_, "sites/call-out-of-order-dropped",
@@ -76,7 +76,10 @@ void Gateway::Expire(int64_t mono_us) {
   for (auto& [client, guest] : guests_) {
     if (guest.heard_us < oldest_us) EndWait(client, &guest, WaitEnd::kGone);
   }
-  std::erase_if(large_answers_, [mono_us](const auto& entry) { return entry.second < mono_us; });
+  std::erase_if(large_answers_, [&](const auto& entry) {
+    return entry.second.until_us < mono_us &&
+           !context_->segments.Carries(entry.first.first, entry.second.ticket);
+  });
   constexpr int64_t kEpochUs = 200'000;
   // This node may never learn of the sender's epoch, if that is of another ring.
   for (auto& [epoch, op] : early_) {
@@ -121,13 +124,14 @@ void Gateway::Finish(const NodeStep& step, uint64_t client, HomeAnswer answer, u
   if (node.empty()) return;
   const Call& call = node.mapped().call;
   ids_.erase(call);
-  if (answer.result.size() >= kLargeMessageBytes) {
-    // Only this answer may have a popped element, so it gets more time than a call.
-    large_answers_[call] =
-        step.now.mono_us + 4 * context_->timeouts.FarTransitUs(answer.result.size());
-  }
   answer.request = call.second;
   step.Respond(call.first, answer, after);
+  const uint64_t ticket = context_->segments.Carry(step, SegmentSender::Traffic::kCall);
+  if (ticket != 0 || answer.result.size() >= kLargeMessageBytes) {
+    // Only this answer may have a popped element, so it gets more time than a call.
+    large_answers_[call] = {
+        step.now.mono_us + 4 * context_->timeouts.FarTransitUs(answer.result.size()), ticket};
+  }
 }
 
 void Gateway::Collect(const NodeStep& step) {

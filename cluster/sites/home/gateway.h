@@ -44,6 +44,12 @@ class Gateway {
     bool may_block = false;  // and nobody has ended its wait
   };
 
+  // It may be on its way until that time, and while its segments are.
+  struct LargeResult {
+    int64_t until_us = 0;
+    uint64_t ticket = 0;
+  };
+
   void EndWait(uint64_t client, Guest* guest, WaitEnd how);
   void Finish(const NodeStep& step, uint64_t client, HomeAnswer answer, uint64_t after);
 
@@ -51,7 +57,7 @@ class Gateway {
   std::vector<ClientOp>* ready_;
   std::map<uint64_t, Guest> guests_;  // by their id here
   std::map<Call, uint64_t> ids_;
-  std::map<Call, int64_t> large_answers_;  // until when they may be on their way
+  std::map<Call, LargeResult> large_answers_;
   // For each sender and database: the run and the request of the latest call.
   std::map<std::pair<NodeId, uint32_t>, std::pair<uint64_t, uint64_t>> latest_;
   std::deque<std::pair<uint64_t, ClientOp>> early_;  // they wait for the sender's epoch

@@ -66,6 +66,7 @@ bool Comparer::MayBegin(int64_t mono_us) {
     due_us_ = mono_us;
     return false;
   }
+  if (queue_->HasLargeBefore(due_us_)) return false;  // the pass would send it again
   const bool has_backlog = queue_->OldestUs().value_or(mono_us) < mono_us - kSoonUs;
   return mono_us >= due_us_ + (has_backlog && demanded_.empty() ? kPassUs : 0);
 }

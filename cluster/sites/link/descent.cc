@@ -45,7 +45,7 @@ bool Descent::IsDone() const {
 bool Descent::MayExamine(int64_t mono_us) const {
   const uint64_t most =
       std::min<uint64_t>(kMostQueuedBytes, uses_.context->options.site_buffer_bytes / 4);
-  return CountUnasked() < 2 * kMostEntries && uses_.queue->bytes() <= most &&
+  return CountUnasked() < 2 * kMostEntries && uses_.queue->BacklogBytes() <= most &&
          uses_.limit->Ready(mono_us);
 }
 

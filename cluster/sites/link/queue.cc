@@ -16,7 +16,6 @@ namespace {
 constexpr int64_t kGatherUs = 10'000;
 constexpr int64_t kLookUs = 100'000;
 constexpr int64_t kLongestParcelUs = 1'000'000;
-constexpr size_t kMostWindowBytes = 2 << 20;
 constexpr int kMostSends = 4;
 
 // Leaves out each cell that a later one of its key replaces. So a hot counter costs one write.
@@ -50,6 +49,14 @@ Queue::Queue(NodeContext* context, const FarSite* site, Compressor* compressor, 
       compressor_(compressor),
       last_request_(context->random.Below(uint64_t{1} << 27)),
       dropped_us_(mono_us - 1) {}
+
+template <typename Visit>
+void Queue::ForEachParcel(Visit visit) const {
+  for (const auto& [node, line] : lines_) {
+    std::ranges::for_each(line.sent, visit);
+    std::ranges::for_each(line.unsent, visit);
+  }
+}
 
 // --- adding ---
 
@@ -115,11 +122,9 @@ void Queue::FollowSite() {
   if (std::exchange(receivers_, std::move(receivers)) == receivers_) return;
   std::vector<Parcel> parcels;
   for (auto& [node, line] : std::exchange(lines_, {})) {
+    for (const Parcel& parcel : line.sent) context_->segments.Cancel(node, parcel.ticket);
     std::ranges::move(line.sent, std::back_inserter(parcels));
     std::ranges::move(line.unsent, std::back_inserter(parcels));
-    if (!Contains(site_->members(), node)) continue;
-    lines_[node].window_bytes = line.window_bytes;
-    lines_[node].trip_us = line.trip_us;
   }
   CODE_PROBE_IF(context_, "sites/writes-change-receiver", !parcels.empty());
   std::ranges::stable_sort(parcels, {}, &Parcel::first_us);
@@ -132,6 +137,7 @@ void Queue::FollowSite() {
 // --- dropping ---
 
 void Queue::NoteDropped(const Parcel& parcel) {
+  CHECK(bytes_ >= parcel.writes.size());
   bytes_ -= parcel.writes.size();
   dropped_us_ = std::max(dropped_us_, parcel.last_us);
   dropped_bytes_ += parcel.writes.size();
@@ -144,10 +150,11 @@ void Queue::DropOldest() {
     const std::deque<Parcel>& parcels = line.sent.empty() ? line.unsent : line.sent;
     return parcels.empty() ? INT64_MAX : parcels.front().first_us;
   };
-  Line& line = std::ranges::min_element(lines_, {}, first_us)->second;
+  auto& [node, line] = *std::ranges::min_element(lines_, {}, first_us);
   std::deque<Parcel>& parcels = line.sent.empty() ? line.unsent : line.sent;
   CODE_PROBE(context_, "sites/full-queue-drops-writes");
   NoteDropped(parcels.front());
+  context_->segments.Cancel(node, parcels.front().ticket);
   if (!line.sent.empty()) line.sent_bytes -= parcels.front().writes.size();
   parcels.pop_front();
 }
@@ -172,10 +179,31 @@ void Queue::Tick(const NodeStep& step) {
   if (step.now.mono_us < next_us_) return;
   FollowSite();
   DropOld(step.now.mono_us);
+  KeepOffers(step.now.mono_us);
+  if (site_->IsSilent()) silent_us_ = step.now.mono_us;
   next_us_ = bytes_ > 0 ? step.now.mono_us + kLookUs : INT64_MAX;
   for (auto& [node, line] : lines_) {
     if (node != 0) Pump(step, node, &line);
   }
+}
+
+void Queue::KeepOffers(int64_t mono_us) {
+  if (mono_us < kept_us_ + kLongestParcelUs) return;
+  kept_us_ = mono_us;
+  ForEachParcel([&](const Parcel& parcel) {
+    if (parcel.offered_bytes == 0) return;
+    ForEachWritten(parcel.writes.tail_view(), [&](const Written& write) {
+      if (IsOffer(write.encoded)) context_->offers.Keep(write.encoded, mono_us);
+    });
+  });
+}
+
+// After a cut, the site's nodes return one by one. A large value waits a little for its usual
+// receiver, which may have a part of it.
+bool Queue::AwaitsSite(const Parcel& parcel, int64_t mono_us) const {
+  const auto lives = [this](NodeId node) { return context_->liveness.IsAlive(node); };
+  return parcel.is_large() && mono_us < silent_us_ + context_->options.node_timeout_ms * 1000 &&
+         !std::ranges::all_of(site_->members(), lives);
 }
 
 int64_t Queue::TookUs(const Parcel& parcel, int64_t mono_us) const {
@@ -183,8 +211,7 @@ int64_t Queue::TookUs(const Parcel& parcel, int64_t mono_us) const {
 }
 
 // If a later parcel has its answer, the first one is lost. Otherwise the link may just be slow.
-int64_t Queue::RepeatUs(const Line& line) const {
-  const Parcel& first = line.sent.front();
+int64_t Queue::RepeatUs(const Line& line, const Parcel& first) const {
   const bool is_overtaken = line.answered_sent_us > first.sent_us;
   const int64_t patience_us = 2 * std::max(context_->timeouts.ReplicaUs() << (first.sends - 1),
                                            is_overtaken ? 0 : line.took_us) +
@@ -193,21 +220,29 @@ int64_t Queue::RepeatUs(const Line& line) const {
 }
 
 // Pings and all other messages share the link. So a slow link gets no more until it has caught up.
-bool Queue::HasRoom(const Line& line, int64_t mono_us) const {
-  if (line.sent.empty()) return true;
-  const int64_t sent_us = line.sent.front().sent_us;
-  const bool is_slow =
-      line.answered_sent_us <= sent_us && mono_us > sent_us + context_->timeouts.ReplicaUs();
-  return line.sent_bytes < line.window_bytes && !is_slow;
+bool Queue::HasRoom(NodeId to, const Line& line, int64_t mono_us) const {
+  // The answer to an offer waits for its pull, so it says nothing of the link.
+  const auto first = std::ranges::find(line.sent, size_t{0}, &Parcel::offered_bytes);
+  const bool is_slow = first != line.sent.end() && line.answered_sent_us <= first->sent_us &&
+                       mono_us > first->sent_us + context_->timeouts.ReplicaUs();
+  return line.sent_bytes < context_->links.Window(to, LinkGauge::Direction::kOut) && !is_slow;
 }
 
-void Queue::Pump(const NodeStep& step, NodeId to, Line* line) {
+void Queue::RepeatLost(const NodeStep& step, NodeId to, Line* line) {
   const int64_t now_us = step.now.mono_us;
-  while (!line->sent.empty() && RepeatUs(*line) <= now_us) {
-    Parcel parcel = std::move(line->sent.front());
-    line->sent.pop_front();
+  for (size_t i = 0; i < line->sent.size() && RepeatUs(*line, line->sent[i]) <= now_us;) {
+    const auto at = line->sent.begin() + static_cast<ptrdiff_t>(i);
+    const bool is_overtaken = !at->is_large() && line->answered_sent_us > at->sent_us;
+    if (context_->segments.Carries(to, at->ticket) ||
+        (!is_overtaken && context_->links.IsUnderWay(to, at->sent_us, now_us))) {
+      CODE_PROBE(context_, "sites/late-parcel-under-way");
+      ++i;
+      continue;
+    }
+    Parcel parcel = std::move(*at);
+    line->sent.erase(at);
     line->sent_bytes -= parcel.writes.size();
-    line->window_bytes = kParcelBytes;
+    context_->links.ResetWindow(to, LinkGauge::Direction::kOut);
     line->took_us = std::max(line->took_us, TookUs(parcel, now_us));
     // A pull renews the age of an offer.
     const bool is_vain =
@@ -215,8 +250,15 @@ void Queue::Pump(const NodeStep& step, NodeId to, Line* line) {
     CODE_PROBE_IF(context_, "sites/writes-sent-again", !is_vain);
     is_vain ? NoteDropped(parcel) : Transmit(step, to, line, std::move(parcel));
   }
-  for (; !line->unsent.empty() && HasRoom(*line, now_us); line->unsent.pop_front()) {
+}
+
+void Queue::Pump(const NodeStep& step, NodeId to, Line* line) {
+  CHECK(line->sent_bytes <= bytes_ && line->sent.empty() == (line->sent_bytes == 0));
+  const int64_t now_us = step.now.mono_us;
+  RepeatLost(step, to, line);
+  for (; !line->unsent.empty() && HasRoom(to, *line, now_us); line->unsent.pop_front()) {
     Parcel& parcel = line->unsent.front();
+    if (AwaitsSite(parcel, now_us)) return;
     const int64_t due_us = parcel.first_us + kGatherUs;
     if (line->unsent.size() == 1 && parcel.takes_more && parcel.first_us > hurried_us_ &&
         due_us > now_us) {
@@ -244,24 +286,11 @@ void Queue::Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel)
   message.writes = packed;
   message.is_compressed ? step.Request(to, message) : step.RequestWith(to, message, parcel.writes);
   context_->counters.site_bytes_sent += step.effects->outbox.sends.back().bytes;
+  parcel.ticket = context_->segments.Carry(step, SegmentSender::Traffic::kOrdered);
   parcel.sent_us = step.now.mono_us;
   parcel.takes_more = false;
   line->sent_bytes += parcel.writes.size();
   line->sent.push_back(std::move(parcel));
-}
-
-// The window follows what the link carries in a round trip and replica-timeout. It grows only while
-// it holds parcels back, and fastest while they meet no delay.
-void Queue::FitWindow(NodeId peer, int64_t took_us, size_t bytes, Line* line) const {
-  const int64_t trip_us = context_->liveness.UsualUs(peer);
-  if (trip_us != 0 && (line->trip_us == 0 || trip_us < line->trip_us)) line->trip_us = trip_us;
-  const int64_t delay_us = took_us - line->trip_us;
-  if (delay_us > context_->timeouts.ReplicaUs()) {
-    line->window_bytes -= std::min(bytes, line->window_bytes - kParcelBytes);
-  } else if (line->sent_bytes >= line->window_bytes) {
-    const size_t more = delay_us < context_->timeouts.ReplicaUs() / 4 ? 3 * bytes : bytes;
-    line->window_bytes = std::min(line->window_bytes + more, kMostWindowBytes);
-  }
 }
 
 void Queue::OnStored(const NodeStep& step, NodeId from, const SiteStored& stored) {
@@ -274,7 +303,12 @@ void Queue::OnStored(const NodeStep& step, NodeId from, const SiteStored& stored
   line.answered_sent_us = std::max(line.answered_sent_us, parcel->sent_us);
   line.took_us = TookUs(*parcel, step.now.mono_us);
   const size_t bytes = parcel->writes.size();
-  FitWindow(from, step.now.mono_us - parcel->first_sent_us, bytes, &line);
+  if (!parcel->is_large()) {
+    context_->links.FitWindow(from, LinkGauge::Direction::kOut,
+                              {bytes, line.sent_bytes, step.now.mono_us - parcel->first_sent_us,
+                               context_->timeouts.ReplicaUs()});
+  }
+  context_->segments.Cancel(from, parcel->ticket);
   line.sent_bytes -= bytes;
   bytes_ -= bytes;
   line.sent.erase(parcel);
@@ -303,6 +337,21 @@ Queue::Fate Queue::FateOf(int64_t from_us, int64_t to_us) const {
   return waits ? Fate::kWaits : Fate::kStored;
 }
 
+size_t Queue::BacklogBytes() const {
+  size_t bytes = bytes_;
+  ForEachParcel([&bytes](const Parcel& parcel) {
+    bytes += std::min(parcel.offered_bytes, 2 * kParcelBytes);
+  });
+  return bytes;
+}
+
+bool Queue::HasLargeBefore(int64_t mono_us) const {
+  bool has = false;
+  ForEachParcel(
+      [&](const Parcel& parcel) { has = has || (parcel.is_large() && parcel.first_us < mono_us); });
+  return has;
+}
+
 bool Queue::IsSending() const {
   return std::ranges::any_of(lines_, [](const auto& entry) {
     return entry.first != 0 && !(entry.second.sent.empty() && entry.second.unsent.empty());
@@ -311,13 +360,9 @@ bool Queue::IsSending() const {
 
 std::optional<int64_t> Queue::OldestUs() const {
   std::optional<int64_t> oldest_us;
-  const auto note = [&oldest_us](const Parcel& parcel) {
+  ForEachParcel([&oldest_us](const Parcel& parcel) {
     oldest_us = std::min(oldest_us.value_or(INT64_MAX), parcel.first_us);
-  };
-  for (const auto& [node, line] : lines_) {
-    std::ranges::for_each(line.sent, note);
-    std::ranges::for_each(line.unsent, note);
-  }
+  });
   return oldest_us;
 }
 

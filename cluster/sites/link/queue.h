@@ -4,6 +4,8 @@
 //
 // The queue drops what is too old or too much. A comparison makes up for that
 // (cluster/sites/link/comparer.h).
+//
+// Invariant: `bytes_` counts the writes of all parcels, and a line's `sent_bytes` its sent ones.
 #pragma once
 
 #include <cstddef>
@@ -36,6 +38,10 @@ class Queue {
   enum class Fate : uint8_t { kStored, kWaits, kDropped };
   Fate FateOf(int64_t from_us, int64_t to_us) const;
   size_t bytes() const { return bytes_; }
+  // The same, with a share for each collection that a receiver must pull.
+  size_t BacklogBytes() const;
+  // Whether a large value that was added before that time is still on its way.
+  bool HasLargeBefore(int64_t mono_us) const;
   // Whether any waiting write has a receiver.
   bool IsSending() const;
   // When the oldest waiting write was added.
@@ -59,13 +65,14 @@ class Queue {
     int64_t first_sent_us = 0;
     int64_t sent_us = 0;
     int sends = 0;
+    uint64_t ticket = 0;  // of its segments
+
+    bool is_large() const { return offered_bytes > 0 || writes.size() >= kSlowBytes; }
   };
   struct Line {
     std::deque<Parcel> sent;  // by the time of sending
     std::deque<Parcel> unsent;
     size_t sent_bytes = 0;
-    size_t window_bytes = kParcelBytes;  // the bound of sent_bytes
-    int64_t trip_us = 0;                 // the shortest of its pings; 0: unknown
     int64_t answered_us = 0;
     int64_t took_us = 0;           // how long a parcel takes at present
     int64_t answered_sent_us = 0;  // when the latest answered parcel had left
@@ -81,9 +88,13 @@ class Queue {
   void NoteDropped(const Parcel& parcel);
   void Pump(const NodeStep& step, NodeId to, Line* line);
   int64_t TookUs(const Parcel& parcel, int64_t mono_us) const;
-  int64_t RepeatUs(const Line& line) const;
-  bool HasRoom(const Line& line, int64_t mono_us) const;
-  void FitWindow(NodeId peer, int64_t took_us, size_t bytes, Line* line) const;
+  int64_t RepeatUs(const Line& line, const Parcel& first) const;
+  void RepeatLost(const NodeStep& step, NodeId to, Line* line);
+  void KeepOffers(int64_t mono_us);
+  bool AwaitsSite(const Parcel& parcel, int64_t mono_us) const;
+  template <typename Visit>
+  void ForEachParcel(Visit visit) const;
+  bool HasRoom(NodeId to, const Line& line, int64_t mono_us) const;
   void Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel);
 
   NodeContext* context_;
@@ -98,6 +109,8 @@ class Queue {
   int64_t dropped_us_;
   uint64_t dropped_bytes_ = 0;
   int64_t hurried_us_ = 0;
+  int64_t silent_us_ = INT64_MIN;  // when the site was last found silent
+  int64_t kept_us_ = 0;            // of the last KeepOffers
   int64_t next_us_ = INT64_MAX;
 };
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/strict/copy/near_source.h"
+
 namespace cartwheel::strict {
 
 void Follower::CheckInvariants() const {
@@ -11,8 +13,9 @@ void Follower::CheckInvariants() const {
     CHECK(at_ == copy_->serial());
   } else if (copying_->in_steps) {
     CHECK(copy_->serial().empty() && copying_->held.empty());
+    CHECK(copying_->near_source == 0 || copying_->from == copy_->records()->first());
   } else {
-    CHECK(!copying_->is_outrun);
+    CHECK(!copying_->is_outrun && copying_->near_source == 0);
   }
 }
 
@@ -25,8 +28,11 @@ bool Follower::MayQueue() const {
   return !copying_ || queued_bytes_ < kSlowBytes || context.replica.HasRoomFor(queued_bytes_);
 }
 
-bool Follower::IsPulling() const {
-  return group_->context()->pulls.HasAnyFrom(ballot_.node, group_->db());
+bool Follower::IsUnderWay(const NodeStep& step) const {
+  const NodeContext& context = *group_->context();
+  return context.pulls.HasAnyFrom(Source(), group_->db()) ||
+         (copying_->tries > 0 &&
+          context.links.IsUnderWay(Source(), copying_->asked_us, step.now.mono_us));
 }
 
 bool Follower::MayWork(const NodeStep& step, const TurnWork& work) const {
@@ -68,7 +74,7 @@ void Follower::OnFeed(const NodeStep& step, const FeedRequest& request) {
     queued_.clear();
     queued_bytes_ = 0;
     if (!copying_ || !copying_->in_steps) return BeginCopy();
-    copying_->is_outrun = true;
+    copying_->is_outrun = copying_->near_source == 0;
   }
 }
 
@@ -79,12 +85,15 @@ void Follower::BeginCopy() {
   if (in_steps) copy_->BecomePartial();
   CODE_PROBE_IF(group_, "strict/copy-held-in-memory", !in_steps);
   copying_ = {group_->context()->NewOperation(), copy_->records()->first(), in_steps};
+  if (!in_steps || !group_->context()->links.IsFar(ballot_.node)) return;
+  copying_->near_source = NextNearSource(*group_, 0);
+  copying_->near_from = copying_->from;
 }
 
 // The copy must begin again. If it dropped a large record that is on its way, the next try would
 // take as long, and be outrun, too. With that record stored, the next try fetches only its changes.
 void Follower::EndOutrunCopy(const NodeStep& step) {
-  if (copying_->piece ? !MayInstall(step) : IsPulling()) return;
+  if (copying_->piece ? !MayInstall(step) : IsUnderWay(step)) return;
   if (std::optional<Piece>& piece = copying_->piece) {
     CODE_PROBE(group_, "strict/outrun-piece-kept");
     TurnWork work;
@@ -96,17 +105,85 @@ void Follower::EndOutrunCopy(const NodeStep& step) {
   BeginCopy();
 }
 
-void Follower::OnPiece(const NodeStep& step, const PieceResponse& response) {
+// A piece without a serial asks the other replica to wait.
+void Follower::OnRequest(const NodeStep& step, NodeId from, const PieceRequest& request) {
+  const NodeContext& context = *group_->context();
+  if (!context.links.IsFar(ballot_.node) || !group_->Holds(from)) return;
+  if (IsInStep()) return pieces_->Give(step, from, request);
+  if (context.liveness.IsAlive(ballot_.node) && group_->HasRoom(group_->self())) {
+    step.Respond(from, PieceResponse{group_->name(), request.request, {}, request.from});
+  }
+}
+
+void Follower::OnPiece(const NodeStep& step, NodeId from, const PieceResponse& response) {
   if (!copying_ || copying_->request != response.request || copying_->piece) return;
-  if (response.serial.ballot != ballot_ || (response.serial < at_ && !copying_->is_outrun)) return;
-  copying_->piece = pieces_->Read(step, ballot_.node, response);
+  if (from != Source()) return;
+  const bool is_near = copying_->near_source != 0;
+  if (is_near && response.serial.empty()) {
+    if (from > group_->self()) return TurnTo(NextNearSource(*group_, from));
+    CODE_PROBE(group_, "strict/copy-awaits-near-source");
+    copying_->tries = 0;
+    copying_->ask_us = group_->now_us() + group_->TimeoutUs() / 8;
+    return;
+  }
+  if (response.serial.ballot != ballot_) return;
+  if (response.serial < at_ && !copying_->is_outrun && !is_near) return;
+  copying_->piece = pieces_->Read(step, from, response);
+}
+
+void Follower::TurnTo(NodeId near_source) {
+  copying_->near_source = near_source;
+  copying_->request = group_->context()->NewOperation();
+  copying_->ask_us = copying_->tries = 0;
+}
+
+void Follower::CopyFromNear(const NodeStep& step) {
+  // The home has compared no record yet, so no batch has anything to change.
+  at_ = Received();
+  for (auto first = queued_.begin(); first != queued_.end() && first->first < at_;) {
+    queued_bytes_ -= sizeof(*first) + first->second.bytes.size();
+    first = queued_.erase(first);
+  }
+  if (copying_->piece) {
+    if (!MayInstall(step)) return;
+    CODE_PROBE(group_, "strict/piece-of-near-source");
+    Piece piece = *std::exchange(copying_->piece, std::nullopt);
+    piece.holes.clear();
+    if (pieces_->Subtract(&piece)) pieces_->Install(piece);
+    copying_->near_from = piece.next;
+    TurnTo(piece.is_last ? 0 : copying_->near_source);
+  }
+  AskIfDue(step);
+}
+
+void Follower::AskIfDue(const NodeStep& step) {
+  constexpr int kMostDoublings = 5;
+  constexpr int kMostNearTries = 3;
+  const NodeContext& context = *group_->context();
+  if (copying_->near_source != 0 && !context.liveness.IsAlive(copying_->near_source)) {
+    TurnTo(NextNearSource(*group_, copying_->near_source));
+  }
+  if (group_->now_us() < copying_->ask_us || (copying_->tries > 0 && IsUnderWay(step))) return;
+  if (context.replica.disk().HoldsBulkWork()) return group_->TickSoon(step);
+  // During a cut between the sites, no source is to blame for its silence.
+  if (context.links.IsFar(ballot_.node) && !context.liveness.IsAlive(ballot_.node)) {
+    copying_->tries = 0;
+  }
+  if (copying_->near_source != 0 && copying_->tries >= kMostNearTries) {
+    TurnTo(NextNearSource(*group_, copying_->near_source));
+  }
+  copying_->ask_us =
+      group_->now_us() + (group_->TimeoutUs() << std::min(copying_->tries++, kMostDoublings));
+  copying_->asked_us = step.now.mono_us;
+  pieces_->Ask(step, Source(), copying_->request,
+               copying_->near_source != 0 ? copying_->near_from : copying_->from);
 }
 
 void Follower::GoOnCopying(const NodeStep& step) {
-  constexpr int kMostDoublings = 5;
   if (!copying_->in_steps && chosen_ > copy_->serial()) BeginCopy();
   if (copying_->is_outrun) EndOutrunCopy(step);
   if (copying_->is_outrun) return;
+  if (copying_->near_source != 0) return CopyFromNear(step);
   if (copying_->piece) {
     const SliceTimer timer(group_->context()->options.stopwatch);
     while (copying_->in_steps && at_ < copying_->piece->serial && ApplyNext(step)) {
@@ -115,18 +192,13 @@ void Follower::GoOnCopying(const NodeStep& step) {
     if (at_ != copying_->piece->serial || !MayInstall(step)) return;
     TakePiece(step, *std::exchange(copying_->piece, std::nullopt));
   }
-  if (!copying_ || group_->now_us() < copying_->ask_us) return;
-  if (copying_->tries > 0 && IsPulling()) return;
-  copying_->ask_us =
-      group_->now_us() + (group_->TimeoutUs() << std::min(copying_->tries++, kMostDoublings));
-  pieces_->Ask(step, ballot_.node, copying_->request, copying_->from);
+  if (copying_) AskIfDue(step);
 }
 
 void Follower::TakePiece(const NodeStep& step, Piece piece) {
   if (!pieces_->Subtract(&piece)) return;
   copying_->from = piece.next;
-  copying_->request = group_->context()->NewOperation();
-  copying_->ask_us = copying_->tries = 0;
+  TurnTo(0);
   if (!piece.is_last) {
     return copying_->in_steps ? pieces_->Install(piece)
                               : copying_->held.push_back(std::move(piece));

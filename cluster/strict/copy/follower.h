@@ -5,6 +5,8 @@
 //   - Unless the follower copies, `at_` is the copy's serial.
 //   - A copy in steps has no serial, and holds no pieces. Unless it is outrun, its records before
 //     `from` are those of `at_`. Only a copy in steps is ever outrun.
+//   - Only a copy in steps has a near source. Its `from` is then the first position, so nothing
+//     rests on that source's records until the home has compared them.
 //   - `queued_bytes_` counts exactly the queued batches.
 #pragma once
 
@@ -31,7 +33,9 @@ class Follower {
   bool IsInStep() const { return !copying_ && copy_->serial().ballot == ballot_; }
 
   void OnFeed(const NodeStep& step, const FeedRequest& request);
-  void OnPiece(const NodeStep& step, const PieceResponse& response);
+  void OnPiece(const NodeStep& step, NodeId from, const PieceResponse& response);
+  // This node is the near source of another replica (cluster/strict/copy/near_source.h).
+  void OnRequest(const NodeStep& step, NodeId from, const PieceRequest& request);
   // At the end of a turn. It acknowledges what has come. `is_sound`: the copy may count.
   void Work(const NodeStep& step, bool is_sound);
 
@@ -50,17 +54,28 @@ class Follower {
     std::vector<Piece> held = {};     // unless in steps
     // The home no longer has the batches behind the piece that is on its way.
     bool is_outrun = false;
+    NodeId near_source = 0;  // 0: the home gives the pieces
+    Position near_from = {};
+    int64_t asked_us = 0;  // in mono_us
   };
 
   void CheckInvariants() const;
   bool MayQueue() const;
-  bool IsPulling() const;
+  NodeId Source() const {
+    return copying_->near_source != 0 ? copying_->near_source : ballot_.node;
+  }
+  // Whether the piece that was asked for may still come.
+  bool IsUnderWay(const NodeStep& step) const;
   // Returns false until the peers know that this node may be silent for the work.
   bool MayWork(const NodeStep& step, const TurnWork& work) const;
   bool MayInstall(const NodeStep& step) const;
   void BeginCopy();
   void EndOutrunCopy(const NodeStep& step);
   void GoOnCopying(const NodeStep& step);
+  void CopyFromNear(const NodeStep& step);
+  // The next question is a new one, and goes to that near source, or with 0 to the home.
+  void TurnTo(NodeId near_source);
+  void AskIfDue(const NodeStep& step);
   void TakePiece(const NodeStep& step, Piece piece);
   bool BeginsFlush() const;
   // Returns false if the next batch is missing, or must wait.

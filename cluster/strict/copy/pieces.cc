@@ -135,6 +135,10 @@ void Pieces::Give(const NodeStep& step, NodeId to, const PieceRequest& request) 
   piece.Append(writes);
   context_->counters.transfer_bytes_sent += writes.size();
   step.RespondWith(to, response, piece, copy_->sequence());
+  if (context_->links.IsFar(to)) {
+    context_->counters.site_bytes_sent += step.effects->outbox.sends.back().bytes;
+  }
+  context_->segments.Carry(step);
 }
 
 std::optional<Piece> Pieces::Read(const NodeStep& step, NodeId from,
@@ -205,6 +209,10 @@ void Pieces::AskForHoles(const NodeStep& step) {
   if (holes.empty() || copy_->serial().empty()) return;
   if (asked_us_ >= copy_->hole_us() && group_->now_us() < asked_us_ + group_->TimeoutUs() / 2)
     return;
+  // A large record may still be on its way.
+  const int64_t now_us = step.now.mono_us;
+  const int64_t sent_us = now_us - (group_->now_us() - asked_us_);
+  if (asked_us_ >= copy_->hole_us() && context_->links.AnyAdvances(sent_us, now_us)) return;
   asked_us_ = group_->now_us();
   for (size_t count = std::min(kMostAtOnce, holes.size()); count > 0; --count) {
     const auto next = holes.upper_bound(asked_hole_);

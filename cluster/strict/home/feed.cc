@@ -194,6 +194,24 @@ void Feed::NoteLevel(Peer* peer) const {
                            : before_us;
 }
 
+void Feed::NoteDelay(const NodeStep& step, Peer* peer) const {
+  constexpr uint64_t kFewBytes = 64 << 10;  // sending these again costs less than waiting
+  const NodeContext& context = *group_->context();
+  Peer::Stream& stream = peer->stream;
+  stream.is_delayed = false;
+  const int64_t age_us = group_->now_us() - (stream.lost_us - group_->TimeoutUs() / 2);
+  if (age_us < group_->TimeoutUs() / 8 || !stream.received) return;
+  const Tail& tail = copy_->tail();
+  if (tail.BytesAfter(*stream.received) <= tail.BytesAfter(stream.sent) + kFewBytes) return;
+  // A bundle travels through any replica of its site.
+  const auto carries = [&](const Peer& any) {
+    return (&any == peer || (group_->IsBystander(peer->node) && group_->IsBystander(any.node))) &&
+           context.links.IsUnderWay(any.node, step.now.mono_us - age_us, step.now.mono_us);
+  };
+  // The gauge needs a moment to see a slow transfer.
+  stream.is_delayed = age_us < group_->TimeoutUs() || std::ranges::any_of(peers_, carries);
+}
+
 uint64_t Feed::Needless() const {
   uint64_t number = copy_->serial().number;
   for (const Peer& peer : peers_) number = std::min(number, peer.acknowledged.stored);
@@ -232,7 +250,8 @@ void Feed::OnResponse(NodeId from, const FeedResponse& response) {
   }
   if (response.received == copy_->serial()) {
     peer->stream.sent = response.received;
-  } else if (is_first || now_us >= peer->stream.lost_us || response.received > peer->stream.sent) {
+  } else if (is_first || (now_us >= peer->stream.lost_us && !peer->stream.is_delayed) ||
+             response.received > peer->stream.sent) {
     peer->stream.received = response.received;
     peer->stream.goes_back = true;
   }
@@ -280,6 +299,11 @@ bool Feed::SendBatches(const NodeStep& step, FeedRequest request, Peer* peer) {
     request.previous = next->previous;
     request.serial = next->serial;
     step.RequestWith(peer->node, request, next->bytes, copy_->sequence());
+    // No client waits for a chosen batch.
+    if (next->serial <= copy_->chosen() ||
+        (next->bytes.size() >= kSlowBytes && group_->context()->links.IsFar(peer->node))) {
+      group_->context()->segments.Carry(step);
+    }
   }
   return !request.serial.empty();
 }
@@ -314,6 +338,7 @@ void Feed::SendBundle(const NodeStep& step, FeedRequest request, Peer* peer) {
   const Rope bytes = bundle.Finish(&group_->common()->compressor);
   step.RequestWith(peer->node, request, bytes, copy_->sequence());
   group_->context()->counters.site_bytes_sent += step.effects->outbox.sends.back().bytes;
+  group_->context()->segments.Carry(step);
 }
 
 void Feed::FeedBystanders(const NodeStep& step, const FeedRequest& beat) {
@@ -353,6 +378,7 @@ void Feed::Send(const NodeStep& step) {
     peer.CheckInvariants(copy_->serial().number, beat_);
     NotePace(&peer);
     if (group_->context()->other_sites != nullptr) NoteLevel(&peer);
+    NoteDelay(step, &peer);
     const bool has_sent = SendBatches(step, beat, &peer);
     // A batch may wait for the disk, or take the link for large frames. So it is no heartbeat.
     const bool is_due = now_us >= peer.contact.beat_us + group_->TimeoutUs() / 4;

@@ -78,6 +78,7 @@ class Feed {
   uint8_t Counting() const;
   void NotePace(Peer* peer) const;
   void NoteLevel(Peer* peer) const;
+  void NoteDelay(const NodeStep& step, Peer* peer) const;
   void Choose(uint64_t number);
   uint64_t Needless() const;
   FeedRequest Beat() const;

@@ -24,6 +24,7 @@ struct FeedPeer {
     bool goes_back = false;               // to `received`, which is then known
     int64_t lost_us = 0;                  // when the batches on their way count as lost
     int64_t direct_until_us = 0;          // it has missed a bundle, so it is no mate until then
+    bool is_delayed = false;              // a slow link to its site excuses it beyond `lost_us`
   };
   // Whether its process answers.
   struct Contact {

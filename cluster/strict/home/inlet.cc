@@ -5,6 +5,7 @@
 
 #include "cluster/requests/in_place/batch_coding.h"
 #include "cluster/requests/in_place/script_texts.h"
+#include "cluster/strict/shared/far_lane.h"
 
 namespace cartwheel::strict {
 
@@ -49,7 +50,8 @@ void Inlet::Take(NodeId from, const CallsRequest& request, Bytes calls) {
     parcels_.erase(parcels_.begin());
   if (request.count != 0) return;
   for (Kept& kept : kept_) {
-    const bool is_missed = kept.receipt.number >= seen_ && heard_us_ >= kept.lost_us;
+    const bool is_missed = kept.receipt.number >= seen_ && heard_us_ >= kept.lost_us &&
+                           !IsCrossing(*group_, way_, kept.receipt.size(), kept.lost_us);
     CODE_PROBE_IF(group_, "strict/receipt-sent-again",
                   is_missed && kept.stage == Kept::Stage::kSent);
     if (is_missed && kept.stage == Kept::Stage::kSent) kept.stage = Kept::Stage::kLost;
@@ -143,7 +145,8 @@ void Inlet::Answer(Feed* feed, const CallsResponse& status,
   CallsResponse response{status.name, node_, status.serial, marks_.run};
   bool is_on_its_way = false;
   for (Kept& kept : kept_) {
-    is_on_its_way = is_on_its_way || group_->now_us() < kept.lost_us;
+    is_on_its_way = is_on_its_way || group_->now_us() < kept.lost_us ||
+                    IsCrossing(*group_, way_, kept.receipt.size(), kept.lost_us);
     response.is_early = kept.stage == Kept::Stage::kEarly;
     if (!response.is_early && !(kept.stage == Kept::Stage::kMarked && feed->HasReached(kept.mark)))
       continue;

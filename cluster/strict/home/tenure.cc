@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/strict/shared/far_lane.h"
+
 namespace cartwheel::strict {
 
 Tenure::Tenure(const Group* group, Copy* copy, const HomeBallot& ballot)
@@ -153,6 +155,7 @@ void Tenure::Answer(const NodeStep& step, Deliver deliver) {
                    if (response.is_early)
                      return step.RequestWith(way, response, replies, copy_->sequence());
                    step.RespondWith(way, response, replies, is_alone ? copy_->sequence() : 0);
+                   CarryIfFar(step, *group_, way);
                  });
   }
 }

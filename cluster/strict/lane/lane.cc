@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/requests/in_place/batch_coding.h"
+#include "cluster/strict/shared/far_lane.h"
 
 namespace cartwheel::strict {
 
@@ -163,6 +164,10 @@ void Lane::OnResponse(const NodeStep& step, const CallsResponse& response, Bytes
   for (size_t i = 0; i < sent_; bytes += parcels_[i++].calls.size()) {
     const Parcel& parcel = parcels_[i];
     if (parcel.first + parcel.count <= response.lacks) continue;
+    if (IsCrossing(*group_, way_, parcel.calls.size(), parcel.sent_us)) {
+      progress_us_ = group_->now_us();
+      break;
+    }
     if (group_->now_us() >=
         parcel.sent_us + group_->TimeoutUs() / 2 + TransferUs(parcel.calls.size())) {
       CODE_PROBE(group_, "strict/calls-sent-again");

@@ -87,6 +87,8 @@ class Forger {
   void Fill(ScriptsResponse* m);
   void Fill(LongTurnNotice* m);
   void Fill(LongTurnHeard* m);
+  void Fill(FrameSegment* m);
+  void Fill(SegmentHeard* m);
   void Fill(SyncRequest* m);
   void Fill(SyncResponse* m);
   void Fill(ScanRequest* m);

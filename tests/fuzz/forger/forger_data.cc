@@ -316,6 +316,14 @@ void Forger::Fill(MotionReport* m) { *m = {Epoch(), Placement()}; }
 void Forger::Fill(LongTurnNotice* m) { *m = {Epoch(), Number(), Number(), Flag() ? Signed() : 0}; }
 void Forger::Fill(LongTurnHeard* m) { *m = {Number()}; }
 
+void Forger::Fill(FrameSegment* m) {
+  *m = {.request = Request(), .epoch = Epoch(), .stamp = SentNow(), .name = Number()};
+  m->head = Bytes();
+  m->bytes = Bytes();
+  m->size = static_cast<uint32_t>(m->bytes.size() + Number());
+}
+void Forger::Fill(SegmentHeard* m) { *m = {Request(), static_cast<uint32_t>(Number()), Number()}; }
+
 void Forger::Fill(SyncRequest* m) {
   std::string keys;
   std::string slots;

@@ -11,6 +11,7 @@
 #include "cluster/messages/frame.h"
 #include "cluster/messages/strict_messages.h"
 #include "tests/simulation/faults/faults.h"
+#include "tests/simulation/sites/link_speeds.h"
 #include "tests/simulation/sites/site_clients.h"
 #include "tests/simulation/sites/site_copies.h"
 #include "tests/simulation/sites/site_subscribers.h"
@@ -325,6 +326,7 @@ SimulationResult SiteRun::Play() {
     NoteCopying(delivery, fields);
     subscribers_.OnFrame(delivery);
   });
+  DrawLinkSpeeds(options_.seed, sites_, &world_);
   const int first_sites = plot_ == SitePlot::kJoinsLate ? last_ : sites_;
   for (int site = 0; site < first_sites; ++site) {
     StartSite(site);

@@ -148,6 +148,13 @@ void Network::Transmit(int64_t now_us, Connection* c, bool back, std::string fra
     return;
   }
   int64_t arrival_us = now_us + Latency(*c);
+  if (way.wire) {
+    Wire& wire = wires_[*way.wire];
+    wire.free_us =
+        std::max(wire.free_us, now_us) + std::ssize(frame) * kSecond / wire.bytes_a_second;
+    arrival_us += wire.free_us - now_us;
+    wire_bytes_ += frame.size();
+  }
   if (Chance(weather_.delay_ppm)) {
     hits_->Count(FaultKind::kDelay);
     arrival_us += Between(0, weather_.max_delay_us);
@@ -263,6 +270,17 @@ void Network::Cut(int from, int to, FaultKind why, bool dials_pass) {
   path(from, to).dials_pass = dials_pass;
 }
 
+void Network::SetSpeed(const std::vector<int>& one, const std::vector<int>& other,
+                       int64_t bytes_a_second) {
+  for (const int a : one) {
+    for (const int b : other) {
+      path(a, b).wire = wires_.size();
+      path(b, a).wire = wires_.size() + 1;
+    }
+  }
+  wires_.resize(wires_.size() + 2, {bytes_a_second});
+}
+
 void Network::Mend(int from, int to) { path(from, to).cut = false; }
 
 void Network::Clog(int from, int to, int64_t until_us) {
@@ -300,7 +318,7 @@ void Network::Break(int64_t now_us, int node) {
 }
 
 void Network::Heal() {
-  for (Path& p : paths_) p = Path{.distance_us = p.distance_us};
+  for (Path& p : paths_) p = Path{.distance_us = p.distance_us, .wire = p.wire};
   const int64_t min_us = weather_.min_latency_us;
   const int64_t max_us = weather_.max_latency_us;
   weather_ = Weather();

@@ -117,6 +117,10 @@ class Network {
   void SetDistance(int a, int b, int64_t us) {
     path(a, b).distance_us = path(b, a).distance_us = us;
   }
+  // All frames between these two groups share one wire in each direction, and wait for their turn.
+  void SetSpeed(const std::vector<int>& one, const std::vector<int>& other, int64_t bytes_a_second);
+  // What all such wires have carried.
+  uint64_t wire_bytes() const { return wire_bytes_; }
   // From now on, a clog keeps the order of its frames, and a duplicate follows its original.
   void KeepOrder() { keeps_order_ = true; }
   Weather& weather() { return weather_; }
@@ -152,6 +156,11 @@ class Network {
     FaultKind why = FaultKind::kTwoWayCut;
     int64_t clogged_until_us = 0;
     int64_t distance_us = 0;
+    std::optional<size_t> wire = {};  // nothing: its speed has no limit
+  };
+  struct Wire {
+    int64_t bytes_a_second = 0;
+    int64_t free_us = 0;  // when its last frame has left
   };
 
   Connection& connection(int dialler, int acceptor, bool second = false);
@@ -183,6 +192,8 @@ class Network {
   bool keeps_order_ = false;
   std::vector<Connection> connections_;
   std::vector<Path> paths_;
+  std::vector<Wire> wires_;
+  uint64_t wire_bytes_ = 0;
   std::vector<bool> alive_;
   std::vector<std::string> frames_;  // in flight, by the index that their event carries
   std::vector<uint64_t> free_frames_;

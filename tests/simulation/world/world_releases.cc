@@ -24,6 +24,8 @@ bool NeedsLevelTwo(const Other&) {
   return Other::kType >= BatchRequest::kType;
 }
 
+bool NeedsLevelThree(const FrameSegment&) { return true; }
+bool NeedsLevelThree(const SegmentHeard&) { return true; }
 bool NeedsLevelThree(const Pong& m) { return m.time.is_known; }
 bool NeedsLevelThree(const Publish& m) { return m.id != 0; }
 bool NeedsLevelThree(const AudienceUpdate& m) { return m.wants_lease; }

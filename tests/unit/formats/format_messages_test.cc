@@ -468,6 +468,8 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckToldTime(&level3);
   level3.Check("LongTurnNotice", LongTurnNotice{kEpoch, 0x1006, kRequest, 0x1007});
   level3.Check("LongTurnHeard", LongTurnHeard{kRequest});
+  level3.Check("FrameSegment", FrameSegment{kRequest, kEpoch, kStamp, 1, 2, 9, 4, 5, "h", "bytes"});
+  level3.Check("SegmentHeard", SegmentHeard{kRequest, 9, 5, true});
 
   std::set<uint8_t> types = TypesOf(DataMessage());
   types.merge(TypesOf(ControlMessage()));

@@ -172,6 +172,8 @@ std::vector<DataMessage> Samples() {
       UsersHeard{true, 85, {{"gone", {1, 87, 86, ""}}}, 4},
       LongTurnNotice{1, 2, 3, 4},
       LongTurnHeard{5},
+      FrameSegment{1, 2, {3, 4}, 5, 6, 7, 8, 9, "head", "bytes"},
+      SegmentHeard{1, 2, 3, true},
       SyncRequest{88, 89, "keys", "slots"},
       SyncResponse{90, true, "contexts", "sums"},
       BackupRequest{88, 89, 90, 91, 92, true, true, BackupTerms::kStandIn},
