@@ -47,6 +47,7 @@ enum class Feature : uint32_t {
   kForcedBackups = 3,       // a backup may take one replica's copy of a strict database
   kOrderedScripts = 3,      // strict batches have scripts' messages; libraries have a short lease
   kRoutedMessages = 3,      // messages go only to sites, and shard messages to nodes, that listen
+  kSiteProgress = 3,        // nodes tell and store what their site has sent, received and lost
   kMixedRuns = 3,           // batches carry any call of one slot, and serve caches
   kSiteCopies = 3,          // a site may keep fewer copies than N; the state has sections
   kRemovals = 3,            // removed elements keep cuts, and a collection's expiry names its value

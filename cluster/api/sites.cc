@@ -10,7 +10,7 @@ namespace cartwheel {
 bool IsSiteName(std::string_view name) { return IsName(name) && !EqualsIgnoreCase(name, kAnySite); }
 
 std::string_view NameOf(SiteReport::State state) {
-  constexpr std::array kNames{"joining", "normal", "silent", "away", "leaving"};
+  constexpr std::array kNames{"joining", "normal", "silent", "away", "leaving", "emptied"};
   return kNames[static_cast<size_t>(state)];
 }
 

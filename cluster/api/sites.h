@@ -47,7 +47,7 @@ struct SitesOperation {
 
 // A site, as one node sees it.
 struct SiteReport {
-  enum class State : uint8_t { kJoining, kNormal, kSilent, kAway, kLeaving };
+  enum class State : uint8_t { kJoining, kNormal, kSilent, kAway, kLeaving, kEmptied };
 
   std::string name;
   State state = State::kNormal;
@@ -55,7 +55,10 @@ struct SiteReport {
   uint32_t nodes = 0;
   int64_t round_trip_us = 0;
   uint64_t waiting_bytes = 0;  // in this node's queue
+  // That site has all writes of this node's site that are older.
   int64_t lag_ms = 0;
+  // This node's site has all writes of that site that are older.
+  int64_t behind_ms = 0;
   std::vector<uint32_t> databases = {};  // whose home site it is
 };
 std::string_view NameOf(SiteReport::State state);

@@ -421,7 +421,7 @@ using DataMessage = std::variant<
     PieceRequest, PieceResponse, SwitchRequest, SwitchResponse, SiteWrites, SiteStored,
     SiteQuestion, SiteAnswer, SiteMarks, SitesRequest, SitesResponse, BirthRequest, BirthResponse,
     HomeCall, HomeAnswer, HomeRenewal, DrainReport, SiteFull, StopNotice, StopHeard, LongTurnNotice,
-    LongTurnHeard, FrameSegment, SegmentHeard>;
+    LongTurnHeard, FrameSegment, SegmentHeard, SiteProgress>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

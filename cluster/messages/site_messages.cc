@@ -26,7 +26,9 @@ bool Layout(auto& frame, Is<SiteMarks> auto& m) {
 }
 
 bool Layout(auto& frame, Is<SitesRequest> auto& m) {
-  return frame.Number(m.request).Number(m.epoch).Sent(m.since).Number(m.sites).Number(m.db).End();
+  frame.Number(m.request).Number(m.epoch).Sent(m.since).Number(m.sites).Number(m.db);
+  if (frame.GoesOn(m.has_keys)) frame.Flags(m.has_keys, m.is_unchanged);
+  return m.has_keys ? frame.End(m.keys) : frame.End();
 }
 
 bool Layout(auto& frame, Is<SitesResponse> auto& m) {
@@ -66,6 +68,18 @@ bool Layout(auto& frame, Is<StopNotice> auto& m) {
 
 bool Layout(auto& frame, Is<StopHeard> auto& m) { return frame.Number(m.request).End(); }
 
+bool Layout(auto& frame, Is<SiteProgress> auto& m) {
+  return frame.Number(m.epoch)
+      .Sent(m.stamp)
+      .Number(m.site)
+      .Flags(m.owes)
+      .Number(m.own_ms, kLongestRunUs)
+      .Number(m.sent_ms, kLongestRunUs)
+      .Number(m.received_ms, kLongestRunUs)
+      .Number(m.unheard)
+      .End(m.lacking);
+}
+
 }  // namespace coding
 
 template struct Codec<SiteWrites>;
@@ -84,5 +98,6 @@ template struct Codec<DrainReport>;
 template struct Codec<SiteFull>;
 template struct Codec<StopNotice>;
 template struct Codec<StopHeard>;
+template struct Codec<SiteProgress>;
 
 }  // namespace cartwheel

@@ -61,6 +61,10 @@ struct SitesRequest {
   Stamp since;
   uint8_t sites = 0;
   uint32_t db = 0;  // of the write
+  // "First send your copies of these keys": { db:varint key:bytes }. Release 0.3.0 ignores them.
+  bool has_keys = false;
+  bool is_unchanged = false;  // with keys: the command has written nothing
+  std::string_view keys = {};
 };
 struct SitesResponse {
   static constexpr uint8_t kType = 176;
@@ -140,7 +144,25 @@ struct StopHeard {
   uint64_t request = 0;
 };
 
+// What the sender knows of the exchange between its site and `site`. The members of both get it.
+// It needs Feature::kSiteProgress. See cluster/sites/link/progress.h.
+struct SiteProgress {
+  static constexpr uint8_t kType = 220;
+  uint64_t epoch = 0;
+  Stamp stamp;
+  uint8_t site = 0;
+  bool owes = false;    // `site` may lack a write of the sender
+  int64_t own_ms = 0;   // `site` has the sender's older writes
+  int64_t sent_ms = 0;  // as in Bounds
+  int64_t received_ms = 0;
+  uint64_t unheard = 0;  // the sum of the ids of its site's members that tell it nothing
+  // A bit for each partition, or no bytes for none (cluster/sites/losses.h). For its own site: the
+  // sender's empty copies. For the other site: the lost partitions.
+  std::string_view lacking = {};
+};
+
 template <typename Message>
-concept SiteMessage = Message::kType >= SiteWrites::kType&& Message::kType <= StopHeard::kType;
+concept SiteMessage = (Message::kType >= SiteWrites::kType && Message::kType <= StopHeard::kType) ||
+                      Message::kType == SiteProgress::kType;
 
 }  // namespace cartwheel

@@ -19,8 +19,11 @@ std::string EncodeControlImage(const ControlImage& image) {
   PutFixed64(&bytes, image.births);
   bytes.push_back(image.may_have_lost ? 1 : 0);
   PutBytes(&bytes, image.membership);
-  if (!image.users.empty() || !image.strict.empty()) PutBytes(&bytes, image.users);
-  if (!image.strict.empty()) PutBytes(&bytes, image.strict);
+  const bool has_sites = Has(image.level, Feature::kSiteProgress) && !image.sites.empty();
+  const bool has_strict = has_sites || !image.strict.empty();
+  if (has_strict || !image.users.empty()) PutBytes(&bytes, image.users);
+  if (has_strict) PutBytes(&bytes, image.strict);
+  if (has_sites) PutBytes(&bytes, image.sites);
   return bytes;
 }
 
@@ -48,6 +51,7 @@ Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& r
   image.membership = in.Bytes();
   if (Has(image.level, Feature::kUsers) && in.ok() && !in.done()) image.users = in.Bytes();
   if (Has(image.level, Feature::kStrict) && in.ok() && !in.done()) image.strict = in.Bytes();
+  if (Has(image.level, Feature::kSiteProgress) && in.ok() && !in.done()) image.sites = in.Bytes();
   if (!in.ok()) return Error(ErrorCode::kCorrupt, "the node's control image is damaged");
   return image;
 }

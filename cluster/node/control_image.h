@@ -2,7 +2,7 @@
 //
 //   image := 4:byte births:8 may_have_lost:byte membership:bytes                 at level 0
 //          | 5:byte level:varint births:8 may_have_lost:byte membership:bytes [users:bytes
-//            [strict:bytes]]
+//            [strict:bytes [sites:bytes]]]
 //
 // A binary opens an image only if it supports the image's level. So a format inside the image may
 // change with a new level, and the image's own format stays.
@@ -24,6 +24,7 @@ struct ControlImage {
   std::string membership;   // cluster/membership/membership_image.h
   std::string users = {};   // cluster/context/ring_users.h
   std::string strict = {};  // cluster/strict/databases.h
+  std::string sites = {};   // cluster/sites/progress_exchange.h
 };
 
 std::string EncodeControlImage(const ControlImage& image);

@@ -18,7 +18,8 @@ std::string Node::Parts::EncodedControl() {
                              .may_have_lost = context.catch_up.may_have_lost(),
                              .membership = membership.Durable(),
                              .users = context.users.Durable(),
-                             .strict = strict.Durable()});
+                             .strict = strict.Durable(),
+                             .sites = sites.Durable()});
 }
 
 Result<void> Node::CheckControl(std::string_view control) {
@@ -59,6 +60,9 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   }
   if (!parts->strict.Restore(parsed->strict, parts->context.options.may_have_lost)) {
     return Error(ErrorCode::kCorrupt, "the promises in the node's control image are damaged");
+  }
+  if (!control.empty() && !parts->sites.Restore(parsed->sites)) {
+    return Error(ErrorCode::kCorrupt, "the sites' times in the node's control image are damaged");
   }
   if (auto found = parts->context.replica.FindHints(); !found) {
     return tl::unexpected(found.error());

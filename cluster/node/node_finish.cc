@@ -153,7 +153,10 @@ void Node::Parts::Finish(const NodeStep& step) {
     if (cache.TakeTurnover()) coordinator.ForgetCompared();
     context.replica.MakeRoom(&step.effects->evicted);
   }
-  if (sites.is_in_use()) sites.Collect(step);
+  if (sites.is_in_use()) {
+    sites.Collect(step);
+    if (sites.TakeDirty()) control_dirty = true;
+  }
   if (context.replica.notes_changes()) PassOnChanges(step);
   Births* births = context.replica.births();
   if (births->NeedsMore(step.now.wall_ms)) {

@@ -3,12 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <numeric>
 #include <utility>
 
+#include "base/check.h"
 #include "cluster/ring/site_changes.h"
 #include "cluster/ring/sites.h"
 #include "cluster/sites/home/operations.h"
+#include "cluster/sites/unchanged_keys.h"
 #include "commands/collections/put_back.h"
 
 namespace cartwheel::sites {
@@ -53,6 +56,15 @@ bool HeldAnswers::Note(const NodeStep& step, const ClientOp& op) {
         {op.id, 0, NoQuorum{kOfReachedSites, op.sites, static_cast<uint8_t>(reached)}});
     return false;
   }
+  // The node's own databases hold scripts, which clients load again and again.
+  if (held.kind == Held::Kind::kWrite && held.db < kSelectableDatabases) {
+    if (const auto* const removal = std::get_if<DeleteOperation>(&op.operation)) {
+      held.key = removal->key;
+    } else if (const auto* const program = std::get_if<ProgramOperation>(&op.operation)) {
+      held.key = program->key;
+      held.call = program->call;
+    }
+  }
   noted_.try_emplace(op.id, std::move(held));
   return true;
 }
@@ -69,9 +81,11 @@ void HeldAnswers::Collect(const NodeStep& step) {
   std::vector<Answer> others;
   for (Answer& answer : step.effects->answers) {
     auto node = noted_.extract(answer.id);
-    const bool is_held =
-        !node.empty() && (HasWritten(answer) || std::holds_alternative<Done>(answer.result) ||
-                          std::holds_alternative<RepairAnswer>(answer.result));
+    const bool has_run = std::holds_alternative<ProgramAnswer>(answer.result) ||
+                         std::holds_alternative<DeleteAnswer>(answer.result);
+    const bool is_held = !node.empty() && (HasWritten(answer) || (has_run && node.mapped().key) ||
+                                           std::holds_alternative<Done>(answer.result) ||
+                                           std::holds_alternative<RepairAnswer>(answer.result));
     (is_held ? taken.emplace_back(std::move(node.mapped())).answer : others.emplace_back()) =
         std::move(answer);
   }
@@ -98,27 +112,68 @@ void HeldAnswers::Hold(const NodeStep& step, Held held) {
     held.until_us = now_us + 2000 * context_->options.node_timeout_ms;
   } else {
     held.until_us = now_us + 2 * context_->timeouts.ReplicaUs();
-    const NodeId home = SpreaderOf(held);
-    if (home == context_->self()) {
-      Await(step, {home, request, held.sites, held.began_us, now_us, held.db});
-    } else if (context_->whole().Find(home) != nullptr) {
-      step.Request(home, SitesRequest{request, context_->epoch(),
-                                      context_->StampOf({held.began_us, 0}), held.sites, held.db});
-    } else {
-      held.confirmed = 1;  // the home has died, and its queues with it
+  }
+  Held& kept = held_.emplace(request, std::move(held)).first->second;
+  if (kept.kind == Held::Kind::kWrite) AskSpreaders(step, request, &kept);
+}
+
+void HeldAnswers::AskSpreaders(const NodeStep& step, uint64_t request, Held* held) {
+  const bool has_written = HasWritten(held->answer);
+  const NodeId spreader = SpreaderOf(*held);
+  if (context_->whole().Find(spreader) != nullptr) held->asked = {spreader};
+  std::string keys;
+  if (held->key && strict_->Find(held->db) == nullptr) {
+    const uint16_t slot = context_->SlotOf(*held->key);
+    // A program's home has merged what it has read, unless it is a fallback.
+    const bool has_copy = !held->call.view().empty() && context_->Holds(slot, spreader);
+    if (has_copy || !has_written) keys = UnchangedKeys(*held->key, held->call.view(), has_written);
+    if (!has_copy && !has_written) {
+      // Any one of the R replicas may have had the version that the command has seen.
+      held->asked.clear();
+      std::ranges::copy_if(context_->ring->Replicas(slot), std::back_inserter(held->asked),
+                           [this](NodeId node) { return context_->liveness.IsAlive(node); });
     }
   }
-  held_.emplace(request, std::move(held));
+  if (held->asked.empty()) held->confirmed = 1;  // the home has died, and its queues with it
+  const SitesRequest message{request,
+                             context_->epoch(),
+                             context_->StampOf({held->began_us, 0}),
+                             held->sites,
+                             held->db,
+                             !keys.empty(),
+                             !has_written,
+                             keys};
+  for (const NodeId node : held->asked) {
+    if (node != context_->self()) step.Request(node, message);
+  }
+  // The step's own frame is another message.
+  if (Contains(held->asked, context_->self()))
+    Serve({step.now, step.effects}, context_->self(), message);
 }
 
 void HeldAnswers::OnRequest(const NodeStep& step, NodeId from, const SitesRequest& request) {
+  Serve(step, from, request);
+  Release(step);
+}
+
+void HeldAnswers::Serve(const NodeStep& step, NodeId from, const SitesRequest& request) {
   // Transit leaves out the time of the fastest message.
   constexpr int64_t kMarginUs = 100'000;
+  if (request.has_keys) {
+    const Resent resent = ResendKeys(context_, step, from, request);
+    if (resent == Resent::kFailed) Confirm(step, from, {request.request, 1});
+    if (resent != Resent::kQueued) return;
+  }
   const int64_t now_us = step.now.mono_us;
-  const int64_t age_us = std::min(context_->transit.Waited(from, request.since, now_us), now_us);
+  const int64_t from_us =
+      from == context_->self()
+          ? request.since.sent_us
+          : now_us - std::min(context_->transit.Waited(from, request.since, now_us), now_us) -
+                kMarginUs;
+  // The copies include all earlier writes of their keys, so an earlier drop does not matter.
+  const bool is_resend = request.has_keys && request.is_unchanged;
   Await(step,
-        {from, request.request, request.sites, now_us - age_us - kMarginUs, now_us, request.db});
-  Release(step);
+        {from, request.request, request.sites, is_resend ? now_us : from_us, now_us, request.db});
 }
 
 NodeId HeldAnswers::SpreaderOf(const Held& held) const {
@@ -138,11 +193,21 @@ void HeldAnswers::Await(const NodeStep& step, Spread spread) {
   for (auto& [number, link] : *links_) link.queue.Hurry(step.now.mono_us);
 }
 
-void HeldAnswers::OnResponse(const NodeStep& step, const SitesResponse& response) {
+void HeldAnswers::OnResponse(const NodeStep& step, NodeId from, const SitesResponse& response) {
+  NoteResponse(from, response);
+  Release(step);
+}
+
+void HeldAnswers::Confirm(const NodeStep& step, NodeId asker, const SitesResponse& response) {
+  asker == context_->self() ? NoteResponse(asker, response) : step.Respond(asker, response);
+}
+
+void HeldAnswers::NoteResponse(NodeId from, const SitesResponse& response) {
   const auto found = held_.find(response.request);
   if (found == held_.end()) return;
-  found->second.confirmed = response.sites;
-  Release(step);
+  Held& held = found->second;
+  if (held.confirmed || std::erase(held.asked, from) == 0) return;
+  if (held.asked.empty() || response.sites < held.sites) held.confirmed = response.sites;
 }
 
 std::pair<uint8_t, int> HeldAnswers::Count(const Spread& spread) const {
@@ -166,11 +231,7 @@ bool HeldAnswers::Report(const NodeStep& step, const Spread& spread) {
   const auto [stored, waiting] = Count(spread);
   const bool is_late = step.now.mono_us > spread.to_us + 2 * context_->timeouts.ReplicaUs();
   if (stored < spread.sites && stored + waiting >= spread.sites && !is_late) return false;
-  if (spread.asker != context_->self()) {
-    step.Respond(spread.asker, SitesResponse{spread.request, stored});
-  } else if (held_.contains(spread.request)) {
-    held_.at(spread.request).confirmed = stored;
-  }
+  Confirm(step, spread.asker, {spread.request, stored});
   return true;
 }
 
@@ -216,6 +277,7 @@ bool HeldAnswers::Ends(const NodeStep& step, Held* held) const {
                     context_->state->IsStrict(held->db) ? "the old site" : "ANY")};
     return true;
   }
+  CHECK(held->confirmed || !held->asked.empty());
   if (!held->confirmed && !is_late) return false;
   const uint8_t confirmed = held->confirmed.value_or(1);
   if (confirmed < held->sites) {

@@ -1,7 +1,8 @@
 // HeldAnswers keeps answers back that this site has given already, until other sites have done
 // their part. Nothing else waits meanwhile.
 //   - A write with DYN.QUORUM SITES waits for the queues of the node that has spread it, or for
-//     the followers of a strict database's home.
+//     the followers of a strict database's home. If it has changed nothing, a replica first sends
+//     its keys again (cluster/sites/unchanged_keys.h).
 //   - DYN.REPAIR waits for a comparison with each site that answers.
 //   - DYN.SITES HOME waits until its database is open again.
 #pragma once
@@ -31,7 +32,7 @@ class HeldAnswers {
   void Collect(const NodeStep& step);
 
   void OnRequest(const NodeStep& step, NodeId from, const SitesRequest& request);
-  void OnResponse(const NodeStep& step, const SitesResponse& response);
+  void OnResponse(const NodeStep& step, NodeId from, const SitesResponse& response);
   // Gives the answers that need wait no longer.
   void Release(const NodeStep& step);
   int64_t NextDeadline() const { return next_us_; }
@@ -49,6 +50,11 @@ class HeldAnswers {
     int64_t until_us = INT64_MAX;
     std::string site = {};                  // kHome
     std::optional<uint8_t> confirmed = {};  // kWrite: by so many sites
+    // kWrite: of a DEL or a program, which may change nothing.
+    std::optional<Key> key = {};
+    Bytes call = {};
+    // kWrite: these nodes have yet to confirm the sites. Invariant: not empty until `confirmed`.
+    std::vector<NodeId> asked = {};
   };
   // This node has spread the writes of that time.
   struct Spread {
@@ -63,6 +69,10 @@ class HeldAnswers {
   };
 
   void Hold(const NodeStep& step, Held held);
+  void AskSpreaders(const NodeStep& step, uint64_t request, Held* held);
+  void Serve(const NodeStep& step, NodeId from, const SitesRequest& request);
+  void Confirm(const NodeStep& step, NodeId asker, const SitesResponse& response);
+  void NoteResponse(NodeId from, const SitesResponse& response);
   NodeId SpreaderOf(const Held& held) const;
   void Await(const NodeStep& step, Spread spread);
   // The sites that have the writes, and those that may yet get them.

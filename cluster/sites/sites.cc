@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "cluster/ring/sites.h"
 #include "cluster/sites/home/best_copy.h"
 #include "cluster/sites/home/operations.h"
@@ -28,12 +29,15 @@ bool Sites::Refuses(const NodeStep& step, const ClientOp& op) const {
   const bool lists = std::holds_alternative<ScanOperation>(op.operation) ||
                      std::holds_alternative<CountOperation>(op.operation) ||
                      std::holds_alternative<BackupOperation>(op.operation);
+  const std::optional<uint32_t> db = DatabaseOf(op);
   Answer refusal{op.id, 0, Loading{}};
   if (leaves_ && MayWrite(op)) {
     refusal.result =
         Status{ErrorCode::kInvalid, "this node's site is leaving the ring: write at another site"};
-  } else if (!joins_ || (!lists && !DatabaseOf(op))) {
-    return false;
+  } else if (Serves() || (!lists && !db) || (!joins_ && db && context_->state->IsStrict(*db))) {
+    return false;  // a strict database finds its losses by itself
+  } else if (IsGuest(op.id)) {
+    refusal.result = NoQuorum{kOfHomeSite};
   }
   if (op.id != kNobody) step.effects->answers.push_back(std::move(refusal));
   return true;
@@ -80,9 +84,21 @@ void Sites::Start(const NodeStep& step, uint64_t client, SitesOperation operatio
 void Sites::Collect(const NodeStep& step) {
   held_.Collect(step);
   gateway_.Collect(step);
+  if (losses_.lost().empty()) return;
+  for (Answer& answer : step.effects->answers) {
+    if (auto* const backup = std::get_if<BackupAnswer>(&answer.result)) {
+      backup->partitions_behind = std::max(backup->partitions_behind, losses_.lost_count());
+    }
+  }
 }
 
 std::string Sites::WhyNotReady() const {
+  if (losses_.loads()) {
+    return fmt::format(
+        "this site has lost {} partitions, and is loading them: use another site meanwhile. If "
+        "that does not end, start all nodes, give them room, and check the link",
+        losses_.lost_count());
+  }
   if (leaves_) return "this node's site is leaving the ring";
   const Site* const own = SiteNumbered(context_->whole(), context_->site);
   if (!joins_ || own == nullptr) return {};
@@ -96,7 +112,7 @@ std::string Sites::WhyNotReady() const {
 }
 
 bool Sites::MayDelete(const EndedKey& ended) const {
-  if (joins_ || leaves_ || caller_.Takes(ended.key.db)) return false;
+  if (joins_ || leaves_ || !losses_.lost().empty() || caller_.Takes(ended.key.db)) return false;
   if (ended.expired_at_ms == 0 || gateway_.Hosts(ended.key.db)) return true;
   const Position position = context_->Locate(ended.key.db, ended.key.bytes).position;
   const uint32_t partition = context_->ring->PartitionOf(position.slot);
@@ -118,6 +134,7 @@ bool Sites::MayDelete(const EndedKey& ended) const {
 void Sites::OnState(const NodeStep& step) {
   const ClusterState& whole = context_->whole();
   is_in_use_ = is_in_use_ || whole.has_several_sites();
+  losses_.OnState();
   if (!is_in_use_) return;
   // A node that has left with its site goes on refusing writes until its process ends.
   if (const Site* const own = SiteOfMember(whole, context_->self())) {
@@ -142,6 +159,8 @@ void Sites::OnState(const NodeStep& step) {
     link.comparer.OnState(step);
   }
   context_->other_sites = links_.empty() ? nullptr : this;
+  progress_.OnState(step);
+  CHECK(!joins_ || !losses_.loads());
   gateway_.OnState();
   caller_.OnState();
   drain_.OnState(step);
@@ -172,6 +191,7 @@ void Sites::OnPeerLost(const NodeStep& step, NodeId peer) {
     link->queue.OnPeerLost(peer);
     link->comparer.OnPeerLost(peer);
   }
+  losses_.OnPeerLost(peer);
   gateway_.OnPeerLost(peer);
   caller_.OnPeerLost(step, peer);
 }
@@ -220,12 +240,13 @@ void Sites::On(const NodeStep& step, NodeId from, const SiteAnswer& m) {
   if (Link* const link = LinkOf(from)) link->comparer.OnAnswer(step, from, m);
 }
 
-void Sites::On(const NodeStep& /*step*/, NodeId from, const SiteMarks& m) {
+void Sites::On(const NodeStep& step, NodeId from, const SiteMarks& m) {
   if (Link* const link = LinkOf(from)) {
     if (m.site == context_->site) link->received.Note(m);
   } else if (links_.contains(m.site)) {
     links_.at(m.site).comparer.marks().Note(m);
   }
+  progress_.Look(step);
 }
 
 void Sites::On(const NodeStep& step, NodeId from, const StopNotice& m) {
@@ -236,6 +257,7 @@ void Sites::On(const NodeStep& step, NodeId from, const StopNotice& m) {
 void Sites::OnEnding(const NodeStep& step) {
   if (stop_ || !is_in_use_) return;
   stop_.emplace(context_, &links_, &held_, step.now.mono_us);
+  progress_.StoreNow();
   gateway_.Close();
   look_us_ = step.now.mono_us;
 }
@@ -264,7 +286,8 @@ int64_t Sites::NextDeadline() const {
 
 void Sites::Look(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
-  const bool is_busy = stop_ || drain_.NextDeadline() != INT64_MAX || !gateway_.Strays().empty();
+  const bool is_busy = stop_ || !losses_.is_sure() || drain_.NextDeadline() != INT64_MAX ||
+                       !gateway_.Strays().empty();
   look_us_ = now_us + (is_busy ? kBusyLookUs : kCalmLookUs);
   if (stop_) {
     stop_->Tell(step);
@@ -274,6 +297,7 @@ void Sites::Look(const NodeStep& step) {
   gateway_.Expire(now_us);
   caller_.Tick(step);
   MoveWaitingClients(step);
+  progress_.Look(step);
   for (auto& [number, link] : links_) {
     link.site.ForgetOldNotes(now_us);
     fences_.Watch(step, link.site);
@@ -340,17 +364,7 @@ bool Sites::HasEarnedVote() const {
 }
 
 std::vector<SiteReport> Sites::Reports(const Now& now) const {
-  std::vector<SiteReport> reports = ReportSites(*context_, links_, now);
-  for (SiteReport& report : reports) {
-    const Site* const site = SiteNamed(context_->whole(), report.name);
-    if (site == nullptr || site->number == context_->site) continue;
-    for (const auto& [db, entry] : context_->state->strict) {
-      const strict::Database* const database = uses_.strict->Find(db);
-      if (database == nullptr) continue;
-      report.lag_ms = std::max(report.lag_ms, database->LagUs(site->number) / 1000);
-    }
-  }
-  return reports;
+  return ReportSites(*context_, links_, losses_, progress_, now);
 }
 
 }  // namespace cartwheel::sites

@@ -16,6 +16,7 @@
 #include "cluster/sites/link/link.h"
 #include "cluster/sites/link/question.h"
 #include "cluster/sites/planned_stop.h"
+#include "cluster/sites/progress_exchange.h"
 #include "cluster/sites/receiver.h"
 
 namespace cartwheel::sites {
@@ -37,6 +38,11 @@ class Sites final : public OtherSites {
   // While this is false, the node need call only OnState, Start and On.
   bool is_in_use() const { return is_in_use_; }
 
+  // Its part of the control image. Only a node that was started before calls Restore.
+  bool Restore(std::string_view durable) { return progress_.Restore(durable); }
+  std::string Durable() const { return progress_.Durable(); }
+  bool TakeDirty() { return progress_.TakeDirty(); }
+
   // --- clients
   // Returns true if it has taken the operation, and will answer it.
   bool Take(const NodeStep& step, ClientOp* op);
@@ -48,8 +54,8 @@ class Sites final : public OtherSites {
   void Collect(const NodeStep& step);
   // Whether the database's commands may go as runs, which Take does not see.
   bool AllowsRuns(uint32_t db) const { return Serves() && !leaves_ && !caller_.Takes(db); }
-  // False until a new site has the ring's data.
-  bool Serves() const { return !joins_; }
+  // False until a new or emptied site has the ring's data.
+  bool Serves() const { return !joins_ && !losses_.loads(); }
   // Empty if clients should use this site.
   std::string WhyNotReady() const;
 
@@ -69,11 +75,14 @@ class Sites final : public OtherSites {
   void On(const NodeStep& step, NodeId from, const SiteQuestion& m);
   void On(const NodeStep& step, NodeId from, const SiteAnswer& m);
   void On(const NodeStep& step, NodeId from, const SiteMarks& m);
+  void On(const NodeStep& step, NodeId from, const SiteProgress& m) {
+    progress_.OnReport(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const SitesRequest& m) {
     held_.OnRequest(step, from, m);
   }
-  void On(const NodeStep& step, NodeId /*from*/, const SitesResponse& m) {
-    held_.OnResponse(step, m);
+  void On(const NodeStep& step, NodeId from, const SitesResponse& m) {
+    held_.OnResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const BirthRequest& m) {
     step.Respond(from, BirthResponse{m.request, context_->replica.births()->last()});
@@ -130,6 +139,8 @@ class Sites final : public OtherSites {
   Receiver receiver_{context_, uses_.service, &compressor_};
   Answerer answerer_{context_, &compressor_};
   Fences fences_{context_};
+  Losses losses_{context_, &links_};
+  ProgressExchange progress_{context_, &links_, &losses_, uses_.strict};
   HeldAnswers held_{context_, &links_, uses_.strict};
   Gateway gateway_{context_, &ready_};
   Caller caller_{context_, &links_, &ready_};

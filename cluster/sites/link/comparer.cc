@@ -1,7 +1,6 @@
 #include "cluster/sites/link/comparer.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -30,6 +29,10 @@ uint64_t Comparer::Demand(std::span<const uint32_t> partitions) {
   failures_ = 0;
   due_us_ = next_us_ = 0;
   return ++demands_;
+}
+
+void Comparer::SetNeeded(bool is_needed) {
+  if (!std::exchange(is_needed_, is_needed) && is_needed) due_us_ = next_us_ = 0;
 }
 
 // A node may hand its partitions over during a pass. They would then look complete.
@@ -83,9 +86,18 @@ bool Comparer::Leads(uint16_t slot) const {
   return context_->IsFirstLiveReplica(slot);
 }
 
+// A node stays behind while a replica is down. A site that has lost its data cannot wait for that.
+bool Comparer::IsFit(uint16_t slot) const {
+  if (!context_->IsBehind(slot)) return true;
+  return is_needed_ && std::ranges::all_of(context_->ring->Replicas(slot), [this](NodeId node) {
+           return node == context_->self() || !context_->liveness.IsAlive(node) ||
+                  context_->catch_up.HasCompared(node);
+         });
+}
+
 bool Comparer::Covers(uint32_t partition) const {
   const uint16_t slot = context_->ring->FirstSlot(partition);
-  if (demanded_.empty()) return Leads(slot) && !context_->IsBehind(slot);
+  if (demanded_.empty()) return Leads(slot) && IsFit(slot);
   return demanded_.contains(partition) && context_->ring->HasFetched(slot, context_->self());
 }
 
@@ -97,10 +109,10 @@ void Comparer::Begin(const NodeStep& step) {
     shares[site_->FirstLive(context_->ring->FirstSlot(partition))].push_back(partition);
   }
   pass.is_whole = shares.erase(0) == 0;
-  // A new site gets a transfer, and all others a repair.
+  // A new or emptied site gets a transfer, and all others a repair.
   const NodeOptions& options = context_->options;
-  limit_.SetRate(site_->status() == SiteStatus::kJoining ? options.transfer_rate_bytes
-                                                         : options.repair_rate_bytes);
+  limit_.SetRate(is_needed_ || site_->status() == SiteStatus::kJoining ? options.transfer_rate_bytes
+                                                                       : options.repair_rate_bytes);
   for (auto& [peer, partitions] : shares) {
     pass.descents.try_emplace(peer, Descent::Uses{context_, compressor_, queue_, &limit_}, peer,
                               std::move(partitions));
@@ -128,7 +140,7 @@ void Comparer::GoOn(const NodeStep& step, Pass* pass) {
 }
 
 void Comparer::End(const NodeStep& step, const Pass& pass, bool is_stored) {
-  std::string complete((context_->ring->partition_count() + 7) / 8, '\0');
+  PartitionSet complete;
   bool is_complete = pass.is_whole && is_stored;
   for (const auto& [peer, descent] : pass.descents) {
     is_complete = is_complete && descent.IsDone();
@@ -136,13 +148,12 @@ void Comparer::End(const NodeStep& step, const Pass& pass, bool is_stored) {
     for (const uint32_t partition : descent.partitions()) {
       // Another replica may lack what the home has just written.
       if (!Leads(context_->ring->FirstSlot(partition))) continue;
-      char& bits = complete[partition / 8];
-      bits = static_cast<char>(static_cast<uint8_t>(bits) | 1U << (partition % 8));
+      complete.Add(partition);
     }
   }
   if (is_stored && !pass.descents.empty()) {
     Announce(step, {context_->epoch(), site_->number(), static_cast<uint64_t>(pass.began.wall_ms),
-                    pass.epoch, complete});
+                    pass.epoch, complete.bytes()});
   }
   failures_ = is_complete ? 0 : failures_ + 1;
   if (is_complete) {
@@ -151,7 +162,7 @@ void Comparer::End(const NodeStep& step, const Pass& pass, bool is_stored) {
   }
   const Site* const own = SiteNumbered(context_->whole(), context_->site);
   const bool is_calm = is_complete && pass.epoch == context_->epoch() && site_->votes() &&
-                       own != nullptr && own->votes();
+                       own != nullptr && own->votes() && !is_needed_;
   due_us_ = step.now.mono_us + (is_calm ? kPassUs : kSoonUs);
 }
 

@@ -24,6 +24,8 @@ class Comparer {
   bool HasMet(uint64_t demand) const { return met_ >= demand; }
   // How many passes in a row have failed since the last demand.
   int failures() const { return failures_; }
+  // Whether the site has lost data. Its clients then wait for the marks.
+  void SetNeeded(bool is_needed);
 
   void OnState(const NodeStep& step);
   void OnAnswer(const NodeStep& step, NodeId from, const SiteAnswer& answer);
@@ -51,6 +53,7 @@ class Comparer {
 
   bool MayBegin(int64_t mono_us);
   bool Leads(uint16_t slot) const;
+  bool IsFit(uint16_t slot) const;
   bool Covers(uint32_t partition) const;
   void Begin(const NodeStep& step);
   void GoOn(const NodeStep& step, Pass* pass);
@@ -67,6 +70,7 @@ class Comparer {
   std::set<uint32_t> demanded_;
   uint64_t demands_ = 0;
   uint64_t met_ = 0;
+  bool is_needed_ = false;
   int failures_ = 0;
   int64_t due_us_ = 0;  // of the next pass
   int64_t next_us_ = 0;

@@ -7,6 +7,8 @@
 #include "cluster/sites/link/comparer.h"
 #include "cluster/sites/link/far_site.h"
 #include "cluster/sites/link/marks.h"
+#include "cluster/sites/link/partition_set.h"
+#include "cluster/sites/link/progress.h"
 #include "cluster/sites/link/queue.h"
 
 namespace cartwheel::sites {
@@ -17,7 +19,8 @@ struct Link {
         queue(context, &site, compressor, now.mono_us),
         comparer(context, &site, compressor, &queue),
         received(context->ring->partition_count()),
-        began_ms(now.wall_ms) {}
+        progress(context),
+        assumed_ms(context->state->Has(Feature::kSiteProgress) ? 0 : now.wall_ms) {}
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
 
@@ -25,7 +28,12 @@ struct Link {
   Queue queue;
   Comparer comparer;
   Marks received;  // of the comparisons from that site
-  int64_t began_ms;
+  Progress progress;
+  PartitionSet lost;  // by that site, as it has last said
+  // Below Feature::kSiteProgress no bound survives a restart, and figures count from this time.
+  int64_t assumed_ms;
+  // At the last look: the oldest strict write that the site may lack. INT64_MAX: none.
+  int64_t strict_owed_ms = INT64_MAX;
   bool was_silent = false;    // at the last look
   uint64_t logged_drops = 0;  // Queue::dropped_bytes at the last warning
   int64_t next_warning_us = 0;

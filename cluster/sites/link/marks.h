@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/messages/site_messages.h"
+#include "cluster/sites/link/partition_set.h"
 
 namespace cartwheel::sites {
 
@@ -16,9 +17,9 @@ class Marks {
   explicit Marks(uint32_t partitions) : marks_(partitions) {}
 
   void Note(const SiteMarks& news) {
-    const size_t count = std::min(marks_.size(), news.partitions.size() * 8);
-    for (size_t i = 0; i < count; ++i) {
-      if ((static_cast<uint8_t>(news.partitions[i / 8]) >> (i % 8) & 1U) == 0) continue;
+    const PartitionSet partitions(news.partitions);
+    for (size_t i = 0; i < marks_.size(); ++i) {
+      if (!partitions.Has(i)) continue;
       marks_[i] = {static_cast<int64_t>(news.began_ms),
                    std::max(marks_[i].epoch, news.began_epoch)};
     }

@@ -154,6 +154,7 @@ class Forger {
   void Fill(SiteFull* m);
   void Fill(StopNotice* m);
   void Fill(StopHeard* m);
+  void Fill(SiteProgress* m);
 
   void Fill(Digest* m);
   void Fill(StatePush* m);

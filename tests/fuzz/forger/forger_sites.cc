@@ -41,6 +41,13 @@ void Forger::Fill(SiteMarks* m) {
 
 void Forger::Fill(SitesRequest* m) {
   *m = {Request(), Epoch(), SentNow(), Small<uint8_t>(kMostSites), Small<uint32_t>(2)};
+  m->has_keys = Flag();
+  if (!m->has_keys) return;
+  std::string keys;
+  PutVarint(&keys, Db());
+  PutBytes(&keys, Key());
+  m->is_unchanged = Flag();
+  m->keys = KeepEncoded(std::move(keys));
 }
 void Forger::Fill(SitesResponse* m) { *m = {Request(), Small<uint8_t>(kMostSites)}; }
 void Forger::Fill(BirthRequest* m) { *m = {Request(), Epoch()}; }
@@ -67,5 +74,13 @@ void Forger::Fill(SiteFull* m) { *m = {Request()}; }
 
 void Forger::Fill(StopNotice* m) { *m = {Request(), Epoch()}; }
 void Forger::Fill(StopHeard* m) { *m = {Request()}; }
+
+void Forger::Fill(SiteProgress* m) {
+  const auto ms = [this] {
+    return static_cast<int64_t>(Mostly(static_cast<uint64_t>(known_.wall_ms)));
+  };
+  *m = {Epoch(),  SentNow(), Small<uint8_t>(kMostSites), Flag(), ms(), ms(), ms(),
+        Number(), Bytes()};
+}
 
 }  // namespace cartwheel

@@ -27,6 +27,7 @@ bool NeedsLevelTwo(const Other&) {
 bool NeedsLevelThree(const FrameSegment&) { return true; }
 bool NeedsLevelThree(const SegmentHeard&) { return true; }
 bool NeedsLevelThree(const Pong& m) { return m.time.is_known; }
+bool NeedsLevelThree(const SiteProgress&) { return true; }
 bool NeedsLevelThree(const Publish& m) { return m.id != 0; }
 bool NeedsLevelThree(const AudienceUpdate& m) { return m.wants_lease; }
 bool NeedsLevelThree(const AudienceHeard& m) { return m.leased_table != 0; }

@@ -466,6 +466,9 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   level3.Check("RelaySettled", RelaySettled{kEpoch, {kRing, 300}});
   level3.Check("RelayHeard", RelayHeard{{kRing, 300}});
   CheckToldTime(&level3);
+  level3.Check("SiteProgress", SiteProgress{kEpoch, {1, 2}, 3, true, 4, 5, 6, 7, "lacking"});
+  level3.Check("SitesRequest.keys",
+               SitesRequest{kRequest, kEpoch, {1, 2}, 3, 9, true, true, "\11\3key"});
   level3.Check("LongTurnNotice", LongTurnNotice{kEpoch, 0x1006, kRequest, 0x1007});
   level3.Check("LongTurnHeard", LongTurnHeard{kRequest});
   level3.Check("FrameSegment", FrameSegment{kRequest, kEpoch, kStamp, 1, 2, 9, 4, 5, "h", "bytes"});

@@ -182,5 +182,21 @@ TEST(FormatOfControlImages, WithAStrictPromiseStaysAsFrozen) {
   CheckImage(&samples, "with_promise", image, kNodeA, state);
 }
 
+TEST(FormatOfControlImages, WithTheTimesOfSitesStaysAsFrozen) {
+  Samples samples(3, "control_images");
+  ClusterState state = WithNamedSites(SettledRing());
+  state.level = LevelOf(Feature::kSiteProgress);
+  const Member far{UINT64_MAX, "far", 7009, 17009, "default", 1000, MemberStatus::kNormal, 5};
+  state.members.push_back(far);
+  state.sites.push_back(
+      {far.site, "far", SiteStatus::kNormal, state.epoch,
+       Placement{state.settings.n, {{far.id}}, std::vector<uint32_t>(state.settings.partitions)}});
+  std::string image = ImageOf({.level = 3, .state = BytesOf(state)});
+  PutBytes(&image, "");
+  PutBytes(&image, "");
+  PutBytes(&image, std::string("\0\5\6\7", 4));
+  CheckImage(&samples, "with_sites", image, kNodeA, ViewOfSite(state, state.sites.front()));
+}
+
 }  // namespace
 }  // namespace cartwheel::frozen

@@ -112,6 +112,7 @@ std::vector<DataMessage> Samples() {
       HomeRenewal{5, "calls"},
       DrainReport{5, DrainReport::Stage::kDrained},
       SiteFull{4},
+      SiteProgress{1, {2, 3}, 4, true, 5, 6, 7, 8, "lacking"},
       StopNotice{4, 5},
       StopHeard{4},
       SameResponse{4, 5, std::string_view("\0\1", 2)},

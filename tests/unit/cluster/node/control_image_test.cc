@@ -30,6 +30,13 @@ TEST(ControlImages, KeepStrictPromisesWithAndWithoutUsers) {
   }
 }
 
+TEST(ControlImages, KeepTheSitesTimesFromLevel3On) {
+  for (const uint32_t level : {2U, 3U}) {
+    const std::string bytes = EncodeControlImage({level, 7, false, "members", "", "", "times"});
+    EXPECT_EQ(DecodeControlImage(bytes, kThisRelease)->sites, level == 3 ? "times" : "");
+  }
+}
+
 TEST(ControlImages, OfALaterReleaseAreRefusedWithBothVersions) {
   std::string bytes = EncodeControlImage({4, 7, false, "of a form that we cannot know"});
   EXPECT_EQ(Node::CheckControl(bytes).error().message,
