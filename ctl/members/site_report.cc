@@ -12,19 +12,23 @@
 namespace cartwheel::ctl {
 namespace {
 
-// The console and the alert CartwheelSiteLags have the same limit.
+// The console and the alerts CartwheelSiteLags and CartwheelSiteBehind have the same limit.
 constexpr int64_t kLargeLagMs = 60'000;
+// A node that knows no bound counts from 1970.
+constexpr int64_t kUnknownLagMs = 1'000'000'000'000;
 
 struct SiteRow {
   std::string name;
   std::string state;
   bool is_own = false;
   bool is_silent = false;  // in any state
+  bool is_far_ahead = false;
   int64_t nodes = 0;
   int64_t copies = 0;  // 0 from a release whose sites all keep N
   int64_t round_trip_ms = 0;
   uint64_t waiting_bytes = 0;
   int64_t lag_ms = 0;
+  int64_t behind_ms = 0;
   std::vector<int64_t> databases;
   std::vector<std::string> down;  // its members
 };
@@ -42,16 +46,24 @@ std::vector<SiteRow> SiteRowsOf(const RingReport& ring) {
     row.round_trip_ms = ValueOf(map, "round-trip-ms").integer;
     row.waiting_bytes = static_cast<uint64_t>(ValueOf(map, "waiting-bytes").integer);
     row.lag_ms = ValueOf(map, "lag-ms").integer;
+    row.behind_ms = ValueOf(map, "behind-ms").integer;
     for (const Reply& db : ValueOf(map, "home-of").elements) row.databases.push_back(db.integer);
     for (const MemberReport& member : ring.MembersOf(row.name)) {
       if (!member.is_alive()) row.down.push_back(member.Name());
     }
   }
+  // The state of a site without the data says more than how far it is behind.
+  const auto loads = [](const SiteRow& row) {
+    return row.is_own && (row.state == "joining" || row.state == "emptied");
+  };
+  const bool has_data = std::ranges::none_of(rows, loads);
+  for (SiteRow& row : rows) row.is_far_ahead = has_data && row.behind_ms > kLargeLagMs;
   std::ranges::sort(rows, {}, &SiteRow::name);
   return rows;
 }
 
 std::string FormatLag(int64_t lag_ms) {
+  if (lag_ms >= kUnknownLagMs) return "unknown";
   return lag_ms < 1000 ? fmt::format("{} ms", lag_ms) : FormatDuration(lag_ms);
 }
 
@@ -82,6 +94,12 @@ bool HasGoneApart(const RingReport& ring) {
 std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
   if (row.is_silent) return AdviceForSilent(row);
   if (row.copies != 0 && nodes_per_site != 0) nodes_per_site = row.copies;
+  if (row.state == "emptied") {
+    return fmt::format(
+        "Site {} has lost data, and loads it from the sites that it hears: use another site "
+        "meanwhile. If that does not end, start all nodes, give them room, and check the link.",
+        row.name);
+  }
   if (row.state == "joining" && row.nodes < nodes_per_site) {
     return fmt::format(
         "Site {0} is new, and has {1} of the {2} nodes that it needs: start more, or run "
@@ -101,6 +119,12 @@ std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
         "`cartwheelctl sites copies {0} {1}`, or remove the site.",
         row.name, row.nodes, nodes_per_site);
   }
+  if (row.state == "normal" && row.lag_ms <= kLargeLagMs && row.is_far_ahead) {
+    return fmt::format(
+        "This site is behind site {} by {}: check the nodes of both, and the link. After an "
+        "absence, wait until it has caught up.",
+        row.name, FormatLag(row.behind_ms));
+  }
   if (row.state != "normal" || row.lag_ms <= kLargeLagMs) return {};
   return fmt::format(
       "Site {} lags by {}: check its nodes, and whether the link carries all writes. After an "
@@ -111,11 +135,12 @@ std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
 }  // namespace
 
 TextTable SiteTableOf(const RingReport& ring) {
-  TextTable table({"SITE", "STATE", "NODES", "COPIES", "LAG", "ROUND TRIP", "WAITING", "HOME OF"});
+  TextTable table({"SITE", "STATE", "NODES", "COPIES", "LAG", "BEHIND", "ROUND TRIP", "WAITING", "HOME OF"});
   for (const SiteRow& row : SiteRowsOf(ring)) {
     table.Add({row.is_own ? row.name + " (here)" : row.name, row.state, std::to_string(row.nodes),
                row.copies != 0 ? std::to_string(row.copies) : "N",
                row.is_own ? "-" : FormatLag(row.lag_ms),
+               row.is_own ? "-" : FormatLag(row.behind_ms),
                row.is_own || row.is_silent ? "-" : FormatLag(row.round_trip_ms),
                row.is_own ? "-" : FormatBytes(row.waiting_bytes),
                row.databases.empty() ? "-" : fmt::format("{}", fmt::join(row.databases, ", "))});
@@ -130,6 +155,7 @@ std::vector<JsonObject> SiteJsonOf(const RingReport& ring) {
     object.Add("name", row.name).Add("state", row.state).Add("own", row.is_own);
     object.Add("nodes", row.nodes).Add("round_trip_ms", row.round_trip_ms);
     object.Add("waiting_bytes", row.waiting_bytes).Add("lag_ms", row.lag_ms);
+    object.Add("behind_ms", row.behind_ms);
     object.AddList("home_of", row.databases);
     if (row.copies != 0) object.Add("copies", row.copies);
   }

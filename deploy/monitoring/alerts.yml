@@ -108,6 +108,29 @@ groups:
             Check its nodes, and whether the link carries all writes. If cartwheel_site_bytes_dropped_total grows only
             in bursts, raise site-buffer.
 
+      - alert: CartwheelSiteBehind
+        expr: >-
+          max without (instance) (cartwheel_site_behind_seconds > 60 and ignoring (state, own)
+          cartwheel_site_info{state="normal"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Site {{ $labels.site }} answers, but another site may lack its writes of the last {{ $value }} s.
+          action: >-
+            Run `cartwheelctl status` in both sites, and check the link. Move no clients away from that site meanwhile.
+
+      - alert: CartwheelSiteEmptied
+        expr: >-
+          count without (instance, state, own) (cartwheel_site_info{state="emptied", own="1"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Site {{ $labels.site }} has lost data, and has not got it back yet.
+          action: >-
+            Send its clients to another site. Start all nodes of the other sites, and check the link.
+
       - alert: CartwheelOverloaded
         expr: >-
           rate(cartwheel_busy_refusals_total[1m]) > 0

@@ -28,7 +28,7 @@ MONITORING = pathlib.Path(ROOT, "deploy", "monitoring")
 WRONG_CLOCK = os.path.join(os.environ.get("CARTWHEEL_BUILD", os.path.join(ROOT, "build")),
                            "redis-tests", "libwrong_clock.so")
 # A slow machine raises these by itself for a moment.
-BY_SPEED = {"SlowCommands", "SiteLags"}
+BY_SPEED = {"SlowCommands", "SiteLags", "SiteBehind"}
 # So does one whose disk is nearly full.
 BY_MACHINE = {"DiskFilling"}
 
@@ -110,11 +110,21 @@ class SilentSite(Fault):
 
 class LaggingSite(SilentSite):
     options = {**SilentSite.options, "node_timeout": 600_000}
-    raises = {"NodeDown", "SiteLags"}
+    raises = {"NodeDown", "SiteLags", "SiteBehind"}
 
     def make(self):
         self.ring.nodes[1].process.send_signal(signal.SIGSTOP)
         self.keep(lambda: self.call("INCR", "n"))
+
+
+class EmptiedSite(SilentSite):
+    options = {**SilentSite.options, "engine": "memory"}
+    raises = {"NodeDown", "SiteSilent", "SiteEmptied"}
+
+    def make(self):
+        for node in reversed(self.ring.nodes):
+            node.kill()
+        self.ring.nodes[0].start()
 
 
 class JoinerDies(Fault):
@@ -267,7 +277,7 @@ class OldCertificate(Fault):
 
 FAULTS = [Well, OneDown, TwoDownAfterACrash, JoinerDies, Overload, Slow, FullDisk, FullMemory,
           Damage, SecondRing, WrongClock, FailedBackup, OldBackup, LostFollower, Guessing,
-          OldCertificate, SilentSite, LaggingSite]
+          OldCertificate, SilentSite, LaggingSite, EmptiedSite]
 
 
 class Prometheus:
@@ -276,7 +286,7 @@ class Prometheus:
         rules = (MONITORING / "alerts.yml").read_text()
         rules = re.sub(r"\[\d+[mh]\]", "[8s]", re.sub(r"for: \w+", "for: 2s", rules))
         rules = rules.replace("> 2 * 86400", "> 3").replace("_seconds) > 30", "_seconds) > 3")
-        rules = rules.replace("_lag_seconds > 60", "_lag_seconds > 3")
+        rules = re.sub(r"(_lag|_behind)_seconds > 60", r"\1_seconds > 3", rules)
         (scratch / "rules.yml").write_text(rules.replace("(job)", "(job, ring)"))
         targets = [{"labels": {"ring": name},
                     "targets": [f"127.0.0.1:{http_port(node)}" for node in fault.ring.nodes]}

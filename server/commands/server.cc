@@ -31,7 +31,9 @@ void ReplyCount(Call& call, Answer& answer) {
 
 void ReplyFlushed(Call& call, Answer& answer) {
   ++call.server().save.flushes;
-  ReplyDone(call, answer);
+  // A site that is cut off takes all other writes, so the error must say why a flush differs.
+  const bool has_sites = call.server().node->whole_state().has_several_sites();
+  has_sites ? ReplyDecided(call, answer) : ReplyDone(call, answer);
 }
 
 void ReplyAllFlushed(Call& call) {

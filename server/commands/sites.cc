@@ -103,6 +103,8 @@ void WriteSiteRows(ReplyWriter* reply, const Server& server) {
     for (const uint32_t db : row.databases) reply->Integer(db);
     reply->Bulk("copies");
     reply->Integer(CopiesOfSite(server.node->whole_state(), row.name));
+    reply->Bulk("behind-ms");
+    reply->Integer(row.behind_ms);
   }
 }
 

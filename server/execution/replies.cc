@@ -23,7 +23,8 @@ void ReplyDecided(Call& call, Answer& answer) {
         "start the others, or {}",
         quorum->needed, quorum->answered,
         call.server().node->whole_state().has_several_sites()
-            ? "go on without a silent site by DYN.SITES AWAY and FORCE"
+            ? "mend the link. To go on without a silent site, send DYN.SITES AWAY with FORCE, on "
+              "one side only"
             : "take lost ones out with DYN.REMOVE and FORCE"));
   }
   ReplyDone(call, answer);

@@ -49,6 +49,7 @@ void HttpReader::EndHead() {
   has_head_ = true;
   request_.method = http_method_str(static_cast<http_method>(parser_->method));
   request_.path = target_.substr(0, target_.find('?'));
+  request_.query = target_.substr(std::min(request_.path.size() + 1, target_.size()));
   request_.body_bytes = (parser_->flags & F_CONTENTLENGTH) != 0 ? parser_->content_length : 0;
   if (request_.headers.contains("transfer-encoding")) {
     refusal_ = HttpLine(411, "a request with a body needs Content-Length");

@@ -17,6 +17,7 @@ namespace cartwheel {
 struct HttpRequest {
   std::string method;
   std::string path;  // without the query
+  std::string query;
   // By their names in lower case. The values of a repeated header are joined by commas.
   std::map<std::string, std::string, std::less<>> headers;
   uint64_t body_bytes = 0;

@@ -1,11 +1,13 @@
 #include "server/process/http_routes.h"
 
+#include <fmt/format.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
 #include <optional>
 
+#include "base/text.h"
 #include "server/http/console_files.h"
 #include "server/http/console_guard.h"
 #include "server/process/member_trouble.h"
@@ -26,10 +28,36 @@ HttpResponse OkUnless(const std::string& obstacle, std::string_view fine) {
   return obstacle.empty() ? HttpLine(200, fine) : HttpLine(503, obstacle);
 }
 
+std::string WhyTooFarBehind(int64_t most_s, const Server& server) {
+  for (const SiteReport& site : server.node->SiteReports(server.now)) {
+    const int64_t behind_s = (site.behind_ms + 999) / 1000;
+    if (site.state == SiteReport::State::kAway || behind_s <= most_s) continue;
+    return fmt::format(
+        "this site is {} s behind site {}: check that site and the link, or declare it away",
+        behind_s, site.name);
+  }
+  return {};
+}
+
+// Load balancers add parameters of their own, so this ignores all others.
+HttpResponse Readiness(const std::string& query, const Server& server) {
+  constexpr std::string_view kMaxBehind = "&max-behind=";
+  const std::string all = "&" + query;
+  std::string obstacle = HealthOf(server).why_not_ready;
+  if (const size_t at = all.find(kMaxBehind); at != std::string::npos) {
+    const std::string_view rest = std::string_view(all).substr(at + kMaxBehind.size());
+    const int64_t most_s = ParseInteger(rest.substr(0, rest.find('&'))).value_or(-1);
+    if (most_s < 0) return HttpLine(400, "max-behind takes whole seconds: /ready?max-behind=30");
+    if (obstacle.empty()) obstacle = WhyTooFarBehind(most_s, server);
+  }
+  return OkUnless(obstacle, "ready");
+}
+
 // These take any Host and no password.
-std::optional<HttpResponse> OpenPath(std::string_view path, const Server& server) {
+std::optional<HttpResponse> OpenPath(const HttpRequest& request, const Server& server) {
+  const std::string_view path = request.path;
   if (path == "/health") return HttpLine(200, "alive");
-  if (path == "/ready") return OkUnless(HealthOf(server).why_not_ready, "ready");
+  if (path == "/ready") return Readiness(request.query, server);
   if (path == "/safe-to-stop") return OkUnless(HealthOf(server).why_not_safe, "safe to stop");
   if (path != "/metrics") return std::nullopt;
   return HttpResponse{200, PrometheusText(server), "text/plain; version=0.0.4; charset=utf-8"};
@@ -83,7 +111,7 @@ HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* client
   }
   // HAProxy's check asks for OPTIONS by default.
   if (reads || request.method == "OPTIONS") {
-    if (auto response = OpenPath(request.path, *server)) return *std::move(response);
+    if (auto response = OpenPath(request, *server)) return *std::move(response);
   }
   if (runs_commands ? request.method != "POST" : !reads) {
     HttpResponse refusal = HttpLine(405, "this path does not take that method");

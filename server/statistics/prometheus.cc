@@ -173,9 +173,14 @@ void WriteSites(const Server& server, MetricsPage* page) {
     }
   };
   page->Family("cartwheel_site_lag_seconds", "gauge",
-               "age of this node's oldest write that another site may lack, by site");
+               "age of this site's oldest write that another site may lack, by site");
   for_others([page](const std::string& labels, const SiteReport& row) {
     page->Fraction(labels, row.lag_ms, 1000);
+  });
+  page->Family("cartwheel_site_behind_seconds", "gauge",
+               "age of another site's oldest write that this site may lack, by site");
+  for_others([page](const std::string& labels, const SiteReport& row) {
+    page->Fraction(labels, row.behind_ms, 1000);
   });
   page->Family("cartwheel_site_round_trip_seconds", "gauge",
                "usual round trip to another site, by site; 0 while it is silent");

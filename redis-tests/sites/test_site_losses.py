@@ -1,0 +1,51 @@
+#!/usr/bin/python3
+"""What operators see of a site that lacks data. Each site has one node."""
+
+import os
+import unittest
+
+from cluster import pairs, wait_until
+from ctl import run_ctl
+from web import get, ring_with_http, says_yes
+
+
+class OneNodeEach(unittest.TestCase):
+
+    def setUp(self):
+        self.ring = self.enterContext(ring_with_http(
+            2, site=["a", "b"], bootstrap=["yes", "no"], n=1, r=1, w=1, engine=["lmdb", "memory"]))
+        self.a, self.b = self.ring.nodes
+        wait_until(lambda: says_yes(self.b, "/ready?max-behind=30"), "site b has the data")
+        with self.a.connect() as client:
+            client.call("DYN.QUORUM", "SITES", 2)
+            wait_until(lambda: client.ask("SET", "k", "v") == "OK", "both sites have the key")
+
+    def test_a_site_says_how_far_it_is_behind(self):
+        self.b.kill()
+        wait_until(lambda: "behind site b" in get(self.a, "/ready?x=1&max-behind=1").text)
+        self.assertTrue(says_yes(self.a, "/ready"))
+        self.assertIn('cartwheel_site_behind_seconds{site="b"}', get(self.a, "/metrics").text)
+        for bad in ("", "-1", "soon"):
+            self.assertEqual(get(self.a, "/ready?max-behind=" + bad).status, 400)
+        with self.a.connect() as client:
+            self.assertGreater(pairs(client.call("DYN.SITES")[1])["behind-ms"], 1000)
+            self.assertIn("mend the link", str(client.ask("FLUSHALL")))
+            wait_until(lambda: client.ask("DYN.SITES", "AWAY", "b", "FORCE") == "OK", "a silence")
+        self.assertTrue(says_yes(self.a, "/ready?max-behind=1"))
+
+    def test_an_emptied_site_warns_until_it_has_loaded(self):
+        self.a.kill()
+        self.b.kill()
+        self.b.start()
+        wait_until(lambda: says_yes(self.b, "/ready"), "site b serves alone")
+        self.assertIn("Site b has lost data", run_ctl("-p", self.b.port, "status", status=1).stdout)
+        backup = run_ctl("-p", self.b.port, "backup", os.path.join(self.ring.directory, "b.rdb"))
+        self.assertIn("may lack", backup.stderr)
+        self.a.start()
+        self.b.await_log("this site lacks no partition any more")
+        with self.b.connect() as client:
+            self.assertEqual(client.call("GET", "k"), b"v")
+
+
+if __name__ == "__main__":
+    unittest.main()
