@@ -12,6 +12,7 @@
 #include "cluster/messages/strict_messages.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/sites/link_speeds.h"
+#include "tests/simulation/sites/lag_check.h"
 #include "tests/simulation/sites/site_clients.h"
 #include "tests/simulation/sites/site_copies.h"
 #include "tests/simulation/sites/site_subscribers.h"
@@ -37,7 +38,7 @@ class SiteRun : public WorldObserver {
 
   void OnAnswer(int node, const Answer& answer) override {
     if (subscribers_.OnAnswer(node, answer)) return;
-    if (!clocks_.OnAnswer(answer) && !clients_.OnAnswer(answer))
+    if (!lags_.OnAnswer(answer) && !clocks_.OnAnswer(answer) && !clients_.OnAnswer(answer))
       orders_[answer.id] = std::holds_alternative<Done>(answer.result);
   }
   void OnNodeDown(int node) override {
@@ -75,6 +76,8 @@ class SiteRun : public WorldObserver {
   void Leave();
   void GetLost();
   void PlayPlot();
+  void AwaitRest();
+  void EmptySite(int home);
   void Settle();
 
   const SimulationOptions& options_;
@@ -91,11 +94,13 @@ class SiteRun : public WorldObserver {
   Nemesis nemesis_{&world_, DrawFaults(), shape_, random_.Next()};
   strict::ClockFaults clocks_{&world_, SiteClients::kHomedDb, options_.seed};
   SiteSubscribers subscribers_{&world_, ~options_.seed};
+  LagCheck lags_{&world_, ~options_.seed};
   std::map<uint64_t, bool> orders_;
   std::set<int> copying_;  // replicas of the strict database that catch up
   uint64_t last_order_ = kFirstOrder;
   int home_ = -1;  // no client works without one
   bool has_faults_ = true;
+  bool checks_lags_ = false;
   std::optional<std::string> failure_;
 };
 
@@ -148,6 +153,7 @@ void SiteRun::Work(int64_t us) {
     const auto node = static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size())));
     if (world_.IsUp(node) && home_ >= 0) clients_.Act(node);
     subscribers_.Act(node);
+    if (checks_lags_) failure_ = lags_.Look();
     world_.RunUntil(world_.now_us() + 1 + static_cast<int64_t>(random_.Below(gap_us)));
   }
 }
@@ -293,8 +299,7 @@ void SiteRun::PlayPlot() {
   WorkAndChangeCopies(2 * quarter_us);
 }
 
-void SiteRun::Settle() {
-  StopFaults();
+void SiteRun::AwaitRest() {
   home_ = -1;
   std::optional<std::string> why;
   const int64_t until_us = world_.now_us() + 90 * kSecond;
@@ -305,6 +310,35 @@ void SiteRun::Settle() {
   if (why && IsWell()) failure_ = why;
   // A cut leaves dead connections behind, until their nodes notice the silence.
   if (!is_calm_) Work(5 * kSecond);
+}
+
+// All nodes of a site restart without their data. The ring is at rest, so no write may get lost.
+void SiteRun::EmptySite(int home) {
+  const int sites = NodesOfSite(world_, last_).empty() ? last_ : sites_;
+  const auto site = static_cast<int>(random_.Below(static_cast<uint64_t>(sites)));
+  // The home site of a strict database would need an operator.
+  if (sites == 1 || (is_strict_ && site == home)) return;
+  const bool is_cut_off = random_.Chance(1, 2);
+  const std::vector<int> nodes = NodesOfSite(world_, site);
+  lags_.NoteRest(site);
+  if (is_cut_off) SetCutOff(&world_, site, true);
+  for (const int node : nodes) world_.Crash(node, Loss::kAll);
+  if (!is_cut_off && !DrawPromises().never_refuses) home_ = home;
+  WorkUntil("the emptied site serves", [&] {
+    failure_ = lags_.CheckEmptied(site, is_cut_off);
+    return std::ranges::all_of(
+        nodes, [this](int node) { return world_.IsUp(node) && world_.node(node).HasData(); });
+  });
+  if (is_cut_off) SetCutOff(&world_, site, false);
+  AwaitRest();
+}
+
+void SiteRun::Settle() {
+  StopFaults();
+  checks_lags_ = false;
+  const int home = home_;
+  AwaitRest();
+  if (IsWell() && random_.Chance(2, 3)) EmptySite(home);
   for (int site = 0; site < sites_ && IsWell(); ++site) {
     const std::vector<int> nodes = NodesOfSite(world_, site);
     if (nodes.empty()) continue;
@@ -335,6 +369,7 @@ SimulationResult SiteRun::Play() {
   MoveHome(static_cast<int>(random_.Below(static_cast<uint64_t>(first_sites))));
   if (is_strict_) SetStrict(true);
   nemesis_.Begin();
+  checks_lags_ = true;
   PlayPlot();
   if (IsWell()) Settle();
   if (IsWell() && is_strict_) failure_ = clocks_.Play();
