@@ -159,7 +159,7 @@ class Pulls {
   NodeContext* context_;
   std::list<Pull> pulls_;     // in the order of arrival
   Pulled pulled_;             // for the message that is being handled
-  Merged merged_;          // likewise
+  Merged merged_;             // likewise
   std::list<Broken> broken_;  // the oldest first
   size_t turn_ = 0;
   int64_t next_us_ = 0;

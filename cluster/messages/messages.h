@@ -414,14 +414,14 @@ using DataMessage = std::variant<
     MotionReport, Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
     FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer, PopsSettled,
     SilenceRequest, SilenceResponse, ReachRequest, ReachResponse, AudienceUpdate, AudienceHeard,
-    RelayPublish, RelaySettled, RelayHeard,
-    ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse,
-    BackupRequest, BackupResponse, BatchRequest, BatchResponse, MintsRequest, MintsResponse,
-    SerialRequest, SerialResponse, FeedRequest, FeedResponse, CallsRequest, CallsResponse,
-    PieceRequest, PieceResponse, SwitchRequest, SwitchResponse, SiteWrites, SiteStored,
-    SiteQuestion, SiteAnswer, SiteMarks, SitesRequest, SitesResponse, BirthRequest, BirthResponse,
-    HomeCall, HomeAnswer, HomeRenewal, DrainReport, SiteFull, StopNotice, StopHeard, LongTurnNotice,
-    LongTurnHeard, FrameSegment, SegmentHeard, SiteProgress>;
+    RelayPublish, RelaySettled, RelayHeard, ExpiredNotice, PartsRequest, PartsResponse, UsersPush,
+    UsersHeard, SyncRequest, SyncResponse, BackupRequest, BackupResponse, BatchRequest,
+    BatchResponse, MintsRequest, MintsResponse, SerialRequest, SerialResponse, FeedRequest,
+    FeedResponse, CallsRequest, CallsResponse, PieceRequest, PieceResponse, SwitchRequest,
+    SwitchResponse, SiteWrites, SiteStored, SiteQuestion, SiteAnswer, SiteMarks, SitesRequest,
+    SitesResponse, BirthRequest, BirthResponse, HomeCall, HomeAnswer, HomeRenewal, DrainReport,
+    SiteFull, StopNotice, StopHeard, LongTurnNotice, LongTurnHeard, FrameSegment, SegmentHeard,
+    SiteProgress>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -135,7 +135,8 @@ std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
 }  // namespace
 
 TextTable SiteTableOf(const RingReport& ring) {
-  TextTable table({"SITE", "STATE", "NODES", "COPIES", "LAG", "BEHIND", "ROUND TRIP", "WAITING", "HOME OF"});
+  TextTable table(
+      {"SITE", "STATE", "NODES", "COPIES", "LAG", "BEHIND", "ROUND TRIP", "WAITING", "HOME OF"});
   for (const SiteRow& row : SiteRowsOf(ring)) {
     table.Add({row.is_own ? row.name + " (here)" : row.name, row.state, std::to_string(row.nodes),
                row.copies != 0 ? std::to_string(row.copies) : "N",

@@ -83,7 +83,7 @@ void WriteSiteRows(ReplyWriter* reply, const Server& server) {
   const std::vector<SiteReport> rows = server.node->SiteReports(server.now);
   reply->Array(rows.size());
   for (const SiteReport& row : rows) {
-    reply->Map(9);
+    reply->Map(10);
     reply->Bulk("name");
     reply->Bulk(row.name);
     reply->Bulk("state");

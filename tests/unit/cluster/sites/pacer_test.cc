@@ -1,10 +1,10 @@
+#include "cluster/sites/pacer.h"
+
 #include <gtest/gtest.h>
 
 #include <functional>
 #include <string>
 #include <string_view>
-
-#include "cluster/sites/pacer.h"
 
 namespace cartwheel::sites {
 namespace {

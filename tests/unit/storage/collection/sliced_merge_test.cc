@@ -1,3 +1,5 @@
+#include "storage/collection/sliced_merge.h"
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -6,7 +8,6 @@
 #include <vector>
 
 #include "storage/collection/merge.h"
-#include "storage/collection/sliced_merge.h"
 #include "tests/unit/storage/collection/scores.h"
 #include "tests/unit/storage/collection/sent.h"
 
