@@ -58,6 +58,7 @@ struct Fiber::Stacks {
   void* memory = nullptr;
   StackContext own;
   StackContext caller;
+  bool has_begun = false;  // otherwise the stack holds nothing to unwind
 };
 
 Fiber::Fiber(std::function<void()> function)
@@ -77,7 +78,7 @@ Fiber::Fiber(std::function<void()> function)
 }
 
 Fiber::~Fiber() {
-  CHECK(done_);
+  CHECK(done_ || !stacks_->has_begun);
   if (__asan_unpoison_memory_region != nullptr) {
     __asan_unpoison_memory_region(stacks_->memory, kStackBytes);
   }
@@ -94,6 +95,7 @@ void Fiber::Enter(unsigned high, unsigned low) {
 
 void Fiber::Resume() {
   CHECK(!done_);
+  stacks_->has_begun = true;
   SwitchStack(&stacks_->caller, &stacks_->own, false);
 }
 
