@@ -175,6 +175,10 @@ uint8_t Feed::SitesWith(const FeedMark& mark) const {
 }
 
 int64_t Feed::LagUs(uint8_t site) const {
+  // The peers' levels are those of the last Send, so they age even while nothing is written.
+  const auto has_all = WithSelf(
+      [this](const Peer& peer) { return peer.acknowledged.stored >= copy_->serial().number; });
+  if (group_->HasCopyIn(group_->context()->RingOf(site), has_all)) return 0;
   int64_t level_us = 0;
   for (const Peer& latest : peers_) {
     const auto has =
