@@ -12,7 +12,28 @@ def mutant(name: str, file: str, text: str, becomes: str, test: str) -> Mutant:
     return f"sites: {name}", file, text, becomes, ("unit_simulation", f"--gtest_filter=*.{test}")
 
 
+def seen_by_seeds(name: str, file: str, text: str, becomes: str) -> Mutant:
+    seeds = "cartwheel-sim", "--sites", "--seeds", "100", "--seconds", "20", "--failures", "1"
+    return f"sites: {name}", file, text, becomes, seeds
+
+
 SITE_MUTANTS = [
+    seen_by_seeds("a table of listeners needs no lease", "cluster/context/audience.cc",
+                  "return has_lease;", "return has_lease || true;"),
+    seen_by_seeds("a new value keeps the old one's expiry", "storage/collection/collection.cc",
+                  "    StartValue(object_, events_);", ""),
+    seen_by_seeds("a removal takes off no increments", "storage/collection/removal.cc",
+                  "if (!old.element.entries.empty()) continue;", "continue;"),
+    seen_by_seeds("the lag is that of one node", "cluster/sites/link/progress.cc",
+                  "if (report.owes)", "if (false)"),
+    mutant("an emptied site serves at once", "cluster/sites/losses.cc",
+           "returns_empty_ || gains_alone", "gains_alone", "AnEmptiedSiteLoadsBeforeItServes"),
+    mutant("a repeated DEL sends nothing", "cluster/sites/held_answers.cc",
+           "if (request.has_keys) {", "if (false) {", "ARepeatedDeleteSendsItsTombstone"),
+    mutant("a broken pull begins anew", "cluster/context/pulls.cc",
+           "GoOnFromBroken(own, pull);", "", "ReachesANewSiteThroughACut/OneHash"),
+    mutant("each far replica copies from the home", "cluster/strict/copy/follower.cc",
+           "NextNearSource(*group_, 0)", "0", "ReachesANewSiteThroughACut/StrictStrings"),
     mutant("an absent site has no vote on a tombstone", REAPER,
            "return absent == 0 ||", "return true ||", "ALongAbsenceLosesNothing"),
     mutant("only the proposer checks its fences", REAPER,

@@ -147,6 +147,7 @@ void SiteClients::UseQueue(int node) {
 
 void SiteClients::ReadAll(int node, const std::function<void()>& await_answers) {
   is_final_ = true;
+  ReadLarge(node);
   ReadMerged(node, await_answers);
   for (const auto& entry : counters_) {
     const std::string& key = entry.first.second;

@@ -34,6 +34,10 @@ class SiteClients {
       : world_(world), random_(seed), promises_(promises) {}
 
   void Act(int node);
+  // site_clients_large.cc. Each round has its own set and string.
+  void WriteLarge(int node, int round);
+  // The two nodes must not hear each other.
+  void DeleteLargeBesideAdd(int deleter, int adder, int round);
   // Returns false for an answer to somebody else.
   bool OnAnswer(const Answer& answer);
   void OnNodeDown(int node);
@@ -89,6 +93,7 @@ class SiteClients {
   void WritePair(int node);
   void ReadPair(int node);
   void UseQueue(int node);
+  void ReadLarge(int node);
   void Fail(std::string why);
   // site_clients_merges.cc
   void Exec(int node, const std::vector<std::vector<std::string>>& commands, Then then);
@@ -107,6 +112,7 @@ class SiteClients {
   std::vector<std::string> names_;
   std::vector<CountedElement> tallies_;
   std::vector<Renewed> renewed_;
+  std::map<std::pair<std::string, std::string>, std::string> last_replies_;  // by command and key
   std::set<int64_t> drawn_{0};
   std::set<std::string> popped_;
   std::optional<std::string> failure_;

@@ -77,6 +77,7 @@ class SiteRun : public WorldObserver {
   void GetLost();
   void PlayPlot();
   void AwaitRest();
+  void BreakTransfers();
   void EmptySite(int home);
   void Settle();
 
@@ -312,6 +313,31 @@ void SiteRun::AwaitRest() {
   if (!is_calm_) Work(5 * kSecond);
 }
 
+// Large values cross after a cut, and some of their segments and parts get lost.
+void SiteRun::BreakTransfers() {
+  const std::vector<int> far = NodesOfSite(world_, 1);
+  if (far.empty()) return;
+  std::map<uint8_t, int> losses;  // that each type of message still has to suffer
+  world_.set_tamper([&](Delivery* delivery) {
+    if (world_.SiteOf(delivery->from) == world_.SiteOf(delivery->to)) return;
+    for (auto& [type, left] : losses) {
+      if (delivery->Is(type) && random_.Chance(1, 4) && left-- > 0) delivery->Lose();
+    }
+  });
+  for (int round = 0; round < 2 && IsWell(); ++round) {
+    losses = {{FrameSegment::kType, 6}, {SegmentHeard::kType, 2}, {PartsRequest::kType, 3}};
+    SetCutOff(&world_, 1, true);
+    clients_.WriteLarge(0, round);
+    if (round > 0) clients_.DeleteLargeBesideAdd(far.front(), 0, round - 1);
+    // After a long cut the queue has dropped the writes, and a comparison offers them.
+    Work((random_.Chance(1, 2) ? 1 : 20) * kSecond);
+    SetCutOff(&world_, 1, false);
+    AwaitRest();
+  }
+  world_.set_tamper(nullptr);
+  Work(5 * kSecond);
+}
+
 // All nodes of a site restart without their data. The ring is at rest, so no write may get lost.
 void SiteRun::EmptySite(int home) {
   const int sites = NodesOfSite(world_, last_).empty() ? last_ : sites_;
@@ -338,6 +364,7 @@ void SiteRun::Settle() {
   checks_lags_ = false;
   const int home = home_;
   AwaitRest();
+  if (IsWell() && shape_.max_read_us > 0) BreakTransfers();
   if (IsWell() && random_.Chance(2, 3)) EmptySite(home);
   for (int site = 0; site < sites_ && IsWell(); ++site) {
     const std::vector<int> nodes = NodesOfSite(world_, site);
