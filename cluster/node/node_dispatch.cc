@@ -40,6 +40,13 @@ void SpreadPublish(const NodeStep& step, Audience* audience, uint64_t client,
   step.effects->answers.back().result = Done{};
 }
 
+// A client's reply rests on the receiver's copy of a key.
+template <typename Message>
+constexpr bool kRestsOnCopy =
+    std::is_same_v<Message, ReadRequest> || std::is_same_v<Message, ProgramRequest> ||
+    std::is_same_v<Message, BatchRequest> || std::is_same_v<Message, MintRequest> ||
+    std::is_same_v<Message, MintsRequest>;
+
 }  // namespace
 
 void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
@@ -174,6 +181,7 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
     if constexpr (!std::is_same_v<Message, Ping> && !std::is_same_v<Message, Pong>) {
       if (membership.ready()) duty.NoticePeers(step);
     }
+    if (kRestsOnCopy<Message> && sites.WithholdsCopies()) return;
     On(step, from, message);
   });
   context.pulls.EndMessage();

@@ -56,6 +56,8 @@ class Sites final : public OtherSites {
   bool AllowsRuns(uint32_t db) const { return Serves() && !leaves_ && !caller_.Takes(db); }
   // False until a new or emptied site has the ring's data.
   bool Serves() const { return !joins_ && !losses_.loads(); }
+  // Whether an empty copy alone could answer a peer's client, before that peer knows of the loss.
+  bool WithholdsCopies() const { return losses_.loads() && context_->ring->r() == 1; }
   // Empty if clients should use this site.
   std::string WhyNotReady() const;
 

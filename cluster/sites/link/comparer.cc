@@ -71,7 +71,7 @@ bool Comparer::MayBegin(int64_t mono_us) {
   }
   if (queue_->HasLargeBefore(due_us_)) return false;  // the pass would send it again
   const bool has_backlog = queue_->OldestUs().value_or(mono_us) < mono_us - kSoonUs;
-  return mono_us >= due_us_ + (has_backlog && demanded_.empty() ? kPassUs : 0);
+  return mono_us >= due_us_ + (has_backlog && demanded_.empty() && !is_needed_ ? kPassUs : 0);
 }
 
 // A full disk lacks its site's latest writes, so it leads only if all are full.
@@ -132,7 +132,7 @@ void Comparer::GoOn(const NodeStep& step, Pass* pass) {
     if (!has_ended) return;
     pass->queued_us = now_us;
   }
-  const Queue::Fate fate = queue_->FateOf(pass->began.mono_us, pass->queued_us);
+  const Queue::Fate fate = queue_->FateOfRouted(pass->began.mono_us, pass->queued_us);
   if (fate == Queue::Fate::kWaits && !site_->IsSilent()) return;
   CODE_PROBE_IF(context_, "sites/comparison-loses-writes", fate == Queue::Fate::kDropped);
   End(step, *pass, fate == Queue::Fate::kStored);
@@ -146,6 +146,10 @@ void Comparer::End(const NodeStep& step, const Pass& pass, bool is_stored) {
     is_complete = is_complete && descent.IsDone();
     if (!descent.IsDone()) continue;
     for (const uint32_t partition : descent.partitions()) {
+      if (queue_->HasLackedReceiver(partition, pass.began.mono_us)) {
+        is_complete = false;
+        continue;
+      }
       // Another replica may lack what the home has just written.
       if (!Leads(context_->ring->FirstSlot(partition))) continue;
       complete.Add(partition);

@@ -51,8 +51,9 @@ Queue::Queue(NodeContext* context, const FarSite* site, Compressor* compressor, 
       dropped_us_(mono_us - 1) {}
 
 template <typename Visit>
-void Queue::ForEachParcel(Visit visit) const {
+void Queue::ForEachParcel(Visit visit, bool only_routed) const {
   for (const auto& [node, line] : lines_) {
+    if (only_routed && node == 0) continue;
     std::ranges::for_each(line.sent, visit);
     std::ranges::for_each(line.unsent, visit);
   }
@@ -74,17 +75,24 @@ void Queue::Hurry(int64_t mono_us) {
   if (bytes_ > 0) next_us_ = mono_us;
 }
 
+Queue::Line& Queue::LineFor(uint16_t slot, int64_t last_us) {
+  const uint32_t partition = context_->ring->PartitionOf(slot);
+  if (receivers_[partition] == 0) {
+    int64_t& unrouted_us = unrouted_us_[partition];
+    unrouted_us = std::max(unrouted_us, last_us);
+  }
+  return lines_[receivers_[partition]];
+}
+
 void Queue::Route(const Rope& writes, uint16_t first_slot, int64_t first_us, int64_t last_us) {
-  const Ring& ring = *context_->ring;
   bytes_ += writes.size();
   if (!writes.is_flat()) {
-    lines_[receivers_[ring.PartitionOf(first_slot)]].unsent.push_back(
-        {writes, first_slot, first_us, last_us, false});
+    LineFor(first_slot, last_us).unsent.push_back({writes, first_slot, first_us, last_us, false});
     return;
   }
   ++additions_;
   ForEachWritten(writes.tail_view(), [&](const Written& write) {
-    Line& line = lines_[receivers_[ring.PartitionOf(context_->SlotOf(write.key))]];
+    Line& line = LineFor(context_->SlotOf(write.key), last_us);
     const bool is_offer = IsOffer(write.encoded);
     // An offer takes its time, so it shares a parcel only with its own transaction.
     if (is_offer && line.addition != additions_ && !line.unsent.empty()) {
@@ -136,10 +144,11 @@ void Queue::FollowSite() {
 
 // --- dropping ---
 
-void Queue::NoteDropped(const Parcel& parcel) {
+void Queue::NoteDropped(NodeId to, const Parcel& parcel) {
   CHECK(bytes_ >= parcel.writes.size());
   bytes_ -= parcel.writes.size();
   dropped_us_ = std::max(dropped_us_, parcel.last_us);
+  if (to != 0) routed_dropped_us_ = std::max(routed_dropped_us_, parcel.last_us);
   dropped_bytes_ += parcel.writes.size();
   context_->counters.site_bytes_dropped += parcel.writes.size();
 }
@@ -153,7 +162,7 @@ void Queue::DropOldest() {
   auto& [node, line] = *std::ranges::min_element(lines_, {}, first_us);
   std::deque<Parcel>& parcels = line.sent.empty() ? line.unsent : line.sent;
   CODE_PROBE(context_, "sites/full-queue-drops-writes");
-  NoteDropped(parcels.front());
+  NoteDropped(node, parcels.front());
   context_->segments.Cancel(node, parcels.front().ticket);
   if (!line.sent.empty()) line.sent_bytes -= parcels.front().writes.size();
   parcels.pop_front();
@@ -168,7 +177,7 @@ void Queue::DropOld(int64_t mono_us) {
   for (auto& [node, line] : lines_) {
     for (; !line.unsent.empty() && IsOld(line.unsent.front(), mono_us); line.unsent.pop_front()) {
       CODE_PROBE(context_, "sites/old-writes-dropped");
-      NoteDropped(line.unsent.front());
+      NoteDropped(node, line.unsent.front());
     }
   }
 }
@@ -248,7 +257,7 @@ void Queue::RepeatLost(const NodeStep& step, NodeId to, Line* line) {
     const bool is_vain =
         parcel.sends == kMostSends || (parcel.offered_bytes == 0 && IsOld(parcel, now_us));
     CODE_PROBE_IF(context_, "sites/writes-sent-again", !is_vain);
-    is_vain ? NoteDropped(parcel) : Transmit(step, to, line, std::move(parcel));
+    is_vain ? NoteDropped(to, parcel) : Transmit(step, to, line, std::move(parcel));
   }
 }
 
@@ -325,30 +334,43 @@ void Queue::OnPeerLost(NodeId peer) {
 
 // --- questions ---
 
-Queue::Fate Queue::FateOf(int64_t from_us, int64_t to_us) const {
-  if (dropped_us_ >= from_us) return Fate::kDropped;
-  const auto has_any = [=](const Parcel& parcel) {
-    return parcel.first_us <= to_us && parcel.last_us >= from_us;
+Queue::Fate Queue::FateOfKept(int64_t from_us, int64_t to_us, bool only_routed) const {
+  bool waits = false;
+  const auto note = [&](const Parcel& parcel) {
+    waits = waits || (parcel.first_us <= to_us && parcel.last_us >= from_us);
   };
-  const bool waits = std::ranges::any_of(lines_, [&](const auto& entry) {
-    return std::ranges::any_of(entry.second.sent, has_any) ||
-           std::ranges::any_of(entry.second.unsent, has_any);
-  });
+  ForEachParcel(note, only_routed);
   return waits ? Fate::kWaits : Fate::kStored;
 }
 
+Queue::Fate Queue::FateOf(int64_t from_us, int64_t to_us) const {
+  return dropped_us_ >= from_us ? Fate::kDropped : FateOfKept(from_us, to_us, false);
+}
+
+Queue::Fate Queue::FateOfRouted(int64_t from_us, int64_t to_us) const {
+  return routed_dropped_us_ >= from_us ? Fate::kDropped : FateOfKept(from_us, to_us, true);
+}
+
+bool Queue::HasLackedReceiver(uint32_t partition, int64_t from_us) const {
+  const auto found = unrouted_us_.find(partition);
+  return found != unrouted_us_.end() && found->second >= from_us;
+}
+
 size_t Queue::BacklogBytes() const {
-  size_t bytes = bytes_;
-  ForEachParcel([&bytes](const Parcel& parcel) {
-    bytes += std::min(parcel.offered_bytes, 2 * kParcelBytes);
-  });
+  size_t bytes = 0;
+  const auto add = [&bytes](const Parcel& parcel) {
+    bytes += parcel.writes.size() + std::min(parcel.offered_bytes, 2 * kParcelBytes);
+  };
+  ForEachParcel(add, true);
   return bytes;
 }
 
 bool Queue::HasLargeBefore(int64_t mono_us) const {
   bool has = false;
-  ForEachParcel(
-      [&](const Parcel& parcel) { has = has || (parcel.is_large() && parcel.first_us < mono_us); });
+  const auto note = [&](const Parcel& parcel) {
+    has = has || (parcel.is_large() && parcel.first_us < mono_us);
+  };
+  ForEachParcel(note, true);
   return has;
 }
 

@@ -37,8 +37,12 @@ class Queue {
   // What has become of the writes that were added between these times.
   enum class Fate : uint8_t { kStored, kWaits, kDropped };
   Fate FateOf(int64_t from_us, int64_t to_us) const;
+  // The same, but only for the partitions that have had a receiver all the time.
+  Fate FateOfRouted(int64_t from_us, int64_t to_us) const;
+  // Whether a write of that time, or a later one, has found no receiver for the partition.
+  bool HasLackedReceiver(uint32_t partition, int64_t from_us) const;
   size_t bytes() const { return bytes_; }
-  // The same, with a share for each collection that a receiver must pull.
+  // The bytes that have a receiver, with a share for each collection that it must pull.
   size_t BacklogBytes() const;
   // Whether a large value that was added before that time is still on its way.
   bool HasLargeBefore(int64_t mono_us) const;
@@ -85,7 +89,8 @@ class Queue {
   bool IsOld(const Parcel& parcel, int64_t mono_us) const;
   void DropOld(int64_t mono_us);
   void DropOldest();
-  void NoteDropped(const Parcel& parcel);
+  Line& LineFor(uint16_t slot, int64_t last_us);
+  void NoteDropped(NodeId to, const Parcel& parcel);
   void Pump(const NodeStep& step, NodeId to, Line* line);
   int64_t TookUs(const Parcel& parcel, int64_t mono_us) const;
   int64_t RepeatUs(const Line& line, const Parcel& first) const;
@@ -93,7 +98,8 @@ class Queue {
   void KeepOffers(int64_t mono_us);
   bool AwaitsSite(const Parcel& parcel, int64_t mono_us) const;
   template <typename Visit>
-  void ForEachParcel(Visit visit) const;
+  void ForEachParcel(Visit visit, bool only_routed = false) const;
+  Fate FateOfKept(int64_t from_us, int64_t to_us, bool only_routed) const;
   bool HasRoom(NodeId to, const Line& line, int64_t mono_us) const;
   void Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel);
 
@@ -107,6 +113,8 @@ class Queue {
   uint64_t last_request_;  // starts at random, so that answers to an earlier run match nothing
   size_t bytes_ = 0;
   int64_t dropped_us_;
+  int64_t routed_dropped_us_ = dropped_us_;
+  std::map<uint32_t, int64_t> unrouted_us_;  // by partition: its latest write without a receiver
   uint64_t dropped_bytes_ = 0;
   int64_t hurried_us_ = 0;
   int64_t silent_us_ = INT64_MIN;  // when the site was last found silent
