@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""What operators see of a site that lacks data. Each site has one node."""
+"""What operators see of a site that lacks data. Each site keeps one copy."""
 
 import os
 import unittest
 
-from cluster import pairs, wait_until
+from cluster import Cluster, pairs, wait_until
 from ctl import run_ctl
 from web import get, ring_with_http, says_yes
 
@@ -33,6 +33,13 @@ class OneNodeEach(unittest.TestCase):
             wait_until(lambda: client.ask("DYN.SITES", "AWAY", "b", "FORCE") == "OK", "a silence")
         self.assertTrue(says_yes(self.a, "/ready?max-behind=1"))
 
+    def test_a_repeated_write_across_slots_needs_both_sites(self):
+        self.b.kill()
+        with self.a.connect() as client:
+            client.call("DYN.QUORUM", "SITES", 2)
+            for _ in range(2):
+                self.assertIn("NOQUORUM", str(client.ask("SINTERSTORE", "k", "none", "neither")))
+
     def test_an_emptied_site_warns_until_it_has_loaded(self):
         self.a.kill()
         self.b.kill()
@@ -45,6 +52,30 @@ class OneNodeEach(unittest.TestCase):
         self.b.await_log("this site lacks no partition any more")
         with self.b.connect() as client:
             self.assertEqual(client.call("GET", "k"), b"v")
+
+
+class ThreeFarNodes(unittest.TestCase):
+
+    def test_an_empty_node_hides_its_copies_and_loads_beside_a_dead_one(self):
+        ring = self.enterContext(Cluster(4, site=list("abbb"), bootstrap=["yes"] + 3 * ["no"],
+                                         n=1, r=1, w=1, engine="memory"))
+        near, far = (self.enterContext(node.connect()) for node in ring.nodes[:2])
+        emptied, dead = ring.nodes[2:]
+        wait_until(lambda: far.ask("GET", "k") is None, "site b serves")
+        keys = {far.call("DYN.PREFLIST", key)[0][2]: key for key in range(100)}
+        near.call("SET", keys[emptied.port], "v")
+        wait_until(lambda: far.ask("GET", keys[emptied.port]) == b"v", "site b has the key")
+        dead.kill()
+        emptied.kill()
+        emptied.start()
+
+        def has_loaded():
+            near.call("INCR", keys[dead.port])
+            value = far.ask("GET", keys[emptied.port])
+            self.assertIsNotNone(value)
+            return value == b"v"
+
+        wait_until(has_loaded, "site b has loaded")
 
 
 if __name__ == "__main__":

@@ -167,6 +167,23 @@ void TransferKey(Call& call, Workspace* workspace) {
                           std::move(state.moved), std::move(state.outcome), ReadKeys});
 }
 
+// With DYN.QUORUM SITES, a write that finds its result in place must still confirm that elsewhere.
+// A harmless program makes each key's home do so (cluster/sites/unchanged_keys.h).
+void ConfirmUnchanged(Call& call) {
+  auto& state = call.StateAs<ScatteredState>();
+  if (call.session().sites <= 1 || (call.command().flags & kWrite) == 0 ||
+      state.outcome.reply.starts_with('-')) {
+    return ReplyWith(call, state.outcome);
+  }
+  for (const Key& key : state.keys) {
+    ProgramCall program;
+    program.commands.push_back({key.db, &kExpireFields, {kExpireFields.name, key.bytes}});
+    std::string bytes;
+    EncodeCall(program, &bytes);
+    call.Join(ProgramOperation{key, std::move(bytes), call.r(), call.w()}, RemoveWhenWritten);
+  }
+}
+
 void FinishScattered(Call& call, Workspace* workspace, ProgramOutcome* outcome) {
   auto& state = call.StateAs<ScatteredState>();
   if (workspace->misses()) {
@@ -180,7 +197,7 @@ void FinishScattered(Call& call, Workspace* workspace, ProgramOutcome* outcome) 
     if (ShareSlot(call.server(), state.program)) return StartAtHome(call, state.keys[0], again);
     return StartKeyByKey(call, again, ReplyFromHome);
   }
-  if (!state.outcome.changed) return ReplyWith(call, state.outcome);
+  if (!state.outcome.changed) return ConfirmUnchanged(call);
   // Some reading commands also write, as PFCOUNT caches its count. They run again at the home.
   if (state.keys.size() == 1) return StartAtHome(call, state.keys[0], std::move(state.bytes));
   CrossesStrictDatabase(call) ? TransferKey(call, workspace) : WriteKeys(call, workspace);
