@@ -212,6 +212,12 @@ bool Collection::WasJustPut(const Element& old, std::string_view value, int64_t 
          entry.written == 0 && events_->delta.context.Contains(entry.dot);
 }
 
+// A key that is only overwritten must shed its tombstones, too. A share of the writes does that.
+static bool IsTurnToTrim(const Events& events) {
+  constexpr uint64_t kWritesForATrim = 7;
+  return events.notes_removals && events.next.counter % kWritesForATrim == 0;
+}
+
 [[gnu::flatten, gnu::noinline]] void Collection::Put(std::string_view name, std::string_view value,
                                                      int64_t deadline_ms) {
   const OwnName own_name(name);
@@ -224,6 +230,8 @@ bool Collection::WasJustPut(const Element& old, std::string_view value, int64_t 
   if (std::ranges::any_of(old.element.entries, HasCounter))
     Succeed(ReplacedOf(old.element), {}, &entry);
   Write(old, std::move(entry));
+  if ((kind_ == ElementKind::kHash || kind_ == ElementKind::kSortedSet) && IsTurnToTrim(*events_))
+    TrimTombstones(kind_, old.key, object_, events_);
 }
 
 void Collection::PutScore(std::string_view name, double score) { Put(name, BytesOfScore(score)); }
@@ -251,7 +259,7 @@ void Collection::PutNumber(std::string_view name, std::string_view value, std::s
   }
   Succeed(old, entry.counter ? amount : std::nullopt, &entry);
   Write(located, std::move(entry));
-  if (located.data.empty() && events_->notes_removals)
+  if ((located.data.empty() && events_->notes_removals) || IsTurnToTrim(*events_))
     TrimTombstones(kind_, located.key, object_, events_);
 }
 

@@ -70,9 +70,11 @@ void ForEachCounted(const Elements& elements, Elements::Visitor visit) {
   const ElementTable& table = *elements.Find(kind);
   const size_t hidden = table.size() - elements.Count(kind);
   if (hidden <= kFewTombstones) return;
+  // Old ones all go. Young ones go only a little faster than they come.
+  const size_t most = hidden > kMostElementTombstones ? 2 : kNeighbours;
   std::vector<ElementName> names;
   ElementTable::Place place = table.LowerBound(key);
-  for (size_t i = 0; i < kNeighbours && names.size() < 2; ++i) {
+  for (size_t i = 0; i < kNeighbours && names.size() < most; ++i) {
     place = table.Before(place == ElementTable::Place() ? table.end() : place);
     const Element element = elements.At(kind, place);
     if (element.entries.empty() || !element.IsBare()) continue;
