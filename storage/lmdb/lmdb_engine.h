@@ -282,6 +282,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   uint64_t frozen_flushes_ = 0;    // swept_flushes_ at the last checkpoint
   std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark
   Clock::time_point active_since_;
+  Clock::time_point rests_until_;  // a full buffer begins no checkpoint before then
   // What the next buffer may take during this checkpoint. A bound that falls meanwhile must not put
   // it far beyond its room at once, because that would cut the node off from its peers.
   struct NextRoom {

@@ -100,7 +100,8 @@ bool LmdbEngine::WantsFreeze() const {
   if (!HasNews() || !large_->empty()) return false;
   // Leave an eighth of the buffer for the turn that reaches the bound.
   const uint64_t held = UnsavedBytes() + layers_.active().large_bytes();
-  return held >= limits_.buffer_bytes - limits_.buffer_bytes / 8 || log_->IsUsedUp() ||
+  const bool is_filled = held >= limits_.buffer_bytes - limits_.buffer_bytes / 8;
+  return (is_filled && Clock::now() >= rests_until_) || log_->IsUsedUp() ||
          Clock::now() - active_since_ >= bounds_.age;
 }
 

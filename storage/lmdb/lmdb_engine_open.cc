@@ -10,6 +10,9 @@ namespace {
 
 // A larger change of a paged record goes to the log as a whole image, in parts.
 constexpr size_t kMostChangeBytes = 16 << 20;
+// Such a change may replace thousands of pages.
+constexpr size_t kWideChangeBytes = 64 << 10;
+constexpr std::chrono::milliseconds kRest{50};
 
 }  // namespace
 
@@ -41,10 +44,13 @@ std::optional<uint64_t> LmdbEngine::PutOpen(const Position& position, OpenRecord
   bool fits = false;
   const auto encode = [&] { fits = EncodeLoggedChange(position, *old, record, most, &change_); };
   if (!RunInterruptible(encode) || !fits || !MayPage(position, &record)) return std::nullopt;
+  const bool is_wide = FileOf(record) != nullptr && change_.size() >= kWideChangeBytes;
   const uint64_t sequence = record.sequence = LogChange(position);
   const bool was_full = Full();
   SetOpen(position, std::move(record));
   if (was_full) AgeOnFullDisk();
+  // A checkpoint visits all those pages again, so clients get their turn first.
+  if (is_wide && Clock::now() > rests_until_ + 50 * kRest) rests_until_ = Clock::now() + kRest;
   return sequence;
 }
 
