@@ -38,10 +38,6 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation
   if (const auto may = MaySwitchStrict(state, operation.db); !may)
     return tl::unexpected(may.error());
   if (mode == StrictMode::kOff && !operation.on) return std::deque<Stage>();
-  if (operation.on && !operation.force) {
-    if (const auto has = HasCopiesForStrict(state, VotingSiteOf(state, operation.db)); !has)
-      return tl::unexpected(has.error());
-  }
   if (operation.on)
     return std::deque<Stage>{kPrepare, StrictMode::kHeld, kEndWork, kHandOver,
                              kCompare, StrictMode::kOn,   kLearn};
@@ -141,6 +137,11 @@ Result<bool> SwitchDriver::Judge(SwitchStep asked) {
   if (asked == SwitchStep::kPrepare) {
     switch_->since_us = common_->now_us;
     const uint64_t keys = *figures.rbegin();
+    // FORCE also drops siblings, so their error comes before one that asks for FORCE.
+    if (keys == 0 && operation.on && !operation.force) {
+      const ClusterState& whole = context_->whole();
+      return HasCopiesForStrict(whole, VotingSiteOf(whole, operation.db)).map([] { return true; });
+    }
     if (keys == 0 || operation.force) return true;
     if (!operation.on) {
       return NoSwitch(
