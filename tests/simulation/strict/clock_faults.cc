@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdlib>
 
+#include "cluster/ring/sites.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/strict/ring_checks.h"
 #include "tests/times.h"
@@ -94,6 +95,12 @@ void ClockFaults::ChooseNodes() {
   }
   // A node that restarts after damage may have lost writes, and must then hear all replicas.
   if (world_->hits().Of(FaultKind::kFlippedRecord) > 0) return;
+  // A small home site has no replica to spare.
+  if (world_->IsUp(members_.front())) {
+    const ClusterState& whole = world_->node(members_.front()).whole_state();
+    const Site* const home = SiteNumbered(whole, VotingSiteOf(whole, db_));
+    if (home != nullptr && IsSmallSite(whole, *home)) return;
+  }
   if (ReplicasOf(*world_, db_).size() >= 3 && random_.Chance(3, 4)) absent_ = AnyOf(right);
 }
 
