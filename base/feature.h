@@ -43,6 +43,7 @@ enum class Feature : uint32_t {
   kCompression = 2,         // the tree has layout 4, and may hold compressed records and pages
   kSteadyTime = 3,          // pongs tell the ring's time, and a strict database's may step
   kChosenHome = 3,          // DYN.STRICT HOME names a successor
+  kSpreadHomes = 3,         // a replica says that it is the wanted or the chosen home
   kLongCalls = 3,           // a node announces a long turn
   kForcedBackups = 3,       // a backup may take one replica's copy of a strict database
   kOrderedScripts = 3,      // strict batches have scripts' messages; libraries have a short lease

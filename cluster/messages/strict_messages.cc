@@ -50,7 +50,7 @@ bool Layout(auto& frame, Is<SerialResponse> auto& m) {
       .Number(m.chosen_in)
       .Number(m.recovery, Recovery::kAsks)
       .Number(m.counting)
-      .Flags(m.hears_home, m.is_unwilling, m.is_doubtful)
+      .Flags(m.hears_home, m.is_unwilling, m.is_doubtful, m.is_wanted, m.is_chosen)
       .Number(m.remains, Remains::kNothing)
       .End();
 }

@@ -49,7 +49,7 @@ enum class Remains : uint8_t {
   kNothing,  // no key, as after the loss of its disk; or only pieces since then
 };
 
-// An operator wants the home of that ballot to hand the database to another replica.
+// An operator wants the home of that ballot to hand the database to a replica, or to keep it.
 struct HomeProposal {
   HomeBallot ballot = {};
   NodeId successor = 0;  // 0: none
@@ -83,6 +83,9 @@ struct SerialResponse {
   bool is_unwilling = false;  // it stops, has no room, or is unfit
   bool is_doubtful = false;   // Copy::HasDoubtfulHole
   Remains remains = Remains::kRecords;
+  // With Feature::kSpreadHomes:
+  bool is_wanted = false;  // as the home, it would even out the homes; and it was not sick
+  bool is_chosen = false;  // an operator has made it the home
 };
 
 // From a home to a follower.

@@ -35,6 +35,11 @@ void Database::OnState() {
   to_drop_ = copy_.records()->first();
 }
 
+void Database::SetWanted(NodeId wanted) {
+  if (wanted != election_.wanted()) home_return_.Postpone();
+  election_.set_wanted(wanted);
+}
+
 void Database::End(const NodeStep& step) {
   home_move_.End(step);
   desk_.lane()->FailAll(step);
@@ -72,6 +77,7 @@ bool Database::HasFetched() {
 }
 
 std::optional<Proof> Database::BeginProof() {
+  home_return_.Postpone();  // a proof ends with its tenure
   return tenure_ ? std::optional(Proof{election_.promise(), tenure_->feed()->Mark()})
                  : std::nullopt;
 }
@@ -89,7 +95,10 @@ bool Database::MayEnd() const {
 // --- messages ---
 
 void Database::FollowPromise() {
-  if (!election_.has_won()) tenure_.reset();
+  if (!election_.has_won()) {
+    tenure_.reset();
+    home_return_.Postpone();
+  }
   if (follower_ && follower_->ballot() != election_.promise()) follower_.reset();
   CHECK(!tenure_ || (!follower_ && tenure_->feed()->ballot() == election_.promise()));
 }
@@ -163,6 +172,7 @@ void Database::On(const NodeStep& step, NodeId from, const PieceResponse& respon
 
 void Database::OnPeerLost(NodeId peer) {
   election_.OnPeerLost(peer);
+  if (group_.Votes(peer)) home_return_.Postpone();
   if (tenure_) tenure_->OnPeerLost(peer);
 }
 
@@ -170,6 +180,7 @@ void Database::OnPeerLost(NodeId peer) {
 
 void Database::EndTenure(const NodeStep& step) {
   if (tenure_->GivesWay()) {
+    group_.common()->has_given_way = true;
     const Fitness& fitness = group_.context()->fitness;
     const bool stalls = !fitness.faster_disks.empty() || fitness.holds_peers;
     CODE_PROBE_IF(&group_, "strict/stalled-home-gives-way", stalls);
@@ -181,6 +192,10 @@ void Database::EndTenure(const NodeStep& step) {
     CODE_PROBE(&group_, "strict/home-hands-to-successor");
     group_.Log(step, LogLevel::kNotice,
                "an operator moves the home to node " + FormatNodeId(election_.Successor()));
+  } else if (home_return_.is_under_way() && tenure_->feed()->HearsMajority()) {
+    CODE_PROBE(&group_, "strict/home-returns");
+    group_.Log(step, LogLevel::kNotice,
+               "to spread the homes, this one moves to node " + FormatNodeId(election_.wanted()));
   } else if (!tenure_->HandsOver()) {
     group_.Log(step, LogLevel::kWarning,
                "this node reaches no majority, and is no longer the home");
@@ -195,8 +210,11 @@ void Database::EndTenure(const NodeStep& step) {
 
 void Database::Elect(const NodeStep& step) {
   home_move_.Work(step);
-  if (tenure_) tenure_->set_successor(election_.Successor());
-  if (tenure_ && tenure_->IsOver()) EndTenure(step);
+  if (tenure_) {
+    const NodeId wanted = home_return_.Work(step, tenure_.get());
+    tenure_->set_successor(wanted != 0 ? wanted : election_.Successor());
+    if (tenure_->IsOver() && !home_return_.Lingers()) EndTenure(step);
+  }
   election_.Work(step, desk_.lane()->DoubtsWay());
   FollowPromise();
   if (!election_.has_won() || tenure_) return;

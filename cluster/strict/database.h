@@ -10,6 +10,7 @@
 #include "cluster/strict/election.h"
 #include "cluster/strict/home/tenure.h"
 #include "cluster/strict/home_move.h"
+#include "cluster/strict/home_return.h"
 #include "cluster/strict/lane/desk.h"
 
 namespace cartwheel::strict {
@@ -31,6 +32,10 @@ class Database {
   const Election& election() const { return election_; }
   Copy* copy() { return &copy_; }
   HomeMove* home_move() { return &home_move_; }
+  HomeReturn* home_return() { return &home_return_; }
+  // HomeReturn::IsDue.
+  bool MayReturn() { return home_return_.IsDue(tenure_.get()); }
+  void SetWanted(NodeId wanted);
   Desk* desk() { return &desk_; }
   StrictStatus Status() const;
   // Whether this node holds nothing of the database that it should not.
@@ -78,6 +83,7 @@ class Database {
   Pieces pieces_{&group_, &copy_};
   Election election_;
   HomeMove home_move_{&group_, &election_};
+  HomeReturn home_return_{&group_, &election_};
   Desk desk_{&group_};
   // At most one of these two exists, and it has the ballot of the promise.
   std::optional<Follower> follower_;

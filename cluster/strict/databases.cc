@@ -162,6 +162,34 @@ void Databases::DriveSwitch(const NodeStep& step) {
       });
 }
 
+// --- the spread of the homes ---
+
+void Databases::WantHomes() {
+  if (!context_->state->Has(Feature::kSpreadHomes)) return;
+  wanted_.clear();
+  for (auto& [db, database] : databases_)
+    database.SetWanted(WantNextHome(database.group().voters(), &wanted_));
+}
+
+// The highest database goes first, because Sentinel clients reconnect when database 0 moves.
+void Databases::SpreadHomes() {
+  Database* next = nullptr;
+  bool hands_over = false;
+  for (auto& [db, database] : databases_) {
+    if (database.MayReturn()) next = &database;
+    const Election& election = database.election();
+    const bool has_resigned = election.home().node == context_->self() && !election.has_won();
+    hands_over = hands_over || has_resigned || database.home_return()->is_under_way();
+  }
+  if (next == nullptr || hands_over) return;
+  HomeCounts present;
+  for (const auto& [db, database] : databases_) {
+    const Election& election = database.election();
+    ++present[election.home().node != 0 ? election.home().node : election.wanted()];
+  }
+  if (ShouldShedHome(context_->self(), present, wanted_)) next->home_return()->Begin();
+}
+
 // --- other inputs ---
 
 void Databases::OnState(const NodeStep& step) {
@@ -187,6 +215,7 @@ void Databases::OnState(const NodeStep& step) {
     databases_.try_emplace(db, context_, &common_, db, pledged).first->second.OnState();
     common_.is_control_dirty = true;
   }
+  WantHomes();
   std::deque<Held> held = std::exchange(held_, {});
   for (Held& one : held) {
     const StrictMode mode = state.StrictModeOf(one.db);
@@ -225,6 +254,7 @@ void Databases::Tick(const NodeStep& step) {
     step.effects->answers.push_back({held.op.id, 0, NoQuorum{kOfMajority}});
     return true;
   });
+  SpreadHomes();
   steps_.Tick(step);
   DriveSwitch(step);
   is_in_use_ = !context_->state->strict.empty() || !databases_.empty() || !driver_.IsIdle() ||

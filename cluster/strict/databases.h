@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "cluster/strict/database.h"
+#include "cluster/strict/home_spread.h"
 #include "cluster/strict/switch/switch_driver.h"
 #include "cluster/strict/switch/switch_steps.h"
 
@@ -93,6 +94,8 @@ class Databases {
   void Hold(uint32_t db, std::vector<ClientOp> operations);
   void NoteTime(const NodeStep& step);
   void WakeAll(const NodeStep& step);
+  void WantHomes();
+  void SpreadHomes();
   SwitchResponse Report(const NodeStep& step, const SwitchRequest& request);
   void DriveSwitch(const NodeStep& step);
 
@@ -104,6 +107,7 @@ class Databases {
   bool may_have_lost_ = false;
   std::map<uint32_t, Pledged> pledged_;
   std::map<uint32_t, Database> databases_;
+  HomeCounts wanted_;
   std::vector<Database*> due_;
   std::deque<Held> held_;
   std::vector<ClientOp> released_;

@@ -70,6 +70,7 @@ void Election::Become(Role role) {
 }
 
 void Election::CheckInvariants() const {
+  CHECK(!is_chosen_ || home_.node == group_->self());
   if (role_ == Role::kNone) return;
   CHECK(promise().node == group_->self() && highest_ <= promise());
   CHECK(has_won() ? is_sound() : pledged_->recovery != Recovery::kAsks);
@@ -109,6 +110,7 @@ void Election::NoteHigher(const HomeBallot& ballot) {
 
 void Election::Resign() {
   if (has_won() && Successor() != 0) succession_us_ = group_->now_us();
+  if (Successor() != 0) is_chosen_ = false;
   if (has_won()) way_ = 0;
   Become(Role::kNone);
 }
@@ -129,7 +131,12 @@ NodeId Election::Successor() const {
 // Calls wait while a home waits for its successor. So a repeated proposal does not prolong that.
 void Election::NoteSuccession(const HomeProposal& succession) {
   if (succession.ballot != promise() || !group_->Votes(succession.successor)) return;
-  if (succession.successor == promise().node) return;
+  if (succession.successor == promise().node) {
+    if (!has_won() || home_ != promise()) return;
+    is_chosen_ = true;
+    group_->common()->has_given_way = false;
+    return;
+  }
   if (has_won() && succession_.ballot == promise() &&
       group_->now_us() < succession_us_ + group_->NodeTimeoutUs() + group_->TimeoutUs())
     return;
@@ -161,6 +168,7 @@ void Election::NoteHome(const HomeBallot& ballot, NodeId way) {
   const bool keeps_way =
       ballot == home_ && way_ != 0 && way_ != ballot.node && Fresh(way_) && Fresh(way_)->hears_home;
   home_ = ballot;
+  if (ballot.node != group_->self()) is_chosen_ = false;
   if (is_direct || !keeps_way) way_ = is_direct ? ballot.node : way;
 }
 
@@ -196,6 +204,13 @@ bool Election::OnFeed(const NodeStep& step, const FeedRequest& request) {
   return true;
 }
 
+// A home that serves is better than one that would leave a voter behind.
+bool Election::IsWanted() const {
+  const auto lives = [this](NodeId node) { return group_->context()->liveness.IsAlive(node); };
+  return wanted_ == group_->self() && !group_->common()->has_given_way &&
+         (!HearsHome() || std::ranges::all_of(group_->voters(), lives));
+}
+
 SerialResponse Election::Own() const {
   return {.name = group_->name(),
           .placement = group_->context()->placement(),
@@ -208,7 +223,9 @@ SerialResponse Election::Own() const {
           .is_unwilling =
               group_->common()->ends || !group_->HasRoom(group_->self()) || group_->IsUnfit(),
           .is_doubtful = copy_->HasDoubtfulHole(),
-          .remains = copy_->remains()};
+          .remains = copy_->remains(),
+          .is_wanted = IsWanted(),
+          .is_chosen = is_chosen_};
 }
 
 void Election::OnRequest(const NodeStep& step, NodeId from, const SerialRequest& request) {
@@ -257,6 +274,7 @@ void Election::OnPeerLost(NodeId peer) {
 void Election::OnPlacementChanged() {
   CODE_PROBE_IF(group_, "strict/placement-ends-candidacy", role_ == Role::kCandidate);
   Resign();
+  is_chosen_ = false;
   heard_.clear();
   way_ = 0;
   promises_ = 0;
@@ -389,7 +407,8 @@ bool Election::ShouldStand() {
   const int64_t now_us = group_->now_us();
   const int64_t timeout_us = group_->TimeoutUs();
   const auto merit = [this](NodeId node, const SerialResponse& one) {
-    return std::tuple(!one.is_doubtful, RankOfCopy(one), !one.is_unwilling, node == Successor());
+    return std::tuple(!one.is_doubtful, RankOfCopy(one), !one.is_unwilling, node == Successor(),
+                      one.is_chosen, one.is_wanted);
   };
   const auto own = merit(group_->self(), Own());
   bool is_earlier = true;  // in the preference list

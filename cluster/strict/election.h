@@ -6,6 +6,7 @@
 //   - A candidate or home has promised its own ballot, and has heard of no higher one.
 //   - A replica that may have forgotten a promise has no role, and a home has lost nothing.
 //   - A role goes from none to candidate, from candidate to home, and from either to none.
+//   - Only the latest home is chosen.
 #pragma once
 
 #include <map>
@@ -52,6 +53,12 @@ class Election {
   void Propose(const NodeStep& step, const HomeProposal& succession);
   // The replica that should follow the home of this node's promise, or 0.
   NodeId Successor() const;
+  // Whether an operator has made this node the home. That lasts until another node is the home, or
+  // the placement changes.
+  bool is_chosen() const { return is_chosen_; }
+  // The voter that evens out the homes (cluster/strict/home_spread.h), or 0.
+  NodeId wanted() const { return wanted_; }
+  void set_wanted(NodeId wanted) { wanted_ = wanted; }
 
   // Returns whether this node follows the sender.
   bool OnFeed(const NodeStep& step, const FeedRequest& request);
@@ -92,6 +99,7 @@ class Election {
   void Promise(const HomeBallot& ballot);
   void SetRecovery(Recovery recovery);
   void NoteHome(const HomeBallot& ballot, NodeId way);
+  bool IsWanted() const;
   SerialResponse Own() const;
   std::optional<SerialResponse> Recent(NodeId replica) const;
   void Ask(const NodeStep& step);
@@ -122,6 +130,8 @@ class Election {
   uint64_t chosen_in_ = 0;
   HomeProposal succession_;  // the last one that this node has accepted
   int promises_ = 0;         // since the last home
+  NodeId wanted_ = 0;
+  bool is_chosen_ = false;
   bool is_forced_ = false;
   bool may_lose_ = false;  // an election may pass over lost disks
 

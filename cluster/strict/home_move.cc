@@ -70,8 +70,11 @@ Result<bool> HomeMove::GoOn(const NodeStep& step, Move* move) {
   if (const std::optional<SerialResponse> said =
           election_->AnswerSince(successor, move->since_us)) {
     const bool is_served = said->hears_home && group_->HasMajority(said->counting);
-    if (is_served && said->promise.node == successor) return true;
-    if (said->is_unwilling)
+    const bool serves = is_served && said->promise.node == successor;
+    if (serves && said->is_chosen) return true;
+    // Under its own ballot, the proposal tells the successor to stay.
+    if (serves) move->succession.ballot = said->promise;
+    if (!serves && said->is_unwilling)
       return NoMoveTo(successor,
                       "is stopping, or its disk is full or slow: choose another replica");
     if (is_served && said->promise > move->succession.ballot) {

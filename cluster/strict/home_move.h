@@ -1,4 +1,4 @@
-// HomeMove drives DYN.STRICT db HOME, at the node that has got the command. It asks the wanted
+// HomeMove drives DYN.STRICT db HOME, at the node that has got the command. It asks the chosen
 // replica how it is, proposes it as the successor of the present home, and waits until it serves.
 // An ordinary election does the rest, so a move that fails at any point loses nothing.
 #pragma once
@@ -22,14 +22,14 @@ class HomeMove {
  private:
   struct Move {
     uint64_t client = 0;
-    // It names one ballot, so one command ends one tenure at most.
+    // It names one other home, so one command ends one tenure at most.
     HomeProposal succession;
     int64_t since_us = 0;
     bool is_proposed = false;
   };
 
   Result<void> MayStart(NodeId successor) const;
-  // Returns whether the successor serves.
+  // Returns whether the successor serves, and knows that it is chosen.
   Result<bool> GoOn(const NodeStep& step, Move* move);
 
   const Group* const group_;

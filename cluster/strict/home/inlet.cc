@@ -25,6 +25,13 @@ bool Inlet::HasPops() const {
                              [](const Kept& kept) { return !kept.receipt.put_backs.empty(); });
 }
 
+bool Inlet::OwesLargeReply() const {
+  if (seen_ == 0 || SilentUs() >= group_->NodeTimeoutUs()) return false;
+  return std::ranges::any_of(kept_, [this](const Kept& kept) {
+    return kept.receipt.number >= seen_ && kept.receipt.replies.is_large();
+  });
+}
+
 void Inlet::Take(NodeId from, const CallsRequest& request, Bytes calls) {
   CHECK(request.marks.run <= marks_.run);  // the tenure has closed the earlier run
   way_ = from;

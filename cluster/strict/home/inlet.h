@@ -24,6 +24,8 @@ class Inlet {
   const LaneMarks& marks() const { return marks_; }
   int64_t SilentUs() const { return group_->now_us() - heard_us_; }
   bool HasPops() const;
+  // Whether a live coordinator may still lack a reply that is too large for a batch.
+  bool OwesLargeReply() const;
 
   // --- calls
   // The request must not be of a later run. `calls` are its calls.

@@ -45,7 +45,10 @@ bool Tenure::GivesWay() const {
 
 bool Tenure::IsOver() const {
   if (GivesWay()) return true;
-  if (successor_ != 0 && feed_.HasAll(successor_) && feed_.IsAllChosen()) return true;
+  const auto owes = [](const auto& lane) { return lane.second.OwesLargeReply(); };
+  if (successor_ != 0 && feed_.HasAll(successor_) && feed_.IsAllChosen() &&
+      std::ranges::none_of(inlets_, owes))
+    return true;
   if (!feed_.HearsMajority() || copy_->DoubtsElection()) return true;
   // A follower can win at once only if it has the last batch.
   return HandsOver() && (feed_.IsAllChosen() || !feed_.HasQuorum() ||

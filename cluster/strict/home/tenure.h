@@ -33,6 +33,7 @@ class Tenure {
   bool HandsOver() const;
   // Whether another replica should be the home.
   bool IsOver() const;
+  bool HasLongWork() { return service_.IsOccupied() || clock_.is_adjusting(); }
 
   void OnCalls(NodeId from, const CallsRequest& request, Bytes calls);
   void OnPeerLost(NodeId peer);

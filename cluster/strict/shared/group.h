@@ -24,6 +24,8 @@ struct Common {
   int64_t called_us = 0;  // when a voter's calls last arrived
   bool is_control_dirty = false;
   bool has_wiped = false;
+  // A home here has resigned as unfit, and no operator has chosen this node since.
+  bool has_given_way = false;
   bool ends = false;    // the process does
   int64_t ends_us = 0;  // since then
   Compressor compressor;

@@ -42,7 +42,9 @@ void Forger::Fill(SerialResponse* m) {
         Flag(),
         Flag(),
         Flag(),
-        Small(Remains::kNothing)};
+        Small(Remains::kNothing),
+        Flag(),
+        Flag()};
 }
 
 void Forger::Fill(FeedRequest* m) {

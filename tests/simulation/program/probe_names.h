@@ -114,6 +114,8 @@ inline constexpr std::string_view kProbeNames[] = {
     "strict/home-hands-to-successor",
     "strict/home-loses-majority",
     "strict/home-move-times-out",
+    "strict/home-return-repeated",
+    "strict/home-returns",
     "strict/lane-closed-by-home",
     "strict/lane-of-older-directory",
     "strict/long-turn-excused",
@@ -139,6 +141,7 @@ inline constexpr std::string_view kProbeNames[] = {
     "strict/unlogged-reads-repeated",
     "strict/unreached-home-gives-way",
     "strict/waiting-client-crosses-switch",
+    "strict/wanted-home-declines",
     "strict/worse-replica-stands",
 };
 

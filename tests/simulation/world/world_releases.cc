@@ -34,6 +34,7 @@ bool NeedsLevelThree(const AudienceHeard& m) { return m.leased_table != 0; }
 bool NeedsLevelThree(const RelayMessage auto&) { return true; }
 bool NeedsLevelThree(const ConfirmRequest& m) { return m.wants_same_slots; }
 bool NeedsLevelThree(const SerialRequest& m) { return m.succession.successor != 0; }
+bool NeedsLevelThree(const SerialResponse& m) { return m.is_wanted || m.is_chosen; }
 template <typename Other>
 bool NeedsLevelThree(const Other&) {
   return Other::kType == LongTurnNotice::kType || Other::kType == LongTurnHeard::kType;

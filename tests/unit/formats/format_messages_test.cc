@@ -452,6 +452,10 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   Frames level3(3, &sampled);
   level3.Check("SerialRequest.succession",
                SerialRequest{{9, kRing}, kEpoch, kHash, 1, {}, false, {{2, 3, kNodeA}, kNodeB}});
+  level3.Check("SerialResponse.wanted",
+               SerialResponse{.name = kName, .promise = {}, .serial = {}, .is_wanted = true});
+  level3.Check("SerialResponse.chosen",
+               SerialResponse{.name = kName, .promise = {}, .serial = {}, .is_chosen = true});
   level3.Check("BackupRequest.scope",
                BackupRequest{.backup = kHash, .scope = BackupScope::kCopy, .db = 9});
   level3.Check("BackupRequest.rank", BackupRequest{.backup = kHash, .scope = BackupScope::kRank});
