@@ -4,6 +4,7 @@ With WITHOUT_STRICT=1 the same rings have no strict database. That shows which t
 
 import os
 import unittest
+from collections import Counter
 from typing import Any
 
 import speed
@@ -71,6 +72,14 @@ def by_role(ring: Cluster) -> list[Node]:
         return home is not None
     wait_until(puts_home_first, lambda: f"a home: {[rows(node)[0] for node in nodes]}")
     return nodes
+
+
+def count_homes(node: Node) -> list[int]:
+    """The number of databases at each home, the highest first. Empty while a replica is behind."""
+    found = rows(node).values()
+    if any(row["behind"] for row in found):
+        return []
+    return sorted(Counter(row["home"] for row in found).values(), reverse=True)
 
 
 class StrictTest(unittest.TestCase):

@@ -1,11 +1,31 @@
-"""An operator moves the home of a strict database."""
+"""The homes of strict databases spread, and an operator moves one."""
 
+import itertools
 import unittest
 
 from cluster import wait_until
 from ctl import run_ctl
 from strict.load import Load
-from strict.rings import StrictTest, ask, by_role, insist, rows
+from strict.rings import StrictTest, ask, by_role, count_homes, insist, rows
+
+
+class SpreadHomes(StrictTest):
+
+    def test_sixteen_spread_after_a_rolling_restart_and_refuse_nothing(self):
+        ring = self.start()
+        for node in ring.nodes:
+            wait_until(lambda: count_homes(node), "all replicas count")
+            node.stop()
+            node.start()
+            ring.wait_ready()
+        clients = [self.connect(ring.nodes[db % 3], db) for db in range(16)]
+        counts = itertools.count(1)
+
+        def have_spread():
+            homes = [count_homes(node) for node in ring.nodes]
+            self.assertEqual([client.ask("INCR", "n") for client in clients], [next(counts)] * 16)
+            return homes == [[6, 5, 5]] * 3
+        wait_until(have_spread, lambda: count_homes(ring.nodes[0]))
 
 
 class ChosenHome(StrictTest):

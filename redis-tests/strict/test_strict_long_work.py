@@ -3,13 +3,15 @@
 import time
 import unittest
 
-from strict.rings import StrictTest, by_role, insist
+from cluster import wait_until
+from strict.rings import StrictTest, by_role, count_homes, insist
 
 
 class LongWork(StrictTest):
 
     def test_long_calls_end_without_an_election(self):
         ring = self.start(strict="0-3")
+        wait_until(lambda: count_homes(ring.nodes[0]) == [2, 1, 1], "the homes have spread")
         nodes = by_role(ring)
         client = self.connect(nodes[1])
         for part in range(200):

@@ -65,7 +65,8 @@ Plot Plot::Draw(const SimulationOptions& options, Random* random) {
   Plot plot;
   plot.world = DrawStrictWorld(options, random);
   plot.has_flushed_db = random->Chance(1, 3);
-  plot.world.strict = {kMainDb, plot.has_flushed_db ? kFlushedDb : kMainDb};
+  // Two idle databases give the homes a reason to spread.
+  plot.world.strict = {kMainDb, plot.has_flushed_db ? kFlushedDb + 2 : kMainDb};
   plot.switches = random->Chance(1, 5);
   plot.ends_with_force = random->Chance(1, 8);
   plot.is_orderly = !plot.switches && random->Chance(1, 8);

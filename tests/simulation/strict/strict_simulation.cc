@@ -17,6 +17,7 @@
 #include "tests/simulation/strict/plot.h"
 #include "tests/simulation/strict/register_clients.h"
 #include "tests/simulation/strict/ring_checks.h"
+#include "tests/simulation/strict/spread_homes.h"
 #include "tests/simulation/strict/transaction_clients.h"
 #include "tests/simulation/strict/watch_clients.h"
 #include "tests/times.h"
@@ -417,9 +418,13 @@ SimulationResult StrictRun::Play() {
   for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
   if (Await("at the start", 60, [this] { return Unequal(); })) Work();
   if (IsWell()) Heal();
+  if (IsWell()) KeepHomes(&world_, &requests_);
   if (IsWell()) ServeBesideHalfDeadNode(&world_, &requests_, &transactions_, random_.Next());
   if (IsWell()) ServeWithBareMajority();
   if (IsWell() && random_.Chance(1, 4)) LoseLog();
+  if (IsWell() && plot_.has_flushed_db)
+    SpreadAfterRestarts(&world_, &requests_, &transactions_, random_.Next());
+  if (IsWell()) KeepHomes(&world_, &requests_);
   if (IsWell()) Judge();
   if (IsWell() && plot_.ends_with_force) LoseMajority();
   if (IsWell() && !plot_.ends_with_force && options_.seed % 16 < 3) {
