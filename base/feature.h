@@ -53,6 +53,7 @@ enum class Feature : uint32_t {
   kSiteCopies = 3,          // a site may keep fewer copies than N; the state has sections
   kRemovals = 3,            // removed elements keep cuts, and a collection's expiry names its value
   kPlainTable = 3,          // the tree lists changing records, to compress them later
+  kArcs = 3,                // `placement arcs`, and changes of the placement
   kSegments = 3,            // long transfers travel in segments
 };
 

@@ -87,11 +87,14 @@ struct TicketId {
   auto operator<=>(const TicketId&) const = default;
 };
 
-// 0 keeps the ring's current value.
+enum class PlacementStrategy : uint8_t { kEqual = 0, kTokens = 1, kArcs = 2 };
+
+// 0 or nullopt keeps the ring's current value.
 struct QuorumSettings {
   uint8_t n = 0;
   uint8_t r = 0;
   uint8_t w = 0;
+  std::optional<PlacementStrategy> placement = std::nullopt;
 
   bool operator==(const QuorumSettings&) const = default;
 };

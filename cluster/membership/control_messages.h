@@ -109,6 +109,8 @@ struct SeedAnswer {
   bool has_strict = false;  // the ring has a strict database
   bool has_sites = false;   // with the asker, the ring would have several sites
   bool knows_site = false;  // the asker has named a site, and the ring's level has sites
+
+  uint32_t required_weight = 0;  // of the asker (cluster/ring/placement_rules.h); 0: any
 };
 
 struct JoinRequest {

@@ -6,6 +6,13 @@
 namespace cartwheel {
 
 void Motion::OnPlacementChanged(const NodeStep& step) {
+  const ClusterState& state = *context_->state;
+  if (state.phase == MotionPhase::kSwitch) {
+    CODE_PROBE_IF(context_, "rebalance/arcs-begin",
+                  !state.serving.has_arcs && state.target.has_arcs);
+    CODE_PROBE_IF(context_, "rebalance/arcs-end", state.serving.has_arcs && !state.target.has_arcs);
+    CODE_PROBE_IF(context_, "rebalance/arcs-move", state.serving.has_arcs && state.target.has_arcs);
+  }
   reported_.clear();
   context_->homes.ForgetSwitched();
   gainers_ = context_->ring->Gainers();

@@ -54,7 +54,7 @@ bool DecodeSettings(Reader* in, ClusterSettings* settings) {
   const auto together = TogetherSet::Parse(in->Bytes());
   if (!in->ok() || n < 1 || n > kMaxReplicas || r < 1 || r > n || w < 1 || w > n) return false;
   if (partitions > kSlotCount || !std::has_single_bit(partitions)) return false;
-  if (placement > static_cast<uint64_t>(PlacementStrategy::kTokens)) return false;
+  if (placement > static_cast<uint64_t>(PlacementStrategy::kArcs)) return false;
   if (partitioner > static_cast<uint64_t>(Partitioner::kMd5)) return false;
   if (tokens < 1 || tokens > kMaxTokens || !together) return false;
   settings->n = static_cast<uint8_t>(n);

@@ -4,13 +4,15 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/api/types.h"
 
 namespace cartwheel {
 
-enum class PlacementStrategy : uint8_t { kEqual = 0, kTokens = 1 };
+// The value of the option `placement`.
+std::string_view PlacementName(PlacementStrategy strategy);
 
 // A member that takes part in a placement.
 struct Seat {
@@ -26,6 +28,7 @@ struct Placement {
   uint8_t n = 3;
   std::vector<Seat> seats;       // by id
   std::vector<uint32_t> owners;  // for each partition, an index into seats
+  bool has_arcs = false;         // kArcs has made it, so HasOneArcEach holds
 
   bool empty() const { return owners.empty(); }
   NodeId OwnerOf(uint32_t partition) const { return seats[owners[partition]].id; }
@@ -51,12 +54,20 @@ struct PlacementRule {
 //
 // kTokens: a partition belongs to the first token at or after it, clockwise. The result depends
 // only on the seats.
+//
+// kArcs: every seat owns one run of partitions, whatever its weight. The runs have equal lengths,
+// unless exactly n zones differ in size. Members keep their order, unless their zones forbid it.
 Placement Place(const PlacementRule& rule, std::vector<Seat> seats, const Placement& present,
                 const Placement& serving);
 
-// The two strategies of Place. Both return the owners as indexes into `seats`.
+// The strategies of Place. They return the owners as indexes into `seats`.
 std::vector<uint32_t> PlaceEqually(const PlacementRule& rule, const std::vector<Seat>& seats,
                                    const Placement& present, const Placement& serving);
 std::vector<uint32_t> PlaceByTokens(const PlacementRule& rule, const std::vector<Seat>& seats);
+std::vector<uint32_t> PlaceInArcs(const PlacementRule& rule, const std::vector<Seat>& seats,
+                                  const Placement& present, const Placement& serving);
+
+// Whether each seat owns exactly one run of partitions. A run may wrap around.
+bool HasOneArcEach(const Placement& placement);
 
 }  // namespace cartwheel

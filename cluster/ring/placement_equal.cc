@@ -327,16 +327,4 @@ std::vector<uint32_t> PlaceEqually(const PlacementRule& rule, const std::vector<
   return Reseating(rule, seats, present, serving).Run();
 }
 
-Placement Place(const PlacementRule& rule, std::vector<Seat> seats, const Placement& present,
-                const Placement& serving) {
-  CHECK(!seats.empty());
-  Placement placement;
-  placement.n = rule.n;
-  placement.owners = rule.strategy == PlacementStrategy::kTokens
-                         ? PlaceByTokens(rule, seats)
-                         : PlaceEqually(rule, seats, present, serving);
-  placement.seats = std::move(seats);
-  return placement;
-}
-
 }  // namespace cartwheel

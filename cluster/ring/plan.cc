@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/ring.h"
 #include "cluster/ring/state_changes.h"
 
@@ -79,6 +80,8 @@ Plan WhatMoves(const ClusterState& before, const ClusterState& after) {
 Result<Plan> PlanJoin(const ClusterState& state, std::string_view zone,
                       uint32_t weight_thousandths) {
   const ClusterState before = AtRest(state);
+  const Result<void> may = CheckWeight(weight_thousandths, RequiredWeight(before, kDefaultSite, 0));
+  if (!may) return tl::unexpected(may.error());
   Member joiner;
   joiner.id = 1;
   while (before.Find(joiner.id) != nullptr || before.WasRemoved(joiner.id)) ++joiner.id;
@@ -102,6 +105,11 @@ Result<Plan> PlanLeave(const ClusterState& state, NodeId leaver) {
 Result<Plan> PlanRemove(const ClusterState& state, NodeId gone) {
   const ClusterState before = AtRest(state);
   return MovesTo(before, WithRemoved(before, std::span(&gone, 1), {}));
+}
+
+Result<Plan> PlanPlacement(const ClusterState& state, PlacementStrategy strategy) {
+  const ClusterState before = AtRest(state);
+  return MovesTo(before, WithSettings(before, {.placement = strategy}, {}));
 }
 
 }  // namespace cartwheel

@@ -1,4 +1,4 @@
-// Plan: previews the data that a change of members would move (DYN.PLAN). Pure functions of the
+// Plan: previews the data that a change of the ring would move (DYN.PLAN). Pure functions of the
 // cluster state.
 #pragma once
 
@@ -39,5 +39,6 @@ Result<Plan> PlanJoin(const ClusterState& state, std::string_view zone,
                       uint32_t weight_thousandths);
 Result<Plan> PlanLeave(const ClusterState& state, NodeId leaver);
 Result<Plan> PlanRemove(const ClusterState& state, NodeId gone);
+Result<Plan> PlanPlacement(const ClusterState& state, PlacementStrategy strategy);
 
 }  // namespace cartwheel

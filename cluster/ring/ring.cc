@@ -13,7 +13,10 @@ size_t ListLength(size_t members, uint8_t n) {
   return std::min(members, std::max<size_t>(n + size_t{8}, size_t{2} * n));
 }
 
-bool AreSame(std::span<const NodeId> a, std::span<const NodeId> b) {
+// Arcs often change only the order of the replicas. That moves no data, but the old home must hand
+// over to the new one. So with arcs, the order counts.
+bool AreSame(std::span<const NodeId> a, std::span<const NodeId> b, bool has_arcs) {
+  if (has_arcs) return std::ranges::equal(a, b);
   return a.size() == b.size() &&
          std::all_of(a.begin(), a.end(), [b](NodeId node) { return Contains(b, node); });
 }
@@ -150,7 +153,8 @@ Ring::Ring(const ClusterState& state)
   const bool switching = phase_ == MotionPhase::kSwitch;
   other_ = Builder(state, switching ? state.serving : state.target).Build();
   for (uint32_t partition = 0; partition < partitions_; ++partition) {
-    same_.push_back(AreSame(reading_.Replicas(partition), other_.Replicas(partition)));
+    same_.push_back(AreSame(reading_.Replicas(partition), other_.Replicas(partition),
+                            state.serving.has_arcs || state.target.has_arcs));
   }
 }
 
@@ -211,7 +215,8 @@ bool HaveSameReplicas(const ClusterState& state, const Placement& a, const Place
   const Ring::Table first = Builder(state, a).Build();
   const Ring::Table second = Builder(state, b).Build();
   for (uint32_t partition = 0; partition < a.owners.size(); ++partition) {
-    if (!AreSame(first.Replicas(partition), second.Replicas(partition))) return false;
+    if (!AreSame(first.Replicas(partition), second.Replicas(partition), a.has_arcs || b.has_arcs))
+      return false;
   }
   return true;
 }

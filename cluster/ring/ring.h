@@ -140,7 +140,8 @@ class Ring {
   std::vector<bool> same_;  // by partition: both have the same replicas
 };
 
-// Whether every partition has the same replicas by either placement, in any order.
+// Whether every partition has the same replicas by either placement. Their order counts only with
+// arcs.
 bool HaveSameReplicas(const ClusterState& state, const Placement& a, const Placement& b);
 
 }  // namespace cartwheel

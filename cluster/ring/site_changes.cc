@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
 #include "cluster/ring/strict_changes.h"
 #include "cluster/ring/targets.h"
@@ -266,6 +267,8 @@ bool JoinsSeveralSites(const ClusterState& state, std::string_view site) {
 Result<void> MayJoinSite(const ClusterState& state, const Member& joiner, std::string_view site,
                          NodeId replaced) {
   if (Result<void> may = MayJoin(state, joiner, replaced); !may) return may;
+  const uint32_t required = RequiredWeight(state, site, joiner.id);
+  if (Result<void> may = CheckWeight(joiner.weight_thousandths, required); !may) return may;
   if (!JoinsSeveralSites(state, site)) return {};
   if (!state.Has(Feature::kSites)) return RefuseForSites(kSitesNeedLevel);
   if (replaced != 0 && SiteNameOf(state, *state.Find(replaced)) != site) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
 #include "cluster/ring/targets.h"
 
@@ -267,14 +268,14 @@ Result<ClusterState> WithUpdatedMember(const ClusterState& state, const Member& 
     return RefuseChange(fmt::format("{}:{} is the address of member {}", member.host,
                                     member.bus_port, FormatNodeId(other->id)));
   }
-  ClusterState next = NextState(state, author, "UPDATE " + Describe(member));
-  Member* changed = FindIn(&next, member.id);
-  const bool moves =
-      changed->zone != member.zone || changed->weight_thousandths != member.weight_thousandths;
-  *changed = member;
-  changed->status = known->status;
-  changed->site = known->site;
-  if (moves) Replan(&next);
+  Member changed = member;
+  changed.status = known->status;
+  changed.site = known->site;
+  changed.weight_thousandths = GrantedWeight(state, member);
+  ClusterState next = NextState(state, author, "UPDATE " + Describe(changed));
+  *FindIn(&next, member.id) = changed;
+  if (changed.zone != known->zone || changed.weight_thousandths != known->weight_thousandths)
+    Replan(&next);
   return next;
 }
 
@@ -369,9 +370,16 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
     return RefuseChange(fmt::format("R {} and W {} must not be more than N {}", settings.r,
                                     settings.w, settings.n));
   }
-  ClusterState next = NextState(
-      state, author, fmt::format("SETTINGS N {} R {} W {}", settings.n, settings.r, settings.w));
-  const bool moves = settings.n != state.settings.n;
+  std::string what = fmt::format("SETTINGS N {} R {} W {}", settings.n, settings.r, settings.w);
+  if (wanted.placement) {
+    const Result<void> may = MayTakePlacement(state, *wanted.placement);
+    if (!may) return tl::unexpected(may.error());
+    settings.placement = *wanted.placement;
+    what += fmt::format(" PLACEMENT {}", PlacementName(settings.placement));
+  }
+  ClusterState next = NextState(state, author, std::move(what));
+  const bool moves =
+      settings.n != state.settings.n || settings.placement != state.settings.placement;
   next.settings = settings;
   next.lowest_w = std::min(next.lowest_w, settings.w);
   if (moves) Replan(&next);

@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "cluster/api/hybrid_clock.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
 #include "cluster/ring/state_changes.h"
+#include "cluster/ring/targets.h"
 
 namespace cartwheel {
 namespace {
@@ -65,6 +67,7 @@ Result<void> CheckRemoved(const ClusterState& state, const std::vector<NodeId>& 
 Result<void> CheckPlacements(const ClusterState& state, const std::vector<NodeId>& removed) {
   const bool forgets = removed.size() == kMaxRemoved;
   for (const Placement* placement : {&state.serving, &state.target}) {
+    if (placement->has_arcs && !HasOneArcEach(*placement)) return Wrong("its arcs are broken");
     for (const Seat& seat : placement->seats) {
       if (!IsName(seat.zone)) return Wrong("the zone of a seat is not a valid name");
       if (!forgets && state.Find(seat.id) == nullptr && !Has(removed, seat.id)) {
@@ -77,6 +80,7 @@ Result<void> CheckPlacements(const ClusterState& state, const std::vector<NodeId
     const Placement& last = state.in_motion() ? state.target : state.serving;
     if (last.seats != SeatsOf(state)) return Wrong("its seats are not those of the members");
     if (last.n != state.copies()) return Wrong("its placement is of another N");
+    if (!IsPlanned(state)) return Wrong("its placement is of another strategy");
   }
   if (state.placement_version == 0 || state.placement_version > 2 * state.epoch) {
     return Wrong("more placements than changes");
@@ -150,8 +154,8 @@ Result<void> CheckFlushTimes(const ClusterState& known, const ClusterState& next
 Result<void> CheckFixed(const ClusterState& known, const ClusterState& next) {
   const ClusterSettings& was = known.settings;
   const ClusterSettings& is = next.settings;
-  if (is.partitions != was.partitions || is.placement != was.placement || is.keys != was.keys ||
-      is.tokens != was.tokens) {
+  if (is.partitions != was.partitions || !MayAlternate(was.placement, is.placement) ||
+      is.keys != was.keys || is.tokens != was.tokens) {
     return Wrong("it changes a fixed setting of the ring");
   }
   const bool key_is_fixed = !known.key_is_provisional && !next.key_is_provisional;
@@ -228,6 +232,9 @@ Result<void> CheckSound(const ClusterState& state) {
   if (state.epoch > kLastEpoch) return Wrong("its epoch is too large");
   if (state.lowest_w > state.settings.w) return Wrong("its lowest W is not the lowest");
   if (state.parent_ring_id == state.ring_id) return Wrong("it names itself as its parent");
+  if (state.settings.placement == PlacementStrategy::kArcs && !state.Has(Feature::kArcs)) {
+    return Wrong("its level has no arcs");
+  }
   for (const auto& [db, time] : state.flushed_before) {
     if (time > kLastHybridTime) return Wrong("the time of its flush is too large");
   }

@@ -27,6 +27,28 @@ bool DecodeSiteCopies(Reader* in, ClusterState* state) {
   return true;
 }
 
+void EncodeArcMarks(const ClusterState& state, std::string* out) {
+  const auto encode = [out](const auto& of) {
+    PutVarint(out, (of.serving.has_arcs ? 1U : 0U) | (of.target.has_arcs ? 2U : 0U));
+  };
+  if (state.sites.empty()) encode(state);
+  for (const Site& site : state.sites) encode(site);
+  if (out->find_first_not_of('\0') == std::string::npos) out->clear();
+}
+
+bool DecodeArcMarks(Reader* in, ClusterState* state) {
+  uint8_t highest = 0;
+  const auto decode = [&](auto* of) {
+    const uint8_t marks = in->Byte();
+    of->serving.has_arcs = (marks & 1) != 0;
+    of->target.has_arcs = (marks & 2) != 0;
+    highest = std::max(highest, marks);
+  };
+  if (state->sites.empty()) decode(state);
+  for (Site& site : state->sites) decode(&site);
+  return in->ok() && highest >= 1 && highest <= 3;
+}
+
 struct StateSection {
   uint64_t tag;
   Feature feature;
@@ -37,6 +59,7 @@ struct StateSection {
 // By tag. A released row never changes.
 constexpr StateSection kStateSections[] = {
     {1, Feature::kSiteCopies, EncodeSiteCopies, DecodeSiteCopies},
+    {3, Feature::kArcs, EncodeArcMarks, DecodeArcMarks},
 };
 
 }  // namespace

@@ -37,7 +37,8 @@ Placement WantedPlacement(const ClusterState& state) {
 
 bool IsPlanned(const ClusterState& state) {
   const Placement& last = LastPlacement(state);
-  return last.seats == SeatsOf(state) && last.n == state.copies();
+  return last.seats == SeatsOf(state) && last.n == state.copies() &&
+         last.has_arcs == (state.settings.placement == PlacementStrategy::kArcs);
 }
 
 void Settle(ClusterState* state, Placement placement) {

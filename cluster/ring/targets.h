@@ -8,12 +8,12 @@ namespace cartwheel {
 
 // These three take a state without sites, or the view of one site.
 Placement WantedPlacement(const ClusterState& state);
-// Whether the last placement has the wanted seats and copies.
+// Whether the last placement has the wanted seats, copies and strategy.
 bool IsPlanned(const ClusterState& state);
 // Ends the motion. The joining members that have a seat become normal.
 void Settle(ClusterState* state, Placement placement);
 
-// Plans the targets of all sites, after a change of members, zones, weights, N or copies.
+// Plans the targets of all sites, after a change of members, zones, weights, N, copies or strategy.
 void Replan(ClusterState* state);
 
 }  // namespace cartwheel

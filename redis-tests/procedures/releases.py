@@ -15,11 +15,12 @@ AS_IN_LEVEL_0 = {"users": "none", "tls": "secret none", "mode": "both"}
 
 
 def beginning_with(variable: str) -> dict[str, Any]:
-    """The arguments of a procedure whose ring begins with that release."""
+    """The arguments of a procedure whose ring begins with that release. None has arcs."""
     def prepare(trial: Trial) -> None:
         for node in trial.nodes:
             node.binary = os.environ[variable]
-    return {"prepare": prepare, "lacks": lambda: "" if os.environ.get(variable) else variable}
+    return {"prepare": prepare, "lacks": lambda: "" if os.environ.get(variable) else variable,
+            "placement": "equal"}
 
 
 def change_binary(trial: Trial, binary: str) -> None:

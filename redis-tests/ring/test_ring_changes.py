@@ -198,7 +198,8 @@ class RingChangesTest(unittest.TestCase):
                 with cluster.nodes[3].connect() as connection:
                     self.assertEqual(pairs(connection.call("DYN.SETTINGS")),
                                      {"n": 3, "r": 2, "w": 3,
-                                      "n-in-force": 3, "r-in-force": 2, "w-in-force": 3})
+                                      "n-in-force": 3, "r-in-force": 2, "w-in-force": 3,
+                                      "placement": b"equal"})
                 time.sleep(0.3)
             self.assert_nothing_lost(cluster, load)
 

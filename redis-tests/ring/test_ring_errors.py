@@ -57,7 +57,7 @@ class BadOptions(RingErrors):
                     (("partitions", "100"), "argument must be a power of two"),
                     (("partitions", "32768"), "argument must be between 1 and 16384 inclusive"),
                     (("placement", "random"),
-                     "argument(s) must be one of the following: equal, tokens"),
+                     "argument(s) must be one of the following: equal, tokens, arcs"),
                     (("partitioner", "sha1"),
                      "argument(s) must be one of the following: slot, md5"),
                     (("tokens", "0"), "argument must be between 1 and 1024 inclusive"),

@@ -73,7 +73,8 @@ class Layouts(unittest.TestCase):
         self.ring.wait_ready()
         b = self.client(3)
         self.assertEqual(pairs(b.call("DYN.SETTINGS")), {
-            "n": 3, "r": 2, "w": 2, "n-in-force": 1, "r-in-force": 1, "w-in-force": 1})
+            "n": 3, "r": 2, "w": 2, "n-in-force": 1, "r-in-force": 1, "w-in-force": 1,
+            "placement": b"equal"})
         b.call("DYN.QUORUM", "R", 3, "W", 3)
         self.assertEqual(b.call("INCR", "n"), 1)
         b.call("SELECT", 1)

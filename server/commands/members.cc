@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +23,15 @@ NodeId NodeAt(Call& call, size_t index) {
   const NodeId node = ParseNodeId(call.arg(index));
   if (node == 0) call.Error(fmt::format("ERR invalid node id '{}'", Shown(call.arg(index))));
   return node;
+}
+
+// Returns the placement in that argument. If it is invalid, replies with an error.
+std::optional<PlacementStrategy> PlacementAt(Call& call, size_t index) {
+  for (const PlacementStrategy strategy : {PlacementStrategy::kEqual, PlacementStrategy::kArcs}) {
+    if (EqualsIgnoreCase(call.arg(index), PlacementName(strategy))) return strategy;
+  }
+  call.Error("ERR PLACEMENT must be equal or arcs");
+  return std::nullopt;
 }
 
 void StartJoin(Call& call, Address peer, NodeId replaced) {
@@ -75,14 +85,16 @@ void ReplySettings(Call& call) {
       {"n-in-force", ring.n()}, {"r-in-force", ring.r()}, {"w-in-force", ring.w()},
   };
   ReplyWriter reply = call.Reply();
-  reply.Map(std::size(numbers));
+  reply.Map(std::size(numbers) + 1);
   for (const auto& [name, number] : numbers) {
     reply.Bulk(name);
     reply.Integer(number);
   }
+  reply.Bulk("placement");
+  reply.Bulk(PlacementName(settings.placement));
 }
 
-// DYN.SETTINGS [N n] [R r] [W w]
+// DYN.SETTINGS [N n] [R r] [W w] [PLACEMENT equal | arcs]
 void DynSettingsCommand(Call& call) {
   if (!RingKnown(call)) return;
   if (call.arg_count() == 1) return ReplySettings(call);
@@ -90,6 +102,11 @@ void DynSettingsCommand(Call& call) {
   QuorumSettings wanted;
   for (size_t index = 1; index < call.arg_count(); index += 2) {
     const std::string word = UpperCase(call.arg(index));
+    if (word == "PLACEMENT" && !wanted.placement) {
+      wanted.placement = PlacementAt(call, index + 1);
+      if (!wanted.placement) return;
+      continue;
+    }
     uint8_t* const setting = word == "N"   ? &wanted.n
                              : word == "R" ? &wanted.r
                              : word == "W" ? &wanted.w
@@ -138,7 +155,7 @@ void ReplyPlan(Call& call, const Result<Plan>& plan) {
   reply.Integer(static_cast<int64_t>(bytes.own));
 }
 
-// DYN.PLAN JOIN weight zone | LEAVE id | REMOVE id
+// DYN.PLAN JOIN weight zone | LEAVE id | REMOVE id | PLACEMENT equal | PLACEMENT arcs
 void DynPlanCommand(Call& call) {
   if (!RingKnown(call)) return;
   const ClusterState& state = call.server().node->state();
@@ -150,6 +167,11 @@ void DynPlanCommand(Call& call) {
       if (!taken) return call.Error("ERR " + taken.error().message);
     }
     return ReplyPlan(call, PlanJoin(state, joiner.zone, joiner.weight_thousandths));
+  }
+  if (EqualsIgnoreCase(call.arg(1), "PLACEMENT") && call.arg_count() == 3) {
+    if (const auto strategy = PlacementAt(call, 2))
+      ReplyPlan(call, PlanPlacement(state, *strategy));
+    return;
   }
   const bool leave = EqualsIgnoreCase(call.arg(1), "LEAVE");
   if (call.arg_count() != 3 || !(leave || EqualsIgnoreCase(call.arg(1), "REMOVE"))) {
@@ -169,14 +191,15 @@ constexpr CommandRow kMemberCommands[] = {
     {"dyn.leave", 1, kOperator, kNoKeys, DynLeaveCommand, "7.0.0",
      "Transfers this node's data. The node then leaves the ring and exits."},
     {"dyn.plan", -3, kOperator, kNoKeys, DynPlanCommand, "7.0.0",
-     "Shows how much data a change of the members would move.",
-     "JOIN weight zone | LEAVE node-id | REMOVE node-id"},
+     "Shows how much data a change of the members or the placement would move.",
+     "JOIN weight zone | LEAVE node-id | REMOVE node-id | PLACEMENT placement"},
     {"dyn.remove", -2, kOperator, kNoKeys, DynRemoveCommand, "7.0.0",
      "Takes members that will not come back out of the ring.", "node-id ... [FORCE]"},
     {"dyn.replace", 3, kOperator | kLoading, kNoKeys, DynReplaceCommand, "7.0.0",
      "Joins this node to the ring of a peer in the place of a member.", "node-id host:busport"},
     {"dyn.settings", -1, kOperator, kNoKeys, DynSettingsCommand, "7.0.0",
-     "Shows N, R and W of the ring, or changes them.", "[N n] [R r] [W w]"},
+     "Shows N, R, W and the placement of the ring, or changes them.",
+     "[N n] [R r] [W w] [PLACEMENT placement]"},
     {"dyn.upgrade", 1, kOperator, kNoKeys, DynUpgradeCommand, "7.0.0",
      "Raises the ring's feature level now, or names the members that hold it back."},
 };

@@ -155,8 +155,9 @@ constexpr OptionRow kTable[] = {
     {"partitions", "256", "partitions of the ring, a power of two up to 16384", false,
      ReadPartitions, PrintInteger<&Options::partitions>},
     {"placement", "equal",
-     "equal: nodes own equal shares of the partitions, by weight; tokens: by random places", false,
-     ReadPlacement, PrintPlacement},
+     "equal: nodes own equal shares of the partitions, by weight; tokens: by random places; "
+     "arcs: one run of partitions each, for large rings",
+     false, ReadPlacement, PrintPlacement},
     {"tokens", "64", "places of a node on the ring, with placement tokens", false,
      ReadInteger<&Options::tokens, 1, kMaxTokens>, PrintInteger<&Options::tokens>},
     {"partitioner", "slot", "the hash that places a key: slot (Redis's hash slot) or md5", false,

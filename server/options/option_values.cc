@@ -54,8 +54,9 @@ constexpr Names<EngineKind, 2> kEngines = {
 constexpr Names<FsyncPolicy, 3> kPolicies = {{{"always", FsyncPolicy::kAlways},
                                               {"everysec", FsyncPolicy::kEverySecond},
                                               {"no", FsyncPolicy::kNo}}};
-constexpr Names<PlacementStrategy, 2> kPlacements = {
-    {{"equal", PlacementStrategy::kEqual}, {"tokens", PlacementStrategy::kTokens}}};
+constexpr Names<PlacementStrategy, 3> kPlacements = {{{"equal", PlacementStrategy::kEqual},
+                                                      {"tokens", PlacementStrategy::kTokens},
+                                                      {"arcs", PlacementStrategy::kArcs}}};
 constexpr Names<Partitioner, 2> kPartitioners = {
     {{"slot", Partitioner::kSlot}, {"md5", Partitioner::kMd5}}};
 constexpr Names<RedisMode, 3> kRedisModes = {{{"both", RedisMode::kBoth},

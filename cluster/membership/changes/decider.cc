@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
 
 namespace cartwheel {
@@ -38,6 +39,13 @@ void Decider::Adopt(ControlStep step, ClusterState state) {
       if (at->epoch <= ring_.state().epoch) continue;
       step.Log(LogLevel::kNotice, fmt::format("ring epoch {}: {}", at->epoch, at->what));
     }
+  }
+  // A node that starts adopts its own state again.
+  const PlacementStrategy placement = state.settings.placement;
+  const bool is_news = was == nullptr || state.epoch == ring_.state().epoch ||
+                       placement != ring_.state().settings.placement;
+  if (is_news && options_.placement_given && options_.settings.placement != placement) {
+    step.Log(LogLevel::kWarning, OtherPlacementHolds(options_.settings.placement, placement));
   }
   ring_.Adopt(std::move(state), step.now.mono_us);
   const ClusterState& adopted = ring_.state();
@@ -115,6 +123,10 @@ void Decider::WishToUpdateSelf(ControlStep step) {
   Wish wish{.kind = Wish::Kind::kUpdate, .member = options_.self};
   wish.member.id = ring_.self();
   wish.member.status = ring_.state().Find(ring_.self())->status;
+  const uint32_t granted = GrantedWeight(ring_.state(), wish.member);
+  if (const Result<void> fits = CheckWeight(wish.member.weight_thousandths, granted); !fits) {
+    step.Log(LogLevel::kWarning, "this node keeps its weight, because " + fits.error().message);
+  }
   if (HasComeTrue(ring_, wish) || Wishes(Wish::Kind::kUpdate)) return;
   step.Log(LogLevel::kNotice, "this node's address, zone or weight is new: telling the ring");
   Add(std::move(wish));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/ring/import_changes.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/strict_changes.h"
 
 namespace cartwheel {
@@ -68,6 +69,7 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
       if (known == nullptr) return false;
       wanted.status = known->status;
       wanted.site = known->site;
+      wanted.weight_thousandths = GrantedWeight(state, wanted);
       return *known == wanted;
     }
     case Wish::Kind::kLeave: return state.Find(ring.self())->status == MemberStatus::kLeaving;
@@ -79,7 +81,9 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
       const auto is = [](uint8_t wanted, uint8_t in_force) {
         return wanted == 0 || wanted == in_force;
       };
-      return is(wish.settings.n, now.n) && is(wish.settings.r, now.r) && is(wish.settings.w, now.w);
+      return is(wish.settings.n, now.n) && is(wish.settings.r, now.r) &&
+             is(wish.settings.w, now.w) &&
+             wish.settings.placement.value_or(now.placement) == now.placement;
     }
     case Wish::Kind::kPhase: return state.placement_version != wish.placement_version;
     case Wish::Kind::kDepart: return state.Find(ring.self())->status != MemberStatus::kLeaving;

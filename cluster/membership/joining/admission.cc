@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "cluster/ring/placement_rules.h"
+
 namespace cartwheel {
 namespace {
 
@@ -15,6 +17,8 @@ std::string WhyNotAdmitted(const OwnRing& ring, NodeId from, const SeedProbe& pr
   asker.id = from;
   asker.host = probe.host;
   asker.bus_port = probe.bus_port;
+  // A probe has no weight. The asker compares its own with that in the answer.
+  asker.weight_thousandths = RequiredWeight(ring.state(), probe.site, from);
   const Result<void> may = MayWish(ring, {.kind = Wish::Kind::kJoin,
                                           .member = asker,
                                           .replaces = probe.replaces,
@@ -57,13 +61,12 @@ std::string SettingsConflict(const NodeOptions& options, const SeedAnswer& ring)
     return fmt::format("partitions is {} here and {} in the ring to join", mine.partitions,
                        theirs.partitions);
   }
-  if (options.placement_given && mine.placement != theirs.placement) {
-    const auto name = [](PlacementStrategy p) {
-      return p == PlacementStrategy::kEqual ? "equal" : "tokens";
-    };
-    return fmt::format("placement is {} here and {} in the ring to join", name(mine.placement),
-                       name(theirs.placement));
+  if (options.placement_given && !MayAlternate(mine.placement, theirs.placement)) {
+    return fmt::format("placement is {} here and {} in the ring to join",
+                       PlacementName(mine.placement), PlacementName(theirs.placement));
   }
+  const Result<void> fits = CheckWeight(options.self.weight_thousandths, ring.required_weight);
+  if (!fits) return fits.error().message;
   if (options.partitioner_given && mine.keys.partitioner != theirs.keys.partitioner) {
     const auto name = [](Partitioner p) { return p == Partitioner::kSlot ? "slot" : "md5"; };
     return fmt::format("partitioner is {} here and {} in the ring to join",

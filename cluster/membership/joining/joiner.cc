@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cluster/membership/joining/admission.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/site_changes.h"
 #include "cluster/ring/state_changes.h"
 #include "cluster/ring/strict_changes.h"
@@ -182,6 +183,7 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     answer.ring = state.ring_id;
     answer.epoch = state.epoch;
     answer.members = state.members.size();
+    answer.required_weight = RequiredWeight(state, probe.site, from);
     answer.settings = state.settings;
     answer.has_strict = !state.strict.empty();
     answer.has_sites = JoinsSeveralSites(state, probe.site);

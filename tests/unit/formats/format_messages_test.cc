@@ -450,6 +450,9 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckSites(&level2);
   CheckFlagsOfLevel2(&level2);
   Frames level3(3, &sampled);
+  level3.Check(
+      "SeedAnswer_with_weight",
+      SeedAnswer{.asked = "asked", .settings = {}, .refusal = {}, .required_weight = 2500});
   level3.Check("SerialRequest.succession",
                SerialRequest{{9, kRing}, kEpoch, kHash, 1, {}, false, {{2, 3, kNodeA}, kNodeB}});
   level3.Check("SerialResponse.wanted",

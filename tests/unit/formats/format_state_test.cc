@@ -106,6 +106,17 @@ TEST(FormatOfStates, WithSectionsStaysAsFrozen) {
   CheckState(&samples, "site_copies", state);
 }
 
+TEST(FormatOfStates, WithArcsStaysAsFrozen) {
+  Samples samples(3, "arc_states");
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kArcs);
+  state.settings.placement = PlacementStrategy::kArcs;
+  state.serving.has_arcs = true;
+  std::ranges::sort(state.serving.owners);
+  CheckState(&samples, "one_site", state);
+  CheckState(&samples, "named_sites", WithNamedSites(state));
+}
+
 ClusterState InNextEpoch(ClusterState state) {
   state.history.insert(state.history.begin(), {++state.epoch, kWallMs, kNodeB, "fourth"});
   return state;
