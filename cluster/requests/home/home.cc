@@ -82,18 +82,21 @@ bool Home::Join(const NodeStep& step, Operation* op, Round::Entry&& entry) {
 }
 
 // Returns this turn's round for the slot. Slots share a round if they have the same nodes in the
-// same order. While the ring is in motion, each slot gets its own round.
+// same order. A slot that moves gets its own round.
 Operation* Home::GatheringFor(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w) {
   const Ring& ring = *context_->ring;
+  if (ring.Moves(slot)) return AddGathering(step, slot, r, w);
   const auto list = ring.PreferenceList(slot);
   for (const uint64_t id : gathering_) {
     Operation* op = operations_->Find(id);
     // A round may have begun in EndTurn already, and its answer may bring more programs.
-    if (op == nullptr || !op->round->gathers || ring.in_motion()) continue;
+    if (op == nullptr || !op->round->gathers || ring.Moves(op->slot())) continue;
     if (op->r != r || op->w != w) continue;
     if (op->round->is_batched() || op->round->entries.size() >= kMostGathered) continue;
     const auto other = ring.PreferenceList(op->slot());
-    if (std::equal(list.begin(), list.end(), other.begin(), other.end())) return op;
+    if (!std::ranges::equal(list, other)) continue;
+    CODE_PROBE_IF(context_, "requests/round-shared-in-motion", ring.in_motion());
+    return op;
   }
   return AddGathering(step, slot, r, w);
 }
