@@ -15,6 +15,7 @@
 #include "tests/simulation/clients/queues.h"
 #include "tests/simulation/clients/workload.h"
 #include "tests/simulation/faults/faults.h"
+#include "tests/simulation/faults/placements.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
@@ -68,6 +69,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
     world.transfer_rate_bytes = rates[random->Below(3)];
   }
   world.seed = random->Next();
+  ShapePlacement(options.seed, &world, !options.upgrade);
   // Seeds take turns in which databases stay together: the default ones, none, all.
   const TogetherSet together[] = {{1, 15}, {}, {0, 15}};
   world.settings.keys.together = together[options.seed % 3];

@@ -7,6 +7,7 @@
 #include "storage/record.h"
 #include "tests/simulation/cache/cache_clients.h"
 #include "tests/simulation/cache/refill_check.h"
+#include "tests/simulation/faults/placements.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -59,6 +60,7 @@ WorldOptions CacheRun::DrawWorld() {
   world.tombstone_min_age_ms = random_.Chance(1, 2) ? 10'000 : 600'000;
   world.evicts = random_.Chance(1, 5) ? Evicts::kExpiring : Evicts::kAll;
   world.mutant = options_.mutant;
+  ShapePlacement(options_.seed, &world);
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }
@@ -92,6 +94,8 @@ void CacheRun::CutUntil(int from, int to, int64_t until_us, FaultKind kind) {
 }
 
 void CacheRun::ChangeRing(int node) {
+  if (shape_.changes_placement && random_.Chance(1, 2))
+    return ChangePlacement(&world_, node, kNobody);
   const int spare = world_.founders();
   if (world_.IsOut(spare) && !world_.IsGone(spare)) {
     world_.hits().Count(FaultKind::kJoin);

@@ -22,6 +22,7 @@ Nemesis::Nemesis(World* world, FaultSet kinds, const WorldOptions& options, uint
       kinds_(kinds),
       sync_(options.sync),
       w_(options.settings.w),
+      changes_placement_(options.changes_placement),
       losses_(world),
       random_(seed),
       away_until_us_(static_cast<size_t>(options.nodes + options.spares), 0) {}
@@ -48,6 +49,7 @@ void Nemesis::Say(FaultKind kind, const std::string& what) {
 }
 
 void Nemesis::Begin() {
+  if (changes_placement_) PlanPlacementChange();
   for (size_t i = 0; i < kFaultKinds; ++i) {
     if (kinds_.Has(static_cast<FaultKind>(i))) Plan(static_cast<FaultKind>(i));
   }

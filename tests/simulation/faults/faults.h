@@ -60,6 +60,7 @@ class Nemesis {
   void Swap(int a, int b);
   void StartSoon(int node);
   // The ring's operators (ring_changes.cc).
+  void PlanPlacementChange();
   void StartSpare();
   void TellToLeave();
   void TakeOut(FaultKind kind, int node, int64_t until_us);
@@ -82,6 +83,7 @@ class Nemesis {
   const FaultSet kinds_;
   const SyncPolicy sync_;
   const uint8_t w_;
+  const bool changes_placement_;
   Losses losses_;
   Random random_;
   bool over_ = false;

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "tests/simulation/faults/faults.h"
+#include "tests/simulation/faults/placements.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
@@ -28,6 +29,14 @@ std::optional<int> Nemesis::Spare() const {
     if (world_->IsOut(i) && !world_->IsGone(i)) return i;
   }
   return std::nullopt;
+}
+
+// Some changes come while the last one is still in motion.
+void Nemesis::PlanPlacementChange() {
+  Later(random_.Chance(1, 3) ? LogBetween(kMs, kSecond) : Between(kSecond, 10 * kSecond), [this] {
+    ChangePlacement(world_, AnyNode(), kFirstWord + ++last_word_);
+    PlanPlacementChange();
+  });
 }
 
 void Nemesis::StartSpare() {

@@ -10,6 +10,7 @@
 
 #include "cluster/messages/messages.h"
 #include "tests/simulation/faults/faults.h"
+#include "tests/simulation/faults/placements.h"
 #include "tests/simulation/pipelines/pipeline_client.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/times.h"
@@ -71,6 +72,7 @@ WorldOptions PipelineRun::DrawWorld() {
   world.spares = 1;
   world.settings.partitions = 16;
   world.mutant = options_.mutant;
+  ShapePlacement(options_.seed, &world);
   if (kind_ == RingKind::kTwoSites) ShapeSites(2, 3, &world);
   if (kind_ == RingKind::kStrictRing) world.strict = {kUnshardedDb, kUnshardedDb};
   if (!IsCache()) {

@@ -11,6 +11,7 @@
 #include "cluster/messages/frame.h"
 #include "cluster/messages/strict_messages.h"
 #include "tests/simulation/faults/faults.h"
+#include "tests/simulation/faults/placements.h"
 #include "tests/simulation/sites/lag_check.h"
 #include "tests/simulation/sites/link_speeds.h"
 #include "tests/simulation/sites/site_clients.h"
@@ -37,7 +38,7 @@ class SiteRun : public WorldObserver {
   static constexpr uint64_t kFirstOrder = uint64_t{1} << 40;
 
   void OnAnswer(int node, const Answer& answer) override {
-    if (subscribers_.OnAnswer(node, answer)) return;
+    if (subscribers_.OnAnswer(node, answer) || nemesis_.OnAnswer(answer)) return;
     if (!lags_.OnAnswer(answer) && !clocks_.OnAnswer(answer) && !clients_.OnAnswer(answer))
       orders_[answer.id] = std::holds_alternative<Done>(answer.result);
   }
@@ -116,6 +117,7 @@ WorldOptions SiteRun::DrawWorld() {
   if (!is_calm_ && random_.Chance(1, 3)) world.site_buffer_bytes = 2000;
   if (random_.Chance(1, 3)) world.max_read_us = 2 * kMs;
   world.mutant = options_.mutant;
+  ShapePlacement(options_.seed, &world);
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }

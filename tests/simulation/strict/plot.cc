@@ -4,6 +4,7 @@
 
 #include <initializer_list>
 
+#include "tests/simulation/faults/placements.h"
 #include "tests/simulation/strict/requests.h"
 #include "tests/times.h"
 
@@ -36,6 +37,7 @@ WorldOptions DrawStrictWorld(const SimulationOptions& options, Random* random) {
   if (random->Chance(1, 3)) world.chunks_from_bytes = 16;
   if (random->Chance(1, 4)) world.max_read_us = 2 * kMs;
   world.mutant = options.mutant;
+  ShapePlacement(options.seed, &world);
   if (options.runs) world.runs_in_four = RunsInFour(options.seed);
   return world;
 }
@@ -76,6 +78,7 @@ Plot Plot::Draw(const SimulationOptions& options, Random* random) {
     return plot;
   }
   if (!random->Chance(1, plot.switches ? 3 : 30)) DrawStrictFaults(random, &plot);
+  if (plot.IsCalm()) plot.world.changes_placement = false;
   return plot;
 }
 

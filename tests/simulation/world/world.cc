@@ -64,6 +64,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.self.host = "10.0.0." + std::to_string(i + 1);
     o.self.port = static_cast<uint16_t>(7000 + i);
     o.self.bus_port = static_cast<uint16_t>(17000 + i);
+    if (options.zones > 1) o.self.zone = std::to_string(i % options.zones);
     o.settings = options.settings;
     o.strict = options.strict;
     if (!options.sites.empty()) o.site = SiteName(SiteOf(i));

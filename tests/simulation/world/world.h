@@ -61,6 +61,8 @@ struct WorldOptions {
   uint64_t site_buffer_bytes = NodeOptions().site_buffer_bytes;
   uint64_t seed = 1;
   ClusterSettings settings;
+  int zones = 1;                   // nodes take turns
+  bool changes_placement = false;  // operators switch between `equal` and `arcs`
   TogetherSet strict = {};
   Release release = kThisRelease;  // of all nodes, until Install
   bool shares_users = false;
