@@ -169,9 +169,9 @@ class Stage:
             self.proxy.ask("delay", "*", "*", delay_ms)
         return self.running
 
-    def join(self):
+    def join(self, words=()):
         """Starts one more node, which joins the others, and returns it."""
-        return self._start_node(*free_ports(2), [])
+        return self._start_node(*free_ports(2), words)
 
     def wait_until_ready(self):
         for node in self.running:
