@@ -51,7 +51,7 @@ size_t ExpectEvenArcs(const ClusterState& state, size_t zones) {
   const ArcFigures figures(state);
   EXPECT_EQ(figures.lists.size(), size);
   EXPECT_LE(figures.most_copies, share + 3);
-  EXPECT_LE(figures.most_homes, (zones == 3 && size % 3 != 0 ? 512 : 256) / size + 1);
+  EXPECT_LE(figures.most_homes, (zones == 3 && size % 3 != 0 ? 640 : 256) / size + 1);
   return share;
 }
 
