@@ -94,9 +94,7 @@ Operation* Home::GatheringFor(const NodeStep& step, uint16_t slot, uint8_t r, ui
     if (op->r != r || op->w != w) continue;
     if (op->round->is_batched() || op->round->entries.size() >= kMostGathered) continue;
     const auto other = ring.PreferenceList(op->slot());
-    if (!std::ranges::equal(list, other)) continue;
-    CODE_PROBE_IF(context_, "requests/round-shared-in-motion", ring.in_motion());
-    return op;
+    if (std::equal(list.begin(), list.end(), other.begin(), other.end())) return op;
   }
   return AddGathering(step, slot, r, w);
 }

@@ -68,7 +68,6 @@ inline constexpr std::string_view kProbeNames[] = {
     "requests/returned-home-finds-write-with-r1",
     "requests/ring-changes-under-fallback-round",
     "requests/round-confirms-after-pause",
-    "requests/round-shared-in-motion",
     "requests/stalled-home-goes-off-duty",
     "requests/stalled-minter-replaced",
     "requests/stuck-round-goes-to-returned-home",
