@@ -29,7 +29,7 @@ struct HelloState : PasswordCheck {
 void ReplyHello(Call& call) {
   const Session& session = call.session();
   ReplyWriter reply = call.Reply();
-  reply.Map(session.sentinel ? 7 : 8);
+  reply.Map(session.sentinel ? 7 : 9);
   reply.Bulk("server");
   reply.Bulk("redis");
   reply.Bulk("version");
@@ -48,6 +48,9 @@ void ReplyHello(Call& call) {
   reply.Array(0);
   reply.Bulk("cartwheel_version");
   reply.Bulk(VersionText(kThisRelease));
+  if (session.sentinel) return;
+  reply.Bulk("availability_zone");
+  reply.Bulk(call.server().options.ShownZone());
 }
 
 void PingCommand(Call& call) {

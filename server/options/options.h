@@ -117,6 +117,7 @@ struct Options : PlainOptions {
   RedisMode mode = RedisMode::kBoth;
   uint32_t weight_thousandths = 1000;
   std::string zone = "default";
+  std::string availability_zone;
   std::string site = "default";
   int64_t gossip_interval_ms = 1000;
   int64_t node_timeout_ms = 3000;
@@ -182,6 +183,9 @@ struct Options : PlainOptions {
   bool IsStandalone() const { return mode == RedisMode::kStandalone; }
   // For INFO and HELLO.
   std::string_view ShownMode() const { return IsStandalone() ? "standalone" : "cluster"; }
+  std::string_view ShownZone() const {
+    return availability_zone.empty() ? zone : availability_zone;
+  }
   uint16_t MainPort() const { return port != 0 ? port : tls_port; }
   // Whether every client on the network must show a certificate.
   bool NeedsCertificates() const {

@@ -77,7 +77,6 @@ constexpr ForeignDirective kForeignDirectives[] = {
     {"cluster-announce-hostname", kIgnore, "`announce-host` takes a name", ""},
     {"cluster-node-timeout", kIgnore,
      "there is no failover to wait for; `node-timeout` says when a peer counts as down"},
-    {"availability-zone", kIgnore, "`zone` spreads the replicas over zones", ""},
 };
 
 // The tuning of Redis's insides, in today's releases and in earlier ones.

@@ -82,6 +82,7 @@ void ServerSection(const Server& server, std::string* out) {
   Field(out, "executable", WithoutControls(Executable()));
   Field(out, "config_file", WithoutControls(server.config_file));
   Field(out, "io_threads_active", server.options.io_threads > 1 ? 1 : 0);
+  Field(out, "availability_zone", WithoutControls(server.options.ShownZone()));
 }
 
 void ClientsSection(const Server& server, std::string* out) {
