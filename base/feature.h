@@ -54,6 +54,7 @@ enum class Feature : uint32_t {
   kRemovals = 3,            // removed elements keep cuts, and a collection's expiry names its value
   kPlainTable = 3,          // the tree lists changing records, to compress them later
   kArcs = 3,                // `placement arcs`, and changes of the placement
+  kFarReads = 3,            // a node that is no replica reads in batches, and asks for hashes
   kSegments = 3,            // long transfers travel in segments
 };
 

@@ -34,11 +34,21 @@ bool Layout(auto& frame, Is<MintsResponse> auto& m) {
   return frame.Fixed(m.request).Number(m.placement).End(m.heads);
 }
 
+bool Layout(auto& frame, Is<ValuesRequest> auto& m) {
+  return frame.Fixed(m.request).Number(m.epoch).End(m.keys);
+}
+
+bool Layout(auto& frame, Is<ValuesResponse> auto& m) {
+  return frame.Fixed(m.request).Number(m.placement).End(m.versions);
+}
+
 }  // namespace coding
 
 template struct Codec<BatchRequest>;
 template struct Codec<BatchResponse>;
 template struct Codec<MintsRequest>;
 template struct Codec<MintsResponse>;
+template struct Codec<ValuesRequest>;
+template struct Codec<ValuesResponse>;
 
 }  // namespace cartwheel

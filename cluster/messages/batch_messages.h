@@ -59,4 +59,22 @@ struct MintsResponse {
   std::string_view heads;
 };
 
+// It means one ReadRequest for each key, from level 3 on. Each gets its answer in the
+// ValuesResponse, or a ReadResponse of its own. cluster/messages/far_key.h has both bodies.
+struct ValuesRequest {
+  static constexpr uint8_t kType = 228;
+  static constexpr size_t kMostKeys = 256;
+  uint64_t request = 0;
+  uint64_t epoch = 0;
+  std::string_view keys;
+};
+
+// The sender has stored these versions, is not behind in their slots, and vouches for them.
+struct ValuesResponse {
+  static constexpr uint8_t kType = 229;
+  uint64_t request = 0;
+  uint64_t placement = 0;  // as the answering node knows it
+  std::string_view versions;
+};
+
 }  // namespace cartwheel

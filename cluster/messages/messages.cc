@@ -39,18 +39,20 @@ bool Layout(auto& frame, Is<ReadRequest> auto& m) {
              .Number(m.epoch)
              .Number(m.have)
              .Db(m.db)
-             .Flags(m.fallback, m.peeks)
+             .Flags(m.fallback, m.peeks, m.wants_hash)
              .End(m.key) &&
          IsKey(m.key);
 }
 
 bool Layout(auto& frame, Is<ReadResponse> auto& m) {
   bool of_cache = m.floor != 0 || m.use.idle_s != 0 || m.use.frequency != 0;
+  bool has_hash = m.hash != 0;
   frame.Slot(m.slot)
       .Number(m.request)
-      .StatusAndFlags(m.status, m.behind, of_cache)
+      .StatusAndFlags(m.status, m.behind, of_cache, has_hash)
       .Number(m.placement);
   if (of_cache) frame.Number(m.floor).Number(m.use.idle_s).Number(m.use.frequency);
+  if (has_hash) frame.Fixed(m.hash);
   return m.status == ReadStatus::kObject ? frame.End(m.object) : frame.End();
 }
 

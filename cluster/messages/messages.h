@@ -51,6 +51,7 @@ struct ReadRequest {
   std::string_view key;
   bool peeks = false;  // ReadOperation::peeks
   uint16_t slot = 0;
+  bool wants_hash = false;  // from level 3 on: a replica sends its VersionHash, and no object
 };
 enum class ReadStatus : uint8_t { kObject = 0, kSame = 1, kNothing = 2, kFailed = 3 };
 struct ReadResponse {
@@ -64,6 +65,7 @@ struct ReadResponse {
   uint64_t floor = 0;            // NodeContext::FloorOf
   KeyUse use = {};               // if the read peeks
   uint16_t slot = 0;
+  uint64_t hash = 0;  // with kSame, if the request wants it
 
   std::string_view& body() { return object; }
 };
@@ -421,7 +423,7 @@ using DataMessage = std::variant<
     SwitchResponse, SiteWrites, SiteStored, SiteQuestion, SiteAnswer, SiteMarks, SitesRequest,
     SitesResponse, BirthRequest, BirthResponse, HomeCall, HomeAnswer, HomeRenewal, DrainReport,
     SiteFull, StopNotice, StopHeard, LongTurnNotice, LongTurnHeard, FrameSegment, SegmentHeard,
-    SiteProgress>;
+    SiteProgress, ValuesRequest, ValuesResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -137,6 +137,12 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const SameRequest& m) {
     AnswerSameRequest(&context, &service, step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const ValuesRequest& m) {
+    AnswerValuesRequest(&context, &service, step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const ValuesResponse& m) {
+    coordinator.reads().OnValuesResponse(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const SameResponse& m) {
     coordinator.reads().OnSameResponse(step, from, m);
   }

@@ -42,6 +42,7 @@ void Coordinator::CheckWrite(const NodeStep& step, Operation* op) {
 void Coordinator::OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response) {
   // A large response has its own link, so it may overtake the response to its batch.
   if (reads_.batches().Has(response.request)) reads_.batches().EndAll(step);
+  reads_.batches().far().Unfold(step, response.request);
   Operation* op = operations_.FindByIdOrAlias(response.request);
   if (op != nullptr) AfterRead(step, op, quorum_.OnResponse(step, op, from, response));
 }
@@ -66,6 +67,7 @@ void Coordinator::OnMergeResponse(const NodeStep& step, NodeId from,
 
 // Other replicas would need as long, so the operation stops hedging.
 void Coordinator::OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAnswer& answer) {
+  reads_.batches().far().Unfold(step, answer.request);
   Operation* op = operations_.FindByIdOrAlias(answer.request);
   if (op == nullptr || !op->WasAsked(from)) return;
   const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
@@ -160,6 +162,7 @@ void Coordinator::GoOn(const NodeStep& step) {
 }
 
 bool Coordinator::HasWorkIn(const NodeStep& step, uint32_t db) {
+  reads_.batches().far().UnfoldDueBy(step, kNoDeadline);
   puts_.UnfoldAll(step);
   batches_.UnfoldAll(step);
   bool has_work = lost_pops_.HasAnyIn(db) || lines_.Has(context_->SlotOf({db, {}}));
@@ -331,6 +334,7 @@ void Coordinator::OnTimeout(const NodeStep& step, Operation* op) {
 }
 
 void Coordinator::OnFinal(const NodeStep& step, Operation* op) {
+  if (op->type == OperationType::kRead) return reads_.AfterRead(step, op, ReadProgress::kTooFew);
   if (op->is_round() && op->round->stored && answers_.GiveUpWoken(step, op)) return;
   const char which = op->HasNotRun() && op->type != OperationType::kPut ? 'R' : 'W';
   if (op->is_round()) return driver_.EndWithoutQuorum(step, op, which);

@@ -37,12 +37,12 @@ void ReplicaService::OnRead(const NodeStep& step, NodeId from, const ReadRequest
   const KeyRef key = context_->Locate(request.db, request.key);
   const std::span<const Position> place(&key.position, 1);
   // If the asker has a version, it is usually the same.
-  const Reach reach = request.have == 0 ? Reach::kAll : Reach::kOutline;
+  const Reach reach = request.have == 0 && !request.wants_hash ? Reach::kAll : Reach::kOutline;
   if (!context_->waits.Ready(step, from, request, {.places = place, .reach = reach})) return;
   if (request.fallback) return OnReadKept(step, from, request);
   auto head = context_->replica.Head(key);
   std::string_view object;
-  if (head && head->hash != 0 && head->hash != request.have) {
+  if (head && head->hash != 0 && head->hash != request.have && !request.wants_hash) {
     if (!HasValues(step, from, request, place, head->record_bytes)) return;
     head = context_->offers.Encoded(key, step.now, &object);
   }
@@ -55,6 +55,9 @@ void ReplicaService::OnRead(const NodeStep& step, NodeId from, const ReadRequest
                         .slot = request.slot};
   if (!head) {
     response.status = ReadStatus::kFailed;
+  } else if (request.wants_hash && head->hash != 0) {
+    response.status = ReadStatus::kSame;
+    response.hash = head->hash;
   } else if (head->hash == request.have && head->hash != 0) {
     response.status = ReadStatus::kSame;
   } else if (head->hash != 0) {

@@ -176,8 +176,10 @@ void Runs::StartRead(const NodeStep& step, uint64_t client, const CommandRun& ru
   // A batch counts as a use of its keys, and only the memory engine notes those.
   const bool may_batch = !context_->options.programs.in_memory || !run.Peeks(command);
   if (may_batch && parts_.reads->TryBatch(step, client, key, run.r, reply)) return;
-  if (!IsBetterAtHome(context_, run, command))
+  if (!IsBetterAtHome(context_, run, command)) {
+    if (may_batch && parts_.reads->TryFarBatch(step, client, key, run.r)) return;
     return parts_.reads->Start(step, client, ReadOfCommand(run, command));
+  }
   parts_.reads->batches().SendBefore(step, command.at.slot);
   StartProgram(step, client, run, command);
 }

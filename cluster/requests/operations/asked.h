@@ -15,6 +15,12 @@ struct Asked {
   bool full = false;      // with a mint: it has no room
   bool may_pass = false;  // with a mint: it may leave the write to another replica
   bool passed = false;    // it has done so
+
+  // With a far read. A told hash counts only once another node has sent that version.
+  enum class Hash : uint8_t { kNotWanted, kWanted, kTold };
+  Hash hash = Hash::kNotWanted;  // with kTold, `have` is the node's own hash
+  bool behind = false;           // with kTold: as in its ReadResponse
+  uint64_t floor = 0;            // likewise
 };
 
 }  // namespace cartwheel

@@ -38,6 +38,7 @@ void Doubt(NodeContext* context, const NodeStep& step, NodeId node) {
 void DoubtSilent(NodeContext* context, const NodeStep& step, const Operation& op) {
   const bool reads = op.stage == Stage::kReading;
   for (const Asked& asked : op.asked) {
+    if (asked.hash == Asked::Hash::kTold) continue;
     const bool owes = !op.HasFailed(asked.node) && !(reads && op.read.HasReplied(asked.node));
     if (owes && asked.node != context->self()) Doubt(context, step, asked.node);
   }

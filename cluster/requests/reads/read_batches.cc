@@ -3,7 +3,9 @@
 #include <absl/container/inlined_vector.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/coding.h"
 #include "cluster/messages/asked_key.h"
@@ -17,6 +19,24 @@ constexpr uint8_t kBatchR = 2;
 // In a cache, a miss needs the floors of all replicas.
 bool VouchesForCopy(const NodeContext& context, const KeyRef& key, uint64_t hash, const Now& now) {
   return hash != 0 && context.FloorOf(key.position, hash, now) == 0;
+}
+
+// Returns nothing if the answer must wait, is large, or says more than a FarVersion can.
+std::optional<FarVersion> VersionForBatch(NodeContext* context, const Now& now, const FarKey& asked,
+                                          const KeyRef& key, uint64_t stored) {
+  const Position& place = key.position;
+  if (context->waits.WouldPark(place)) return std::nullopt;
+  if (!asked.wants_hash && context->replica.IsCold(place, Reach::kAll)) return std::nullopt;
+  std::string_view object;
+  const auto head = context->replica.Head(key, asked.wants_hash ? nullptr : &object);
+  if (!head || head->sequence > stored || context->IsBehind(place.slot) ||
+      context->FloorOf(place, head->hash, now) != 0)
+    return std::nullopt;
+  if (asked.wants_hash || head->hash == 0) return FarVersion{asked.offset, {}, head->hash};
+  if (object.empty() || head->record_bytes > ReadBatches::kMostRecordBytes ||
+      context->waits.IsLarge(head->record_bytes))
+    return std::nullopt;
+  return FarVersion{asked.offset, object};
 }
 
 }  // namespace
@@ -100,6 +120,7 @@ ReadBatches::Batch* ReadBatches::BatchFor(const Now& now, uint16_t slot) {
 }
 
 void ReadBatches::SendAll(const NodeStep& step) {
+  if (far_.has_unsent()) far_.SendAll(step);
   for (auto batch = batches_.rbegin(); unsent_ > 0; ++batch) {
     if (batch->request == 0) Send(step, &*batch);
   }
@@ -186,6 +207,7 @@ bool ReadBatches::Has(uint64_t request) const {
 
 void ReadBatches::EndDueBy(const NodeStep& step, int64_t mono_us) {
   SendAll(step);
+  far_.UnfoldDueBy(step, mono_us);
   auto batch = batches_.begin();
   for (; batch != batches_.end() && DueUs(*batch) <= mono_us; ++batch) {
     operations_->CountBatched(-std::ssize(batch->reads));
@@ -195,6 +217,7 @@ void ReadBatches::EndDueBy(const NodeStep& step, int64_t mono_us) {
 }
 
 void ReadBatches::Forgive(int64_t us) {
+  far_.Forgive(us);
   for (Batch& batch : batches_) batch.started.mono_us += us;
 }
 
@@ -252,6 +275,43 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
                      .key = key.bytes,
                      .slot = key.position.slot});
   }
+}
+
+void AnswerValuesRequest(NodeContext* context, ReplicaService* service, const NodeStep& step,
+                         NodeId from, const ValuesRequest& request) {
+  absl::InlinedVector<FarKey, ValuesRequest::kMostKeys> asked;
+  absl::InlinedVector<Position, ValuesRequest::kMostKeys> places;
+  for (Reader in(request.keys); !in.done();) {
+    const FarKey& key = asked.emplace_back(FarKey::Read(&in));
+    if (!in.ok() || !MayName(key.db, key.bytes) || asked.size() > ValuesRequest::kMostKeys) {
+      ++context->counters.messages_bad;
+      return;
+    }
+    places.push_back(context->Locate(static_cast<uint32_t>(key.db), key.bytes).position);
+  }
+  context->replica.LookAhead(places);
+  const uint64_t stored = context->replica.disk().sequences().stored;
+  std::vector<ReadRequest> singles;
+  std::string versions;
+  Writer out(&versions);
+  for (size_t i = 0; i < asked.size(); ++i) {
+    const KeyRef key{places[i], static_cast<uint32_t>(asked[i].db), asked[i].bytes};
+    if (const auto version = VersionForBatch(context, step.now, asked[i], key, stored)) {
+      version->Write(&out);
+      context->replica.Touch(key);
+      continue;
+    }
+    singles.push_back({.request = request.request + asked[i].offset,
+                       .epoch = request.epoch,
+                       .db = key.db,
+                       .key = key.bytes,
+                       .slot = key.position.slot,
+                       .wants_hash = asked[i].wants_hash});
+  }
+  out.Flush();
+  if (!versions.empty())
+    step.Respond(from, ValuesResponse{request.request, context->placement(), versions});
+  for (const ReadRequest& single : singles) service->OnRead({step.now, step.effects}, from, single);
 }
 
 }  // namespace cartwheel

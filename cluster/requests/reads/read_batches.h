@@ -2,10 +2,12 @@
 // value is small, and a second replica has the same version. The reads of one turn ask that replica
 // in one message, and need no Operation. If anything else happens to a read, it gets its Operation
 // after all, and ReadQuorum continues it (docs/internals/requests.md).
+// The batches of FarReads leave and end together with these.
 #pragma once
 
 #include <absl/functional/function_ref.h>
 
+#include <algorithm>
 #include <bitset>
 #include <cstdint>
 #include <string>
@@ -14,6 +16,7 @@
 #include "cluster/api/client_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/reads/far_reads.h"
 #include "cluster/requests/reads/read_quorum.h"
 #include "cluster/requests/reads/read_repair.h"
 #include "cluster/requests/replica_service.h"
@@ -37,10 +40,10 @@ class ReadBatches {
   void SendAll(const NodeStep& step);
   // Call this before any other operation begins. It must not overtake a batched read of its slot.
   void SendBefore(const NodeStep& step, const Key& key) {
-    if (unsent_ > 0) SendBefore(step, context_->SlotOf(key));
+    if (unsent_ > 0 || far_.has_unsent()) SendBefore(step, context_->SlotOf(key));
   }
   void SendBefore(const NodeStep& step, uint16_t slot) {
-    if (unsent_ > 0 && unsent_slots_[slot]) SendAll(step);
+    if ((unsent_ > 0 && unsent_slots_[slot]) || far_.HasUnsent(slot)) SendAll(step);
   }
   // Answers the reads whose version the peer has, and ends the batch. Returns true if no read of
   // the batch has an Operation.
@@ -54,7 +57,10 @@ class ReadBatches {
 
   // This node was paused for `us`. Every batch keeps the time that it had left.
   void Forgive(int64_t us);
-  int64_t NextDeadline() const { return batches_.empty() ? kNoDeadline : DueUs(batches_.front()); }
+  int64_t NextDeadline() const {
+    return std::min(far_.NextDeadline(), batches_.empty() ? kNoDeadline : DueUs(batches_.front()));
+  }
+  FarReads& far() { return far_; }
 
  private:
   struct Read {
@@ -97,10 +103,14 @@ class ReadBatches {
   std::vector<Batch> batches_;  // oldest first, so the unsent ones are near the end
   size_t unsent_ = 0;
   std::bitset<kSlotCount> unsent_slots_;  // at least those of the unsent reads
+  FarReads far_{context_, operations_, quorum_, repair_};
 };
 
 // The peer's side of a batch. `service` answers each read that the SameResponse does not.
 void AnswerSameRequest(NodeContext* context, ReplicaService* service, const NodeStep& step,
                        NodeId from, const SameRequest& request);
+// The same for a batch of FarReads.
+void AnswerValuesRequest(NodeContext* context, ReplicaService* service, const NodeStep& step,
+                         NodeId from, const ValuesRequest& request);
 
 }  // namespace cartwheel

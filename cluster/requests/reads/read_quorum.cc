@@ -25,7 +25,21 @@ void RepairOwnCopy(NodeContext* context, const NodeStep& step, Operation* op, Ob
   *reply = std::move(own.object);
 }
 
+bool ReadsFromAfar(const NodeContext& context, const Operation& op) {
+  return !op.is_round() && !op.explain && !context.Replicates(op.slot(), context.self());
+}
+
 }  // namespace
+
+NodeId PromptReplicaInZone(const NodeContext& context, uint16_t slot) {
+  for (const NodeId node : context.ring->Replicas(slot)) {
+    const Member* const member = context.state->Find(node);
+    if (member != nullptr && member->zone == context.options.self.zone &&
+        context.liveness.IsPrompt(node))
+      return node;
+  }
+  return 0;
+}
 
 void ReadQuorum::BeginCounting(const NodeStep& step, Operation* op) {
   // After members were removed, fewer than R replicas may serve a key until the target serves. The
@@ -66,11 +80,49 @@ void ReadQuorum::Resume(const NodeStep& step, Operation* op, NodeId peer, uint64
   operations_->Renumber(op);
 }
 
+void ReadQuorum::ResumeFar(const NodeStep& step, Operation* op, std::span<const NodeId> peers,
+                           std::span<const NodeId> answered, uint64_t hash, Object&& object) {
+  operations_->EnterStage(step, op, Stage::kReading);
+  BeginCounting(step, op);
+  op->asked.push_back({.node = peers[0]});
+  for (const NodeId peer : peers.subspan(1)) {
+    op->asked.push_back(Contains(answered, peer)
+                            ? Asked{.node = peer, .have = hash, .hash = Asked::Hash::kTold}
+                            : Asked{.node = peer, .hash = Asked::Hash::kWanted});
+  }
+  if (!Contains(answered, peers[0])) return;
+  if (op->cache) op->cache->AddFloor(0, 0);
+  AddReply(step, op, peers[0], false, hash, std::move(object));
+}
+
+// Counts each told hash whose version is here. If the version will not come, asks for it.
+void ReadQuorum::SettleHashes(const NodeStep& step, Operation* op) {
+  for (Asked& asked : op->asked) {
+    if (asked.hash != Asked::Hash::kTold) continue;
+    CHECK(!op->read.HasReplied(asked.node));
+    const auto is_same = [&asked](const ReadOp::Replied& one) { return one.hash == asked.have; };
+    if (asked.have == 0 || std::ranges::any_of(op->read.replied(), is_same)) {
+      asked.hash = Asked::Hash::kNotWanted;
+      op->read.AddSame({asked.node, asked.have, false, asked.behind});
+      if (op->cache) op->cache->AddFloor(0, asked.floor);
+    } else if (!op->read.replied().empty() || !op->failed.empty()) {
+      CODE_PROBE(context_, "requests/value-asked-after-hash");
+      asked.hash = Asked::Hash::kNotWanted;
+      asked.have = op->read.merged_hash();
+      if (op->transfer_us > 0) operations_->Prolong(step, op);  // a second large value follows
+      SendRead(step, *op, asked);
+    }
+  }
+}
+
 ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
   BeginCounting(step, op);
   const size_t want =
       op->explain ? context_->ring->PreferenceList(op->slot()).size() : op->read.needed();
-  while (op->asked.size() - op->failed.size() < want && AskNextReplica(step, op)) {
+  const bool wants_hashes =
+      ReadsFromAfar(*context_, *op) && context_->state->Has(Feature::kFarReads);
+  while (op->asked.size() - op->failed.size() < want &&
+         AskNextReplica(step, op, wants_hashes && !op->asked.empty())) {
     if (op->stage == Stage::kWarming) return ReadProgress::kWaits;  // the read starts again later
   }
   return Check(step, op);
@@ -79,6 +131,9 @@ ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
 // If fewer than R replicas serve the key, the other placement's replicas are the first fallbacks.
 // Otherwise the first fallbacks are the nodes that may have hints.
 NodeId ReadQuorum::NextReader(const Operation& op) const {
+  if (op.asked.empty() && ReadsFromAfar(*context_, op)) {
+    if (const NodeId node = PromptReplicaInZone(*context_, op.slot()); node != 0) return node;
+  }
   const NodeId next = NextCandidate(*context_, op, true);
   if (context_->ring->Replicas(op.slot()).size() >= op.r) return next;
   if (context_->Replicates(op.slot(), next) && context_->liveness.IsAlive(next)) return next;
@@ -100,7 +155,7 @@ ReadProgress ReadQuorum::Hedge(const NodeStep& step, Operation* op) {
 }
 
 // Returns false if no node is left to ask.
-bool ReadQuorum::AskNextReplica(const NodeStep& step, Operation* op) {
+bool ReadQuorum::AskNextReplica(const NodeStep& step, Operation* op, bool wants_hash) {
   const NodeId node = NextReader(*op);
   if (node == 0) return false;
   const uint64_t have = op->explain ? 0 : op->read.merged_hash();
@@ -110,6 +165,9 @@ bool ReadQuorum::AskNextReplica(const NodeStep& step, Operation* op) {
     fallback ? ReadKept(step, op) : ReadLocally(step, op);
     return true;
   }
+  // A fallback seldom has the value, so a hash helps only beside a replica's answer.
+  if (wants_hash && !fallback && context_->Replicates(op->slot(), op->asked[0].node))
+    op->asked.back().hash = Asked::Hash::kWanted;
   SendRead(step, *op, op->asked.back());
   return true;
 }
@@ -123,7 +181,8 @@ void ReadQuorum::SendRead(const NodeStep& step, const Operation& op, const Asked
                                        .db = op.key.db,
                                        .key = op.key.bytes,
                                        .peeks = op.read.use.has_value(),
-                                       .slot = op.slot()});
+                                       .slot = op.slot(),
+                                       .wants_hash = asked.hash == Asked::Hash::kWanted});
 }
 
 void ReadQuorum::SendQuestion(const NodeStep& step, const Operation& op, NodeId node) const {
@@ -162,6 +221,7 @@ bool ReadQuorum::ReadsAgain(const NodeStep& step, Operation* op) {
     if (!std::exchange(asked.lost, false)) continue;
     op->failed.erase(std::remove(op->failed.begin(), op->failed.end(), asked.node),
                      op->failed.end());
+    asked.hash = Asked::Hash::kNotWanted;
     SendRead(step, *op, asked);
   }
   return true;
@@ -245,9 +305,21 @@ void ReadQuorum::AddReply(const NodeStep& step, Operation* op, NodeId node, bool
 ReadProgress ReadQuorum::OnResponse(const NodeStep& step, Operation* op, NodeId from,
                                     const ReadResponse& response) {
   if (op->stage != Stage::kReading || op->read.HasReplied(from)) return ReadProgress::kWaits;
-  const Asked* const asked = op->FindAsked(from);
-  if (asked == nullptr) return ReadProgress::kWaits;
+  Asked* const asked = std::ranges::find(op->asked, from, &Asked::node);
+  if (asked == op->asked.end() || asked->hash == Asked::Hash::kTold) return ReadProgress::kWaits;
   op->placement = std::max(op->placement, response.placement);
+  if (response.hash != 0) {
+    if (asked->hash != Asked::Hash::kWanted) return ReadProgress::kWaits;
+    // The node may have timed out. Now the read must wait for it again.
+    op->failed.erase(std::remove(op->failed.begin(), op->failed.end(), from), op->failed.end());
+    *asked = {.node = from,
+              .have = response.hash,
+              .hash = Asked::Hash::kTold,
+              .behind = response.behind,
+              .floor = response.floor};
+    op->read.AddUse(response.use);
+    return Check(step, op);
+  }
   switch (response.status) {
     case ReadStatus::kSame:
       op->read.AddSame(
@@ -291,6 +363,7 @@ ReadProgress ReadQuorum::OnPeerLost(const NodeStep& step, Operation* op, NodeId 
 ReadProgress ReadQuorum::OnTimeout(const NodeStep& step, Operation* op) {
   for (Asked& asked : op->asked) {
     if (op->read.HasReplied(asked.node) || op->HasFailed(asked.node)) continue;
+    if (asked.hash == Asked::Hash::kTold) continue;
     context_->liveness.Suspect(asked.node);
     asked.lost = true;
     op->MarkFailed(asked.node);
@@ -330,6 +403,7 @@ bool ReadQuorum::AwaitsPromptReplicas(const NodeStep& step, Operation* op) {
 
 ReadProgress ReadQuorum::Check(const NodeStep& step, Operation* op) {
   if (operations_->IsHeld(*op)) return ReadProgress::kWaits;
+  if (!op->is_round()) SettleHashes(step, op);
   // A round loads its keys only when it runs. So a loss since this node's own answer counts.
   if (op->is_round() && (context_->replica.HasSetAside() ||
                          (context_->catch_up.may_have_lost() && context_->IsBehind(op->slot())))) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 
 #include "cluster/context/node_context.h"
 #include "cluster/requests/operations/operation_table.h"
@@ -15,6 +16,9 @@ enum class ReadProgress : uint8_t {
   kEnough,
   kTooFew,  // and no node is left to ask
 };
+
+// The first prompt replica in this node's zone, or 0.
+NodeId PromptReplicaInZone(const NodeContext& context, uint16_t slot);
 
 class ReadQuorum {
  public:
@@ -31,6 +35,10 @@ class ReadQuorum {
   // Enters the stage for a read of a batch. The batch has read this node's copy, and asked `peer`.
   void Resume(const NodeStep& step, Operation* op, NodeId peer, uint64_t hash,
               std::string_view encoded);
+  // The same for a far read, which has asked the first of `peers` for the value, and the others for
+  // the hash. Those that have `answered` have this version.
+  void ResumeFar(const NodeStep& step, Operation* op, std::span<const NodeId> peers,
+                 std::span<const NodeId> answered, uint64_t hash, Object&& object);
 
   [[nodiscard]] ReadProgress OnResponse(const NodeStep& step, Operation* op, NodeId from,
                                         const ReadResponse& response);
@@ -48,7 +56,8 @@ class ReadQuorum {
  private:
   void BeginCounting(const NodeStep& step, Operation* op);
   NodeId NextReader(const Operation& op) const;
-  bool AskNextReplica(const NodeStep& step, Operation* op);
+  bool AskNextReplica(const NodeStep& step, Operation* op, bool wants_hash = false);
+  void SettleHashes(const NodeStep& step, Operation* op);
   void SendRead(const NodeStep& step, const Operation& op, const Asked& asked) const;
   void SendQuestion(const NodeStep& step, const Operation& op, NodeId node) const;
   bool ReadsAgain(const NodeStep& step, Operation* op);

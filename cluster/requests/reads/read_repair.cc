@@ -52,12 +52,13 @@ bool ReadRepair::IsDue(const Now& now, uint64_t hash, uint8_t r) {
 void ReadRepair::Compare(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId holder,
                          NodeId node) {
   if (node == holder || node == context_->self() || !context_->liveness.IsAlive(node)) return;
-  step.Request(node, CompareRequest{.epoch = context_->epoch(),
-                                    .have = hash,
-                                    .holder = holder,
-                                    .db = key.db,
-                                    .key = key.bytes,
-                                    .slot = key.position.slot});
+  const NodeStep sender{step.now, collects_ ? &collected_ : step.effects};
+  sender.Request(node, CompareRequest{.epoch = context_->epoch(),
+                                      .have = hash,
+                                      .holder = holder,
+                                      .db = key.db,
+                                      .key = key.bytes,
+                                      .slot = key.position.slot});
 }
 
 void ReadRepair::CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash,
@@ -78,6 +79,22 @@ void ReadRepair::CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_
     }
     if (op.HasFailed(node) || op.FindAsked(node) == nullptr) Compare(step, key, hash, holder, node);
   }
+}
+
+void ReadRepair::CompareOthers(const NodeStep& step, const KeyRef& key, uint64_t hash,
+                               std::span<const NodeId> holders) {
+  if (!IsDue(step.now, hash, static_cast<uint8_t>(holders.size()))) return;
+  for (const NodeId node : context_->ring->Replicas(key.position.slot)) {
+    if (!Contains(holders, node)) Compare(step, key, hash, holders[0], node);
+  }
+}
+
+void ReadRepair::SendComparisons(const NodeStep& step) {
+  collects_ = false;
+  Outbox& outbox = collected_.outbox;
+  for (const Send& send : outbox.sends)
+    step.effects->outbox.Add(send.to, false, 0, outbox.FrameOf(send));
+  outbox.Clear();
 }
 
 void ReadRepair::ShareUses(const NodeStep& step, const Operation& op) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 
 #include "cluster/context/node_context.h"
 #include "cluster/requests/operations/operation.h"
@@ -21,6 +22,12 @@ class ReadRepair {
   void Repair(const NodeStep& step, Operation* op);
   // A read without an Operation has found this version here, and at `peer` unless that is 0.
   void CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId peer);
+  // The same for a version that these other nodes have.
+  void CompareOthers(const NodeStep& step, const KeyRef& key, uint64_t hash,
+                     std::span<const NodeId> holders);
+  // The comparisons between these two calls leave together.
+  void CollectComparisons() { collects_ = true; }
+  void SendComparisons(const NodeStep& step);
   // A round of a cache has confirmed its keys. The unasked replicas must learn that programs read
   // these keys, or they would evict the keys.
   void ShareUses(const NodeStep& step, const Operation& op);
@@ -37,6 +44,8 @@ class ReadRepair {
 
   NodeContext* context_;
   ComparedVersions compared_;
+  bool collects_ = false;
+  Effects collected_;  // only its outbox, which is empty unless collects_
 };
 
 }  // namespace cartwheel

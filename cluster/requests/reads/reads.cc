@@ -16,6 +16,8 @@ void Reads::Start(const NodeStep& step, uint64_t client, ReadOperation&& operati
   if (!operation.explain && !operation.peeks &&
       batches_.TryAdd(step, client, key, operation.r, no_reply))
     return;
+  const bool is_far = !operation.explain && batches_.far().IsFar(key.position.slot);
+  if (is_far && !operation.peeks && batches_.far().TryAdd(step, client, key, operation.r)) return;
   batches_.SendBefore(step, operation.key);
   Operation* op = operations_->AllocateAt(step, OperationType::kRead, key.position);
   op->key = std::move(operation.key);
@@ -23,9 +25,36 @@ void Reads::Start(const NodeStep& step, uint64_t client, ReadOperation&& operati
   op->r = context_->ROf(operation.r);
   op->explain = operation.explain;
   if (operation.peeks) op->read.use = {.idle_s = UINT32_MAX};
+  if (is_far) batches_.far().Add(step, op);
   const ReadProgress progress = quorum_->Begin(step, op);
   repair_->LookAhead(op->read.merged_hash());
   AfterRead(step, op, progress);
+}
+
+bool Reads::TryFarBatch(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r) {
+  FarReads& far = batches_.far();
+  if (!far.IsFar(key.position.slot) || !far.TryAdd(step, client, key, r)) return false;
+  ++context_->counters.reads;
+  return true;
+}
+
+void Reads::OnValuesResponse(const NodeStep& step, NodeId from, const ValuesResponse& response) {
+  for (Reader in(response.versions); !in.done();) {
+    const FarVersion version = FarVersion::Read(&in);
+    // An offer would make this message come again, with all its other versions.
+    if (!in.ok() || IsOffer(version.object) || IsPatch(version.object)) {
+      ++context_->counters.messages_bad;
+      return;
+    }
+    if (batches_.far().TryTake(step, from, response, version)) continue;
+    Operation* const op = operations_->FindByAlias(response.request + version.offset);
+    if (op == nullptr || op->type != OperationType::kRead) continue;
+    ReadResponse own{
+        .placement = response.placement, .object = version.object, .hash = version.hash};
+    if (version.hash != 0) own.status = ReadStatus::kSame;
+    if (!version.object.empty()) own.status = ReadStatus::kObject;
+    AfterRead(step, op, quorum_->OnResponse(step, op, from, own));
+  }
 }
 
 void Reads::OnSameResponse(const NodeStep& step, NodeId from, const SameResponse& response) {
@@ -63,8 +92,9 @@ bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperat
 
 void Reads::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (progress == ReadProgress::kWaits) return;
+  if (progress == ReadProgress::kEnough) repair_->Repair(step, op);
+  if (batches_.far().TryFinish(step, op, progress)) return operations_->Free(op);
   if (progress == ReadProgress::kEnough) {
-    repair_->Repair(step, op);
     AnswerRead(step, op);
   } else {
     AnswerNoQuorum(context_, step, op, 'R');

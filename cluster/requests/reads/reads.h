@@ -26,10 +26,13 @@ class Reads {
     ++context_->counters.reads;
     return true;
   }
+  // The same for FarReads::TryAdd.
+  bool TryFarBatch(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r);
   // Unless the quorum still waits, answers the client and frees the operation.
   void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
 
   void OnSameResponse(const NodeStep& step, NodeId from, const SameResponse& response);
+  void OnValuesResponse(const NodeStep& step, NodeId from, const ValuesResponse& response);
   ReadBatches& batches() { return batches_; }
   const ReadBatches& batches() const { return batches_; }
 

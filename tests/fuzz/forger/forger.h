@@ -55,6 +55,8 @@ class Forger {
   void Fill(ReadResponse* m);
   void Fill(SameRequest* m);
   void Fill(SameResponse* m);
+  void Fill(ValuesRequest* m);
+  void Fill(ValuesResponse* m);
   void Fill(MintRequest* m);
   void Fill(MintResponse* m);
   void Fill(MergeRequest* m);

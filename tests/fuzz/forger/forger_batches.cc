@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/coding.h"
+#include "cluster/messages/far_key.h"
 #include "cluster/requests/writes/batched_put.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/edit.h"
@@ -63,6 +64,24 @@ void Forger::Fill(MintsResponse* m) {
     PutBytes(&heads, object.substr(0, object.size() - std::min(object.size(), Small<size_t>(8))));
   }
   *m = {Request(), Placement(), KeepEncoded(std::move(heads))};
+}
+
+void Forger::Fill(ValuesRequest* m) {
+  std::string keys;
+  Writer out(&keys);
+  const uint64_t count = Chance(1, 256) ? ValuesRequest::kMostKeys + 1 : random_.Below(6);
+  for (uint64_t i = 0; i < count; ++i) FarKey{Mostly(i), Db(), Key(), Flag()}.Write(&out);
+  out.Flush();
+  *m = {Request(), Epoch(), KeepEncoded(std::move(keys))};
+}
+
+void Forger::Fill(ValuesResponse* m) {
+  std::string versions;
+  Writer out(&versions);
+  for (uint64_t i = 0, count = random_.Below(4); i < count; ++i)
+    FarVersion{Mostly(i), Flag() ? std::string_view() : EncodedObject(), Number()}.Write(&out);
+  out.Flush();
+  *m = {Request(), Placement(), KeepEncoded(std::move(versions))};
 }
 
 // Its parent is no record, or an object that the member has heard. So some receivers have it.

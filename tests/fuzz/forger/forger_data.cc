@@ -6,9 +6,13 @@
 #include "tests/fuzz/forger/forger.h"
 
 namespace cartwheel {
-void Forger::Fill(ReadRequest* m) { *m = {Request(), Epoch(), Number(), Flag(), Db(), Key()}; }
+void Forger::Fill(ReadRequest* m) {
+  *m = {Request(), Epoch(), Number(), Flag(), Db(), Key()};
+  m->wants_hash = Chance(1, 4);
+}
 void Forger::Fill(ReadResponse* m) {
   *m = {Request(), Small(ReadStatus::kFailed), Flag(), Placement(), EncodedObject()};
+  if (Chance(1, 4)) m->hash = Number();
 }
 void Forger::Fill(MintRequest* m) {
   m->request = Request();

@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "cluster/messages/asked_key.h"
+#include "cluster/messages/far_key.h"
 #include "cluster/messages/messages.h"
 #include "cluster/requests/in_place/batch_coding.h"
 #include "cluster/requests/in_place/script_texts.h"
@@ -102,8 +103,28 @@ struct Words {
   std::string operator()(const SameResponse& m) const {
     return m.same.find('\0') == std::string_view::npos ? "has the same" : "differs";
   }
-  std::string operator()(const ReadRequest& m) const { return "read " + std::string(m.key); }
+  std::string operator()(const ValuesRequest& m) const {
+    std::string text = "read";
+    for (Reader in(m.keys); in.ok() && !in.done();) {
+      const FarKey key = FarKey::Read(&in);
+      text += (key.wants_hash ? " the hash of " : " ") + std::string(key.bytes);
+    }
+    return text;
+  }
+  std::string operator()(const ValuesResponse& m) const {
+    std::string text = "has";
+    for (Reader in(m.versions); in.ok() && !in.done();) {
+      const FarVersion version = FarVersion::Read(&in);
+      const char* const without_object = version.hash != 0 ? " a hash" : " nothing";
+      text += version.object.empty() ? without_object : " " + Object(version.object);
+    }
+    return text;
+  }
+  std::string operator()(const ReadRequest& m) const {
+    return (m.wants_hash ? "read the hash of " : "read ") + std::string(m.key);
+  }
   std::string operator()(const ReadResponse& m) const {
+    if (m.hash != 0) return "has a hash";
     switch (m.status) {
       case ReadStatus::kObject: return "has " + Object(m.object);
       case ReadStatus::kSame: return "has the same";

@@ -137,6 +137,7 @@ void World::Start(int node) {
   // The node's operator names the current members as seeds.
   if (!n.was_started && node >= founders()) n.options.seeds = RingAddresses();
   n.was_started = true;
+  n.read_order = {};
   const bool forgotten = options_.mutant == Mutant::kControlForgotten;
   n.options.seed = random_.Next();
   n.options.release = ReleaseToStart(node);
@@ -191,6 +192,7 @@ void World::SubmitWave(int node, const SentRun& wave) {
 
 void World::Serve(int node, std::span<ClientOp> ops) {
   SimNode& n = at(node);
+  for (const ClientOp& op : ops) n.read_order.Begin(*n.node, op);
   while (!ops.empty()) {
     const size_t begun = runs_.Begin({n.node.get(), &n.engine, NowOf(node), &effects_}, ops);
     ops = ops.subspan(begun);

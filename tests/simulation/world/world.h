@@ -22,6 +22,7 @@
 #include "tests/simulation/world/describe.h"
 #include "tests/simulation/world/event_queue.h"
 #include "tests/simulation/world/network.h"
+#include "tests/simulation/world/read_order_watch.h"
 #include "tests/simulation/world/run_sender.h"
 #include "tests/simulation/world/sim_clock.h"
 #include "tests/simulation/world/sim_engine.h"
@@ -63,6 +64,7 @@ struct WorldOptions {
   ClusterSettings settings;
   int zones = 1;                   // nodes take turns
   bool changes_placement = false;  // operators switch between `equal` and `arcs`
+  int zones = 1;  // nodes take turns
   TogetherSet strict = {};
   Release release = kThisRelease;  // of all nodes, until Install
   bool shares_users = false;
@@ -284,6 +286,7 @@ class World {
     std::string first_control;
     std::string copied_control;
     std::unique_ptr<Node> node;
+    ReadOrderWatch read_order;
     std::deque<Waiting> waiting;
     std::deque<Deferred> deferred;
     uint64_t incarnation = 0;

@@ -22,6 +22,9 @@ void World::EndTurn(int node) {
   n.node->EndTurn(NowOf(node), &effects_);
   runs_.Translate(&effects_);
   if (!broken_) broken_ = runs_.failure();
+  for (const Answer& answer : effects_.answers) {
+    if (!broken_) broken_ = n.read_order.Judge(answer, n.options.evicts != Evicts::kNothing);
+  }
   if (effects_.stop && !broken_) {
     broken_ = "node " + std::to_string(node + 1) + " stops: " + *effects_.stop;
   }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/messages/asked_key.h"
+#include "cluster/messages/far_key.h"
 #include "cluster/requests/in_place/batch_coding.h"
 #include "cluster/requests/writes/batched_put.h"
 #include "commands/programs.h"
@@ -123,6 +124,25 @@ TEST(FormatOfBatches, AtLevel2StaysAsFrozen) {
   for (const auto check :
        {CheckBatchedCommand, CheckBatchedReply, CheckBatchedPut, CheckAskedKey, CheckEdit})
     check(&samples);
+}
+
+TEST(FormatOfFarReads, AtLevel3StaysAsFrozen) {
+  constexpr uint64_t kToldHash = 0xa1a2a3a4a5a6a7a8;
+  Samples samples(3, "far_reads");
+  std::string bytes;
+  Writer out(&bytes);
+  FarKey{300, 15, "key", true}.Write(&out);
+  FarVersion{1, "object"}.Write(&out);
+  FarVersion{2, {}, kToldHash}.Write(&out);
+  out.Flush();
+  samples.Check("entries", bytes, [](const std::string& frozen) {
+    Reader in(frozen);
+    const FarKey key = FarKey::Read(&in);
+    const FarVersion value = FarVersion::Read(&in);
+    const FarVersion hash = FarVersion::Read(&in);
+    return in.done() && key.offset == 300 && key.db == 15 && key.bytes == "key" && key.wants_hash &&
+           value.offset == 1 && value.object == "object" && hash.hash == kToldHash;
+  });
 }
 
 }  // namespace

@@ -476,6 +476,10 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   level3.Check("SiteProgress", SiteProgress{kEpoch, {1, 2}, 3, true, 4, 5, 6, 7, "lacking"});
   level3.Check("SitesRequest.keys",
                SitesRequest{kRequest, kEpoch, {1, 2}, 3, 9, true, true, "\11\3key"});
+  level3.Check("ValuesRequest", ValuesRequest{kRequest, kEpoch, "keys"});
+  level3.Check("ValuesResponse", ValuesResponse{kRequest, kPlacement, "versions"});
+  level3.Check("ReadRequest.hash", ReadRequest{.key = "key", .wants_hash = true});
+  level3.Check("ReadResponse.hash", ReadResponse{.status = ReadStatus::kSame, .hash = kHash});
   level3.Check("LongTurnNotice", LongTurnNotice{kEpoch, 0x1006, kRequest, 0x1007});
   level3.Check("LongTurnHeard", LongTurnHeard{kRequest});
   level3.Check("FrameSegment", FrameSegment{kRequest, kEpoch, kStamp, 1, 2, 9, 4, 5, "h", "bytes"});

@@ -54,6 +54,8 @@ std::vector<DataMessage> Samples() {
       FollowRequest{4},
       LargeAnswer{4, UINT32_MAX},
       SameRequest{4, 5, "keys", true},
+      ValuesRequest{4, 5, "keys"},
+      ValuesResponse{4, 5, "versions"},
       BatchRequest{UINT64_MAX, 5, 2, 3, {6, 7}, 8, "commands"},
       BatchResponse{UINT64_MAX, true, "replies"},
       MintsRequest{MintsRequest::kLastRequest, 5, true, 250'000, {6, 7}, "puts"},
