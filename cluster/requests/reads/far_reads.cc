@@ -39,7 +39,12 @@ void FarReads::Advance(const NodeStep& step, Read* read, State state) {
   if (std::exchange(read->state, state) != State::kBatched) return;
   operations_->CountBatched(-1);
   FindNextDeadline();
-  if (due_us_ == kNoDeadline) repair_->SendComparisons(step);
+  if (due_us_ != kNoDeadline) return;
+  // After many reads, more usually follow.
+  constexpr size_t kManyComparisons = 8;
+  constexpr int64_t kHoldUs = 100'000;
+  if (repair_->CountCollected() < kManyComparisons) return SendComparisons(step);
+  compare_us_ = std::min(compare_us_, step.now.mono_us + kHoldUs);
 }
 
 // A batched read is due at the first deadline that it would have as an Operation.
@@ -121,8 +126,13 @@ void FarReads::SendAll(const NodeStep& step) {
   }
   unsent_slots_.reset();
   // The peers answer in many turns. Comparisons in each would cost more packets than the reads.
-  repair_->SendComparisons(step);
+  SendComparisons(step);
   if (due_us_ != kNoDeadline) repair_->CollectComparisons();
+}
+
+void FarReads::SendComparisons(const NodeStep& step) {
+  compare_us_ = kNoDeadline;
+  repair_->SendComparisons(step);
 }
 
 // --- answers ---
@@ -185,6 +195,7 @@ void FarReads::Unfold(const NodeStep& step, uint64_t request) {
 
 void FarReads::UnfoldDueBy(const NodeStep& step, int64_t mono_us) {
   while (due_us_ != kNoDeadline && due_us_ <= mono_us) Unfold(step, first_id_ + unbatched_);
+  if (compare_us_ <= mono_us) SendComparisons(step);
 }
 
 // --- results ---

@@ -8,6 +8,7 @@
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/inlined_vector.h>
 
+#include <algorithm>
 #include <bitset>
 #include <cstdint>
 #include <deque>
@@ -51,9 +52,12 @@ class FarReads {
   bool has_unsent() const { return unsent_ > 0; }
   bool HasUnsent(uint16_t slot) const { return has_unsent() && unsent_slots_[slot]; }
   void SendAll(const NodeStep& step);
+  // Whether the comparisons of ended reads wait to share packets with the next requests.
+  bool holds_comparisons() const { return compare_us_ != kNoDeadline; }
+  void SendComparisons(const NodeStep& step);
   // This node was paused for `us`. Every read keeps the time that it had left.
   void Forgive(int64_t us);
-  int64_t NextDeadline() const { return due_us_; }
+  int64_t NextDeadline() const { return std::min(due_us_, compare_us_); }
 
  private:
   // A read passes these in this order, and may skip one of the first two.
@@ -111,8 +115,9 @@ class FarReads {
   OperationTable* operations_;
   ReadQuorum* quorum_;
   ReadRepair* repair_;
-  size_t unsent_ = 0;             // messages
-  int64_t due_us_ = kNoDeadline;  // of the oldest batched read
+  size_t unsent_ = 0;                 // messages
+  int64_t due_us_ = kNoDeadline;      // of the oldest batched read
+  int64_t compare_us_ = kNoDeadline;  // when the held comparisons leave at the latest
   // Read i has the id `first_id_ + i`. A closed read leaves nullptr, but never at the front.
   std::deque<std::unique_ptr<Read>> reads_;
   uint64_t first_id_ = 0;

@@ -40,9 +40,11 @@ class ReadBatches {
   void SendAll(const NodeStep& step);
   // Call this before any other operation begins. It must not overtake a batched read of its slot.
   void SendBefore(const NodeStep& step, const Key& key) {
-    if (unsent_ > 0 || far_.has_unsent()) SendBefore(step, context_->SlotOf(key));
+    if (unsent_ > 0 || far_.has_unsent() || far_.holds_comparisons())
+      SendBefore(step, context_->SlotOf(key));
   }
   void SendBefore(const NodeStep& step, uint16_t slot) {
+    if (far_.holds_comparisons()) far_.SendComparisons(step);  // a write would outdate their hashes
     if ((unsent_ > 0 && unsent_slots_[slot]) || far_.HasUnsent(slot)) SendAll(step);
   }
   // Answers the reads whose version the peer has, and ends the batch. Returns true if no read of

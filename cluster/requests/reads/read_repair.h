@@ -28,6 +28,7 @@ class ReadRepair {
   // The comparisons between these two calls leave together.
   void CollectComparisons() { collects_ = true; }
   void SendComparisons(const NodeStep& step);
+  size_t CountCollected() const { return collected_.outbox.sends.size(); }
   // A round of a cache has confirmed its keys. The unasked replicas must learn that programs read
   // these keys, or they would evict the keys.
   void ShareUses(const NodeStep& step, const Operation& op);

@@ -119,6 +119,21 @@ TEST_F(ReadsFromAfar, TheUnaskedReplicaGetsAComparison) {
   EXPECT_EQ(After(20), Texts{"new"});
 }
 
+TEST_F(ReadsFromAfar, ManyComparisonsWaitOnlyBrieflyForTheNextRequests) {
+  std::vector<ClientOp> ops;
+  for (char last = '0'; last <= '9'; ++last) {
+    const std::string key = std::string("{key}") + last;
+    ASSERT_TRUE(ring_.Set(first_, key, "value"));
+    ops.push_back({0, ReadOperation{{0, key}}});
+  }
+  ring_.Run(10);
+  ring_.BeginAll(reader_, ops);
+  EXPECT_EQ(After(20), Texts(10, "value"));
+  EXPECT_EQ(sent_[CompareRequest::kType], 0);
+  ring_.Run(100);
+  EXPECT_EQ(sent_[CompareRequest::kType], 10);
+}
+
 TEST_F(ReadsFromAfar, ALaterReadAwaitsAndIncludesTheEarlierOne) {
   Lose(ValuesRequest::kType, first_);
   Begin();
