@@ -55,6 +55,7 @@ enum class Feature : uint32_t {
   kPlainTable = 3,          // the tree lists changing records, to compress them later
   kArcs = 3,                // `placement arcs`, and changes of the placement
   kFarReads = 3,            // a node that is no replica reads in batches, and asks for hashes
+  kLayouts = 3,             // DYN.LAYOUT changes `together`; pongs tell of -CROSSSLOT
   kSegments = 3,            // long transfers travel in segments
 };
 

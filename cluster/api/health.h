@@ -26,6 +26,7 @@ struct Usage {
 struct Notices {
   uint64_t certificate_end_s = 0;  // since 1970; 0 without certificates
   uint64_t stop_asked_ms = 0;      // since 1970: from then on a supervisor waits to stop the node
+  uint64_t cross_slot_db = 0;      // 1 + the first spread database that has given -CROSSSLOT, or 0
 
   bool operator==(const Notices&) const = default;
 };

@@ -115,6 +115,7 @@ struct CommandRun {
   uint8_t r = 0;
   uint8_t w = 0;
   uint8_t sites = 0;
+  uint64_t layout_epoch = 0;  // of a sent run: Layouts::epoch when its keys got their positions
 
   Words WordsOf(const Command& command) const {
     return {words.data() + command.first_word, command.words};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "cluster/api/types.h"
@@ -13,6 +14,8 @@ inline constexpr size_t kMostStrictDatabases = 256;
 
 // NoQuorum::which, if a strict database has no home. The operation has not taken effect.
 inline constexpr char kOfMajority = 'M';
+// The same if the database has stayed closed for a change of its layout.
+inline constexpr char kOfLayout = 'L';
 
 // DYN.STRICT db ON | OFF. It answers Done when the switch is complete, or else a Status. For a
 // database that is strict already, `force` lets it go on although most of its copies are lost.
@@ -21,6 +24,9 @@ struct StrictOperation {
   bool on = true;
   bool force = false;
   NodeId home = 0;  // if not 0: DYN.STRICT db HOME, which answers Done when that replica serves
+  // If set: DYN.LAYOUT db TOGETHER or SPREAD, which is a switch too. `force` is then its FLUSH,
+  // and `on` is false.
+  std::optional<bool> together = {};
 };
 
 // A strict database, as one node sees it.

@@ -64,6 +64,7 @@ Result<BackupReader::Backups::iterator> BackupReader::Begin(const NodeStep& step
   const auto at = backups_.try_emplace(id).first;
   Backup& backup = at->second;
   backup.form = operation;
+  backup.layout_epoch = context_->state->layouts.epoch;
   backup.request = {.backup = id, .number = 1, .for_valkey = operation.for_valkey};
   if (operation.force) {
     backup.plan.emplace(context_);
@@ -86,6 +87,10 @@ void BackupReader::GoOn(const NodeStep& step, Backups::iterator at) {
     return backup.failure || IsComplete(backup) || backup.answer.bytes.size() >= kBackupAnswerBytes;
   };
   while (!has_answer() && backup.due_us <= now_us) Ask(step, &backup);
+  // The file could have a key twice, from the slots of both layouts. A peer may know the new layout
+  // once this node has sealed the database.
+  if (context_->state->layouts.epoch != backup.layout_epoch || context_->sealed)
+    backup.failure = {ErrorCode::kInvalid, "DYN.LAYOUT came between: begin the backup again"};
   if (!has_answer() && now_us < backup.client_us + kBackupAnswerUs) return;
   const uint64_t client = *std::exchange(backup.client, std::nullopt);
   backup.client_us = now_us;

@@ -30,6 +30,7 @@ class BackupReader {
  private:
   struct Backup {
     BackupOperation form;
+    uint64_t layout_epoch = 0;       // at its start
     std::optional<uint64_t> client;  // that waits for bytes
     int64_t client_us = 0;           // when a client last asked
 

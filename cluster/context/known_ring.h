@@ -27,6 +27,9 @@ struct KnownRing {
   const ClusterState* with_sites = nullptr;
   uint8_t site = 0;
   std::array<std::optional<Ring>, kMostSites> far_rings;  // of the other sites, by their numbers
+  // The closed database, once this node has promised to store nothing more in it. The switch sets
+  // it (cluster/strict/switch/switch_steps.h), and the next state ends it.
+  std::optional<uint32_t> sealed;
 
   // The members of all sites.
   const ClusterState& whole() const { return with_sites != nullptr ? *with_sites : *state; }
@@ -49,7 +52,8 @@ struct KnownRing {
   }
   // Whether a round of that slot may use the key.
   bool IsInRoundsOf(uint16_t slot, const KeyName& key) const {
-    return SlotOf(key) == slot && !state->IsStrict(key.db) && !IsHomedElsewhere(key.db);
+    return SlotOf(key) == slot && !state->IsStrict(key.db) && !IsHomedElsewhere(key.db) &&
+           sealed != key.db;
   }
   View ViewOf(uint32_t db, const Now& now) const { return state->ViewOf(db, now.wall_ms); }
 

@@ -1,7 +1,7 @@
 // LocalWrites passes writes to this node's Replica. It decides whether the write goes to the node's
 // own copy or to a hint, and whether there is room. It notes left-overs for handoff, and changed
-// keys for waiting clients. It refuses the keys of strict databases. Each function writes the copy
-// for key.hint_for, if that is set.
+// keys for waiting clients. It refuses the keys of strict and sealed databases. Each function
+// writes the copy for key.hint_for, if that is set.
 #pragma once
 
 #include <string>
@@ -26,6 +26,7 @@ class LocalWrites {
 
   Result<Minted> Mint(KeyRef key, NewVersion&& version, const Now& now) {
     if (replica_->IsStrict(key.db)) return OnlyByBatch();
+    if (known_->sealed == key.db) return Sealed();
     const View view = known_->ViewOf(key.db, now);
     NoteChanged(key);
     if (!IsKept(&key)) return replica_->Mint(key, std::move(version), view);
@@ -36,7 +37,7 @@ class LocalWrites {
   // Replica::MintCell, for this node's own copy.
   std::optional<StoredBytes> MintCell(KeyRef key, uint64_t operation, SiblingCopy&& version,
                                       bool announces_expiry, const Now& now) {
-    if (IsKept(&key) || replica_->IsStrict(key.db)) return std::nullopt;
+    if (IsKept(&key) || replica_->IsStrict(key.db) || known_->sealed == key.db) return std::nullopt;
     NoteChanged(key);
     return replica_->MintCell(key, operation, std::move(version), announces_expiry,
                               known_->ViewOf(key.db, now));
@@ -89,11 +90,15 @@ class LocalWrites {
   [[gnu::noinline]] static tl::unexpected<Status> OnlyByBatch() {
     return Error(ErrorCode::kInvalid, "the database has become strict: nothing is written");
   }
+  [[gnu::noinline]] static tl::unexpected<Status> Sealed() {
+    return Error(ErrorCode::kInvalid, "the database is changing its layout: try again");
+  }
 
  private:
   // Before a merge.
   Result<void> Admit(KeyRef* key, bool has_value) {
     if (replica_->IsStrict(key->db)) return OnlyByBatch();
+    if (known_->sealed == key->db) return Sealed();
     if (IsKept(key)) {
       if (auto room = RoomForHint(); !room) return room;
     }

@@ -94,9 +94,10 @@ bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
   frame.Number(settings.n).Number(settings.r).Number(settings.w).Number(settings.partitions);
   frame.Number(settings.placement, UINT8_MAX).Number(settings.keys.partitioner, UINT8_MAX);
   frame.Number(settings.tokens).Flags(m.refused_for_good);
-  const bool has_flags = m.has_strict || m.has_sites || m.knows_site || m.required_weight != 0;
+  const bool has_flags = m.has_strict || m.has_sites || m.knows_site || m.required_weight != 0 || m.has_new_layout;
   if (frame.GoesOn(m.occupant != 0 || has_flags)) frame.Fixed(m.occupant);
-  if (frame.GoesOn(has_flags)) frame.Flags(m.has_strict, m.has_sites, m.knows_site);
+  if (frame.GoesOn(has_flags))
+    frame.Flags(m.has_strict, m.has_sites, m.knows_site, m.has_new_layout);
   if (frame.GoesOn(m.required_weight != 0)) frame.Number(m.required_weight);
   return frame.End(m.asked, m.refusal,
                    Packed(settings.keys.together, PackTogether, UnpackTogether)) &&

@@ -271,6 +271,12 @@ void Membership::TakeSiteStep(Now now, SiteStep site_step, Effects* effects) {
       {.kind = Wish::Kind::kSiteStep, .state_hash = ring_.hash(), .site_step = site_step});
 }
 
+void Membership::ChangeLayout(Now now, const LayoutChange& change, Effects* effects) {
+  if (decider_.Wishes(Wish::Kind::kLayout)) return;
+  decider_.Submit({now, effects},
+                  {.kind = Wish::Kind::kLayout, .state_hash = ring_.hash(), .layout = change});
+}
+
 void Membership::SetStrictMode(Now now, uint32_t db, StrictMode mode, Effects* effects) {
   if (decider_.Wishes(Wish::Kind::kStrict)) return;
   decider_.Submit(

@@ -85,6 +85,7 @@ class Membership {
   void EndPhase(Now now, uint64_t placement_version, Effects* effects);
   // Proposes that as the very next change. Any other change ends the proposal.
   void SetStrictMode(Now now, uint32_t db, StrictMode mode, Effects* effects);
+  void ChangeLayout(Now now, const LayoutChange& change, Effects* effects);
   // DYN.SITES. It answers as Remove does.
   void ChangeSites(Now now, uint64_t client_op_id, SitesOperation operation, Effects* effects);
   // Proposes that as the very next change.

@@ -167,7 +167,10 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
   frame.Number(notices.stop_asked_ms, Vitals::kMost);
   if (!frame.GoesOn(m.time.is_known)) return frame.End();
   frame.Flags(m.time.is_known, m.time.is_backed).Number(m.time.backed_size);
-  return frame.Number(m.time.correction_ms).End();
+  frame.Number(m.time.correction_ms);
+  if (frame.GoesOn(notices.cross_slot_db != 0))
+    frame.Number(notices.cross_slot_db, kSelectableDatabases);
+  return frame.End();
 }
 
 bool Layout(auto& frame, Is<Publish> auto& m) {

@@ -115,7 +115,7 @@ bool Layout(auto& frame, Is<PieceResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<SwitchRequest> auto& m) {
-  return frame.Db(m.db).Number(m.epoch).Fixed(m.request).Number(m.step, SwitchStep::kLearn).End();
+  return frame.Db(m.db).Number(m.epoch).Fixed(m.request).Number(m.step, SwitchStep::kSeal).End();
 }
 
 bool Layout(auto& frame, Is<SwitchResponse> auto& m) {

@@ -199,6 +199,12 @@ enum class SwitchStep : uint8_t {
   kCompare,   // replicas sync their copies, and tell their sums or serials
   kRepair,    // the sums differed, so each replica compares with all others
   kLearn,     // members learn the state
+  // These are the steps of DYN.LAYOUT, and need Feature::kLayouts.
+  kTellMode,  // the figure is 1 at a standalone node
+  kFindKey,   // the figure is 1 if the node holds a live value
+  kDrain,     // coordinators and homes finish their operations
+  kSendOn,    // their writes reach the other sites
+  kSeal,      // members stop storing; the figure is the hybrid clock
 };
 
 struct SwitchRequest {

@@ -134,7 +134,9 @@ RunPlace Node::PlaceOfRuns(uint32_t db, uint8_t sites) const {
   if (!ready()) return RunPlace::kNowhere;
   if (sites > 1 || (parts_->sites.is_in_use() && !parts_->sites.AllowsRuns(db)))
     return RunPlace::kSingly;
-  const StrictMode mode = state().StrictModeOf(db);
+  const ClusterState& known = state();
+  if (known.layouts.closed == db) return RunPlace::kSingly;
+  const StrictMode mode = known.StrictModeOf(db);
   if (mode == StrictMode::kOff) return parts_->coordinator.runs().Place();
   return mode == StrictMode::kOn ? RunPlace::kInLane : RunPlace::kSingly;
 }
@@ -151,7 +153,8 @@ void Node::Step(const Now& now, const SentRun& sent, Effects* effects) {
   const NodeStep step{now, effects};
   parts_->NoticePause(step);
   Runs& runs = parts_->coordinator.runs();
-  switch (PlaceOfRuns(sent.commands[0].db, sent.run->sites)) {
+  const bool is_outdated = sent.run->layout_epoch != whole_state().layouts.epoch;
+  switch (is_outdated ? RunPlace::kSingly : PlaceOfRuns(sent.commands[0].db, sent.run->sites)) {
     case RunPlace::kInBatches: runs.Start(step, sent); break;
     case RunPlace::kInLane: parts_->strict.Start(step, sent); break;
     default:

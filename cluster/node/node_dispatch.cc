@@ -172,6 +172,12 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
       ++context.counters.messages_bad;
       return;
     }
+    if constexpr (kIsRequest<Message> && !std::is_same_v<Message, Ping>) {
+      if (message.epoch > context.epoch() && context.state->layouts.closed && is_new) {
+        CODE_PROBE(&context, "node/early-request-kept");
+        return early.Keep(step, from);
+      }
+    }
     if constexpr (!kIsRequest<Message>) {
       if (is_new) context.liveness.Answered(from, step.now.mono_us);
     }
@@ -281,6 +287,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.pulls.OnPeerLost(link.peer);
   context.long_turns.OnPeerLost(link.peer);
   health.OnPeerLost(link.peer);
+  early.OnPeerLost(link.peer);
   if (sites.is_in_use()) sites.OnPeerLost(step, link.peer);
   if (is_far) return strict.OnPeerLost(step, link.peer);
   coordinator.OnPeerLost(step, link.peer);

@@ -51,6 +51,8 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   const bool moved = state.ring_id != adopted_ring || state.placement_version != adopted_placement;
   std::optional<Ring> before;
   if (state.ring_id == adopted_ring) before.swap(context.ring);
+  // A node that starts with a closed database may have sealed it before.
+  context.sealed = adopted_ring == 0 ? state.layouts.closed : std::nullopt;
   adopted_ring = whole.ring_id;
   adopted_epoch = state.epoch;
   context.state = &state;
@@ -71,7 +73,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   strict.OnState(step);
   if (moved && context.replica.is_cache()) MoveCache(step, before ? &*before : nullptr);
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
-  flushes.SetFlushes(state.flushed_before, state.settings.keys);
+  flushes.SetFlushes(state.flushed_before, state.settings.keys, state.layouts.changed);
   coordinator.NoteFlushes();
   context.audience.LookSoon();
   const bool has_joined = membership.TakeJoined();
@@ -81,6 +83,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
     Dispatch(step, std::move(op));
     AdoptState(step);
   }
+  early.Resume(step, std::bind_front(&Parts::DispatchAgain, this));
 }
 
 void Node::Parts::MoveCache(const NodeStep& step, const Ring* before) {

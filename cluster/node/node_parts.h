@@ -43,6 +43,7 @@
 #include "cluster/sites/pacer.h"
 #include "cluster/sites/sites.h"
 #include "cluster/strict/databases.h"
+#include "cluster/strict/switch/early_requests.h"
 
 namespace cartwheel {
 
@@ -399,6 +400,7 @@ struct Node::Parts {
   Handoff handoff;
   Reaper reaper;
   AntiEntropy anti_entropy;
+  strict::EarlyRequests early;
   strict::Databases strict;
   sites::Pacer pacer{context.options.stopwatch};
   sites::Sites sites;

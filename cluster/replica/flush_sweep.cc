@@ -23,7 +23,9 @@ uint64_t HashOfFlushes(const std::map<uint32_t, uint64_t>& flushed_before) {
 }  // namespace
 
 void FlushSweep::SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before,
-                            const KeyPlacement& keys) {
+                            const KeyPlacement& keys,
+                            const std::map<uint32_t, uint64_t>& changed_layouts) {
+  keys_ = keys;
   const bool is_start = !std::exchange(started_, true);
   if (is_start && replica_->engine_->swept_flushes() == HashOfFlushes(flushed_before)) {
     known_ = flushed_before;
@@ -34,10 +36,11 @@ void FlushSweep::SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before,
     known = time;
     std::erase_if(sweeps_, [db = db](const Sweep& sweep) { return sweep.db == db; });
     if (!is_start) replica_->since_flush()->Begin(db, time);
-    const std::optional<uint16_t> slot = keys.SlotOfAll(db);
+    const bool had_other_layout = changed_layouts.contains(db);
+    const std::optional<uint16_t> slot = had_other_layout ? std::nullopt : keys.SlotOfAll(db);
     const Position first{slot.value_or(0), 0, 0};
     const Position last{slot.value_or(kSlotCount - 1), UINT64_MAX, UINT64_MAX};
-    sweeps_.push_back({db, time, first.slot, first, last});
+    sweeps_.push_back({db, time, first.slot, first, last, had_other_layout});
   }
   if (!sweeps_.empty()) Slice();
 }
@@ -57,10 +60,13 @@ void FlushSweep::Slice() {
   Sweep& sweep = sweeps_.back();
   const auto before_drop = [this](const Position& position, const ScannedRecord& met) {
     if (IsHint(position)) replica_->CountHint(position, met.ByteSize(), 0);
-    return IsHint(position) || !replica_->IsStrict(met);
+    if (IsHint(position) || !replica_->IsStrict(met)) return true;
+    // A strict database wipes its own slot, but not those of an earlier layout.
+    return keys_.SlotOfAll(met.LeafShare().db).value_or(position.slot) != position.slot;
   };
   if (SweepFlushed(replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
-                   sweep.last, SliceTimer(stopwatch_), before_drop)) {
+                   sweep.last, SliceTimer(stopwatch_), before_drop,
+                   sweep.had_other_layout ? &keys_ : nullptr)) {
     return;
   }
   replica_->since_flush()->End(sweep.db);

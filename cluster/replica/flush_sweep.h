@@ -21,10 +21,11 @@ class FlushSweep {
       : replica_(replica), stopwatch_(stopwatch) {}
 
   // Takes each database's flush time, and sweeps the first slice at once. For a database that stays
-  // together, it sweeps only that slot. The first call after a start names old flushes, which later
-  // writes may have followed. It skips them if the engine has noted their end. Otherwise DBSIZE
-  // counts all stored values until they are swept.
-  void SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before, const KeyPlacement& keys);
+  // together, it sweeps only that slot, unless its layout has ever changed. The first call after a
+  // start names old flushes, which later writes may have followed. It skips them if the engine has
+  // noted their end. Otherwise DBSIZE counts all stored values until they are swept.
+  void SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before, const KeyPlacement& keys,
+                  const std::map<uint32_t, uint64_t>& changed_layouts = {});
   void Tick(const Now& now);
   // In mono_us; INT64_MAX while there is nothing to drop.
   int64_t NextDeadline() const {
@@ -39,6 +40,7 @@ class FlushSweep {
     uint16_t first_slot;
     Position from;
     Position last;
+    bool had_other_layout;
   };
 
   static constexpr uint32_t kSliceRecords = 10'000;
@@ -49,6 +51,7 @@ class FlushSweep {
   Replica* replica_;
   Stopwatch stopwatch_;
   ReadTicket ticket_;
+  KeyPlacement keys_;
   std::map<uint32_t, uint64_t> known_;  // by db
   std::vector<Sweep> sweeps_;
   bool started_ = false;

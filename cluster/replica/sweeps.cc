@@ -11,7 +11,7 @@ namespace cartwheel {
 
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
                   Position* from, const Position& last, const SliceTimer& timer,
-                  const BeforeDrop& before_drop) {
+                  const BeforeDrop& before_drop, const KeyPlacement* keys) {
   if (engine->TakesNothing() || engine->HoldsBulkWork()) return true;
   constexpr uint32_t kDropCost = 10;
   std::vector<Position> dead;
@@ -29,7 +29,8 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
     const Object* const outline = met.Outline();
     if (outline == nullptr) return true;
     const Object& object = *outline;
-    if (AllFlushed(object, flushed_before)) {
+    if (AllFlushed(object, flushed_before) ||
+        (keys != nullptr && keys->SlotOf(record->db, record->key) != position.slot % kSlotCount)) {
       if (before_drop && !before_drop(position, met)) return true;
       dead.push_back(position);
       budget -= std::min(budget, kDropCost - 1);

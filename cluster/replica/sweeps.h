@@ -16,9 +16,11 @@ using BeforeDrop = std::function<bool(const Position& position, const ScannedRec
 // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`. Looks at
 // up to `budget` records from `*from` to `last`. A dropped record counts as ten, because it takes
 // that much longer. Returns false at the end. It pauses while the engine takes nothing.
+// With `keys`, it also drops the records that lie in the slot of another layout.
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
                   Position* from, const Position& last = kLastPosition,
-                  const SliceTimer& timer = SliceTimer(), const BeforeDrop& before_drop = nullptr);
+                  const SliceTimer& timer = SliceTimer(), const BeforeDrop& before_drop = nullptr,
+                  const KeyPlacement* keys = nullptr);
 
 struct StoredRecord {
   ScannedRecord record;

@@ -174,6 +174,19 @@ bool Coordinator::HasWorkIn(const NodeStep& step, uint32_t db) {
   return has_work;
 }
 
+bool Coordinator::HasRoundsIn(uint32_t db) {
+  const auto any_in = [db](const auto& all) {
+    return std::ranges::any_of(all, [db](const auto& one) { return one.db == db; });
+  };
+  bool has = false;
+  operations_.ForEach([&](const Operation* op) {
+    if (!op->is_round() || op->round->ran) return;
+    has = has || any_in(op->round->late) || any_in(op->round->batched.run.commands);
+    for (const Round::Entry& entry : op->round->entries) has = has || any_in(entry.call.commands);
+  });
+  return has;
+}
+
 void Coordinator::YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last) {
   const auto waits = [last](const Operation& op) {
     return op.is_round() && op.HasNotRun() && op.round->number <= last;

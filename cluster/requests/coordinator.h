@@ -136,6 +136,8 @@ class Coordinator {
   void YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last);
   // Whether a write, program or round in the slot of this database is under way.
   bool HasWorkIn(const NodeStep& step, uint32_t db);
+  // Whether a round of any slot has yet to run on keys of the database.
+  bool HasRoundsIn(uint32_t db);
   bool HasRounds() const { return !lines_.empty() || !gates_.empty(); }
   // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const { return peer_programs_.ServesPeers(); }

@@ -66,6 +66,7 @@ class Runs::HereHost final : public RunHost {
  private:
   bool MayUse(const KeyRef& key) override {
     const uint16_t slot = key.position.slot;
+    if (context_->sealed == key.db) return false;
     return (parts_.lines->empty() || !parts_.lines->Has(slot)) &&
            !parts_.forwarder->HasLane(slot) && !parts_.waker->HasStakeIn(slot, {key.db, key.bytes});
   }

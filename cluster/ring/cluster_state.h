@@ -15,6 +15,7 @@
 #include "cluster/api/sites.h"
 #include "cluster/api/types.h"
 #include "cluster/ring/imports.h"
+#include "cluster/ring/layouts.h"
 #include "cluster/ring/placement.h"
 #include "cluster/ring/strict_table.h"
 #include "storage/context_token.h"
@@ -130,6 +131,7 @@ struct ClusterState {
   std::vector<Import> imports;
   int64_t backup_ms = 0;  // of a recent backup (cluster/context/tool_watch.h); 0: none
   StrictTable strict;     // needs Feature::kStrict
+  Layouts layouts;        // needs Feature::kLayouts
   // These three need Feature::kSites.
   std::vector<Site> sites;                  // by number
   std::map<uint32_t, HomeSite> home_sites;  // by database

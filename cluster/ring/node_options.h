@@ -21,7 +21,7 @@ enum class RedisMode : uint8_t { kBoth, kStandalone, kCluster };
 
 inline constexpr std::string_view kStandaloneNeedsTogether =
     "`redis-mode standalone` needs database 0 in one slot, and this ring spreads it: use database "
-    "1 with `redis-mode both`, or make a new ring";
+    "1 with `redis-mode both`, or first run `cartwheelctl layout 0 together`";
 
 inline constexpr std::string_view kStrictForbidsEviction =
     "the ring has strict databases, so no node may evict keys: use `maxmemory-policy noeviction`, "

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "cluster/ring/placement_rules.h"
+#include "cluster/ring/layout_changes.h"
 #include "cluster/ring/sites.h"
 #include "cluster/ring/targets.h"
 
@@ -142,6 +143,7 @@ void ForgetWhoWrote(ClusterState* state) {
 ClusterState NextState(const ClusterState& state, const Author& author, std::string what) {
   ClusterState next = state;
   next.epoch = state.epoch + 1;
+  next.layouts.closed.reset();
   next.history.insert(next.history.begin(),
                       Change{next.epoch, author.wall_ms, author.proposer, std::move(what)});
   if (next.history.size() > kHistoryLength) next.history.resize(kHistoryLength);
@@ -448,6 +450,7 @@ ClusterState WithBranch(const ClusterState& state, const ClusterState& other) {
     uint64_t& known = joined.flushed_before[db];
     known = std::max(known, time);
   }
+  AddLayouts(other, &joined);
   joined.lowest_w = std::min(joined.lowest_w, other.lowest_w);
   joined.backup_ms = std::max(joined.backup_ms, other.backup_ms);
   joined.level = std::max(joined.level, other.level);

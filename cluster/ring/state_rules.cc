@@ -152,8 +152,9 @@ Result<void> CheckFlushTimes(const ClusterState& known, const ClusterState& next
 }
 
 Result<void> CheckFixed(const ClusterState& known, const ClusterState& next) {
-  const ClusterSettings& was = known.settings;
+  ClusterSettings was = known.settings;
   const ClusterSettings& is = next.settings;
+  if (next.layouts.changed != known.layouts.changed) was.keys.together = is.keys.together;
   if (is.partitions != was.partitions || !MayAlternate(was.placement, is.placement) ||
       is.keys != was.keys || is.tokens != was.tokens) {
     return Wrong("it changes a fixed setting of the ring");
@@ -192,6 +193,7 @@ Result<void> CheckPeople(const ClusterState& known, const ClusterState& next, ui
 }
 
 Result<void> CheckNumbers(const ClusterState& known, const ClusterState& next, uint64_t changes) {
+  if (next.layouts.epoch < known.layouts.epoch) return Wrong("a change of layout is undone");
   if (next.lowest_w > known.lowest_w) return Wrong("the lowest W has gone up");
   for (const auto& [db, time] : known.flushed_before) {
     const auto at = next.flushed_before.find(db);

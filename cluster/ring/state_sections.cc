@@ -49,6 +49,34 @@ bool DecodeArcMarks(Reader* in, ClusterState* state) {
   return in->ok() && highest >= 1 && highest <= 3;
 }
 
+void EncodeLayouts(const ClusterState& state, std::string* out) {
+  const Layouts& layouts = state.layouts;
+  if (layouts == Layouts()) return;
+  PutVarint(out, layouts.closed ? *layouts.closed + 1 : 0);
+  for (const auto& [db, epoch] : layouts.changed) {
+    PutVarint(out, db);
+    PutVarint(out, epoch);
+  }
+}
+
+bool DecodeLayouts(Reader* in, ClusterState* state) {
+  Layouts& layouts = state->layouts;
+  const uint64_t closed = in->Varint();
+  if (!in->ok() || closed > kSelectableDatabases) return false;
+  if (closed != 0 &&
+      state->strict.contains(layouts.closed.emplace(static_cast<uint32_t>(closed - 1))))
+    return false;
+  for (uint64_t least = 0; !in->done();) {
+    const uint64_t db = in->Varint();
+    const uint64_t epoch = in->Varint();
+    if (!in->ok() || db < least || db >= kSelectableDatabases || epoch == 0) return false;
+    layouts.changed.emplace(static_cast<uint32_t>(db), epoch);
+    layouts.epoch = std::max(layouts.epoch, epoch);
+    least = db + 1;
+  }
+  return layouts != Layouts();
+}
+
 struct StateSection {
   uint64_t tag;
   Feature feature;
@@ -60,6 +88,7 @@ struct StateSection {
 constexpr StateSection kStateSections[] = {
     {1, Feature::kSiteCopies, EncodeSiteCopies, DecodeSiteCopies},
     {3, Feature::kArcs, EncodeArcMarks, DecodeArcMarks},
+    {2, Feature::kLayouts, EncodeLayouts, DecodeLayouts},
 };
 
 }  // namespace

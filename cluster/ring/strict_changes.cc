@@ -37,7 +37,7 @@ Result<void> MaySwitchStrict(const ClusterState& state, uint32_t db) {
   if (db >= kSelectableDatabases || !together.Contains(db)) {
     return refuse(
         fmt::format("database {} is spread over the ring: only one that stays together "
-                    "can be strict (here: {})",
+                    "can be strict (here: {}). DYN.LAYOUT changes that",
                     db, together.ToString()));
   }
   const auto home = state.home_sites.find(db);

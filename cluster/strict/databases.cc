@@ -58,8 +58,8 @@ std::optional<uint32_t> Databases::DatabaseOf(const ClientOp& op) const {
     return whole || context_->options.mode != RedisMode::kCluster ||
            context_->IsFirstLiveReplica(context_->SlotOf({db, {}}));
   };
-  const auto only_if = [](bool holds, uint32_t db) {
-    return holds ? std::optional(db) : std::nullopt;
+  const auto only_if = [this](bool holds, uint32_t db) {
+    return holds || context_->state->layouts.closed == db ? std::optional(db) : std::nullopt;
   };
   return std::visit(
       [&]<typename Type>(const Type& operation) -> std::optional<uint32_t> {
@@ -70,7 +70,8 @@ std::optional<uint32_t> Databases::DatabaseOf(const ClientOp& op) const {
         } else if constexpr (std::is_same_v<Type, ScanOperation>) {
           return only_if(lists(operation.db, operation.whole), operation.db);
         } else if constexpr (std::is_same_v<Type, CountOperation>) {
-          return only_if(!operation.for_info && lists(operation.db, operation.whole), operation.db);
+          if (operation.for_info) return std::nullopt;
+          return only_if(lists(operation.db, operation.whole), operation.db);
         } else if constexpr (std::is_same_v<Type, FlushOperation>) {
           return operation.db;
         }
@@ -83,7 +84,7 @@ bool Databases::Take(const NodeStep& step, ClientOp* op) {
   if (const auto* const end = std::get_if<EndWaitOperation>(&op->operation)) EndWait(step, *end);
   const std::optional<uint32_t> db = DatabaseOf(*op);
   const StrictMode mode = db ? context_->state->StrictModeOf(*db) : StrictMode::kOff;
-  if (!db || mode == StrictMode::kOff) return false;
+  if (!db || (mode == StrictMode::kOff && context_->state->layouts.closed != db)) return false;
   Database* const database = Wake(step, *db);
   mode == StrictMode::kOn ? database->desk()->Start(step, std::move(*op))
                           : held_.push_back({*db, common_.now_us, std::move(*op)});
@@ -132,7 +133,8 @@ SwitchResponse Databases::Report(const NodeStep& step, const SwitchRequest& requ
   Database* const database = Wake(step, request.db);
   is_in_use_ = true;
   driver_.NoteAsked(request.db);
-  if (context_->state->StrictModeOf(request.db) == StrictMode::kHeld) {
+  if (context_->state->StrictModeOf(request.db) == StrictMode::kHeld ||
+      context_->state->layouts.closed == request.db) {
     std::vector<ClientOp> waiting;
     coordinator_->waiting_clients().GiveUp(step, request.db, &waiting);
     Hold(request.db, std::move(waiting));
@@ -219,10 +221,18 @@ void Databases::OnState(const NodeStep& step) {
   std::deque<Held> held = std::exchange(held_, {});
   for (Held& one : held) {
     const StrictMode mode = state.StrictModeOf(one.db);
-    mode == StrictMode::kOn || mode == StrictMode::kOff ? released_.push_back(std::move(one.op))
-                                                        : held_.push_back(std::move(one));
+    const auto* const program = std::get_if<ProgramOperation>(&one.op.operation);
+    if ((mode != StrictMode::kOn && mode != StrictMode::kOff) || state.layouts.closed == one.db) {
+      held_.push_back(std::move(one));
+    } else if (program != nullptr && !program->others.empty() &&
+               state.settings.keys.together.Contains(one.db)) {
+      // Its keys share a slot now, so the caller must make one call of them.
+      step.effects->answers.push_back({one.op.id, 0, Scattered{}});
+    } else {
+      released_.push_back(std::move(one.op));
+    }
   }
-  is_in_use_ = is_in_use_ || !state.strict.empty();
+  is_in_use_ = is_in_use_ || !state.strict.empty() || state.layouts.closed;
   common_.tick_us = step.now.mono_us;
   WakeAll(step);
 }
@@ -251,14 +261,15 @@ void Databases::Tick(const NodeStep& step) {
     if (common_.now_us < held.since_us + 2000 * context_->options.node_timeout_ms ||
         held.op.id == kNobody)
       return false;
-    step.effects->answers.push_back({held.op.id, 0, NoQuorum{kOfMajority}});
+    const char which = context_->state->layouts.closed == held.db ? kOfLayout : kOfMajority;
+    step.effects->answers.push_back({held.op.id, 0, NoQuorum{which}});
     return true;
   });
   SpreadHomes();
   steps_.Tick(step);
   DriveSwitch(step);
   is_in_use_ = !context_->state->strict.empty() || !databases_.empty() || !driver_.IsIdle() ||
-               !steps_.IsIdle();
+               !steps_.IsIdle() || context_->state->layouts.closed;
 }
 
 void Databases::EndTurn(const NodeStep& step) {

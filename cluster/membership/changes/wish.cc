@@ -4,6 +4,7 @@
 
 #include "cluster/ring/import_changes.h"
 #include "cluster/ring/placement_rules.h"
+#include "cluster/ring/layout_changes.h"
 #include "cluster/ring/strict_changes.h"
 
 namespace cartwheel {
@@ -29,6 +30,9 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
     case Wish::Kind::kStrict:
       if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the ring has changed");
       return WithStrictMode(state, wish.db, wish.mode, author);
+    case Wish::Kind::kLayout:
+      if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the ring has changed");
+      return WithLayoutChange(state, wish.layout, author);
     case Wish::Kind::kSites:
       if (wish.state_hash != 0 && wish.state_hash != ring.hash())
         return Error(ErrorCode::kInvalid, "the ring has changed: try again");
@@ -91,6 +95,7 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     case Wish::Kind::kSiteStep:
     case Wish::Kind::kMove:
     case Wish::Kind::kStrict:
+    case Wish::Kind::kLayout:
     case Wish::Kind::kLevel: return ring.hash() != wish.state_hash;
     case Wish::Kind::kKey: return !state.key_is_provisional;
     case Wish::Kind::kToolNote: return HasToolNote(state, wish.note);

@@ -36,6 +36,7 @@ struct Wish {
     kMove,
     kToolNote,
     kStrict,
+    kLayout,
     kSites,
     kSiteStep
   } kind;
@@ -52,13 +53,14 @@ struct Wish {
   QuorumSettings settings = {};                  // kSettings
   uint64_t placement_version = 0;                // kPhase
   uint32_t level = 0;                            // kLevel
-  // kLevel, kMove, kStrict, kSiteStep and some kSites: the wish ends with this state.
+  // kLevel, kMove, kStrict, kLayout, kSiteStep and some kSites: the wish ends with this state.
   uint64_t state_hash = 0;
   ContextKey key = {};                       // kKey
   std::map<NodeId, Address> addresses = {};  // kMove
   ToolNote note = {};                        // kToolNote
   SitesOperation sites = {};                 // kSites
   SiteStep site_step = SiteStep::kVote;      // kSiteStep
+  LayoutChange layout = {};                  // kLayout
 
   // Whether its client waits until the live members know of it.
   bool must_spread() const { return kind == Kind::kFlush || kind == Kind::kToolNote; }

@@ -75,7 +75,8 @@ std::string SettingsConflict(const NodeOptions& options, const SeedAnswer& ring)
   if (options.mode == RedisMode::kStandalone && !theirs.keys.together.Contains(0)) {
     return std::string(kStandaloneNeedsTogether);
   }
-  if (options.together_given && mine.keys.together != theirs.keys.together) {
+  if (options.together_given && !ring.has_new_layout &&
+      mine.keys.together != theirs.keys.together) {
     return fmt::format("together is {} here and {} in the ring to join",
                        mine.keys.together.ToString(), theirs.keys.together.ToString());
   }

@@ -186,6 +186,8 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     answer.required_weight = RequiredWeight(state, probe.site, from);
     answer.settings = state.settings;
     answer.has_strict = !state.strict.empty();
+    // An earlier release cannot read the flag, and must still learn why it is refused.
+    answer.has_new_layout = state.layouts.epoch != 0 && MayRun(state, probe.release);
     answer.has_sites = JoinsSeveralSites(state, probe.site);
     answer.knows_site = probe.site != kDefaultSite && state.Has(Feature::kSites);
     refusal = WhyNotAdmitted(ring_, from, probe);

@@ -76,6 +76,7 @@ bool BatchHome::Run(const NodeStep& step, const ProgramHead& head, std::string_v
 bool BatchHome::Locate(CommandRun* run, uint64_t list) const {
   const CommandRun::Command* before = nullptr;
   for (CommandRun::Command& command : run->commands) {
+    if (context_->sealed == command.db) return false;
     const std::string_view key = run->KeyOf(command);
     if (before != nullptr && before->db == command.db && run->KeyOf(*before) == key) {
       command.at = before->at;

@@ -56,15 +56,21 @@ bool Home::Join(const NodeStep& step, Operation* op, Round::Entry&& entry) {
   const uint16_t slot = added.slot;
   added.joined_us = step.now.mono_us;
   bool in_slot = true;
+  bool is_sealed = false;
   bool understood = added.Decode();
   added.call.ForEachKey([&](const KeyName& key) {
     understood = understood && MayName(key.db, key.bytes);
     in_slot = in_slot && context_->SlotOf(key) == slot;
+    is_sealed = is_sealed || context_->sealed == key.db;
   });
-  if (!understood || !in_slot) {
+  // A script may name no key.
+  if (context_->sealed && understood && !added.call.commands.empty())
+    is_sealed = is_sealed || context_->sealed == added.call.commands[0].db;
+  if (!understood || !in_slot || is_sealed) {
     const NodeId from = added.from;
     ProgramResponse refusal{.request = added.request, .outcome = {}, .slot = slot};
-    refusal.status = understood ? ProgramStatus::kScattered : ProgramStatus::kFailed;
+    refusal.status = understood && !is_sealed ? ProgramStatus::kScattered : ProgramStatus::kFailed;
+    if (is_sealed) refusal.outcome.reply = LocalWrites::Sealed().value().message;
     if (!understood) refusal.outcome.reply = "malformed program";
     answers_->Dismiss(added);
     op->round->entries.pop_back();

@@ -161,7 +161,7 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
     return false;
   const KeyRef key = context_->Locate(name.db, name.bytes);
   if (key.position.slot != round.slots[0] || context_->IsBehind(key.position.slot)) return false;
-  if (context_->state->IsStrict(key.db)) return false;
+  if (context_->state->IsStrict(key.db) || context_->sealed == key.db) return false;
   StoredVersion version;
   if (context_->replica.IsCold(key.position, Reach::kAll)) return false;
   if (!context_->replica.LoadSmall(key, &version)) return false;

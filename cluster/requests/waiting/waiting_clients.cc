@@ -106,9 +106,10 @@ void WaitingClients::GiveUp(const NodeStep& step, uint32_t db, std::vector<Clien
   });
   for (WaitingClient* const client : idle) {
     const SlotWait& wait = client->waits[0];
-    operations->push_back(
-        {client->id,
-         ProgramOperation{wait.key, wait.call, client->r, client->w, {}, client->asked_us}});
+    ProgramOperation program{wait.key, wait.call, client->r, client->w, {}, client->asked_us};
+    for (size_t i = 1; i < client->waits.size(); ++i)
+      program.others.emplace_back(client->waits[i].key, std::string_view(client->waits[i].call));
+    operations->push_back({client->id, std::move(program)});
     Remove(step, client);
   }
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cluster/ring/layout_changes.h"
 #include "cluster/ring/strict_changes.h"
 
 namespace cartwheel::strict {
@@ -29,8 +30,9 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation
   const ClusterState& state = context_->whole();
   const StrictMode mode = state.StrictModeOf(operation.db);
   const auto is_closed = [](const auto& one) { return one.second.mode != StrictMode::kOn; };
-  if (switch_ || std::ranges::any_of(state.strict, is_closed))
+  if (switch_ || state.layouts.closed || std::ranges::any_of(state.strict, is_closed))
     return NoSwitch("another switch is under way: try again when it has ended");
+  if (operation.together) return PlanLayout(operation.db, *operation.together, operation.force);
   if (mode == StrictMode::kOn && operation.on) {
     if (!operation.force) return std::deque<Stage>();
     return std::deque<Stage>{ForceCheck::kMayHelp, StrictMode::kOn};
@@ -45,6 +47,22 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation
   return std::deque<Stage>{kPrepare, StrictMode::kDraining, kEndWork, kHandOver,
                            kCompare, StrictMode::kHeld,     kLearn,   StrictMode::kOff,
                            kLearn};
+}
+
+Result<std::deque<SwitchDriver::Stage>> SwitchDriver::PlanLayout(uint32_t db, bool together,
+                                                                 bool flushes) const {
+  using enum SwitchStep;
+  using enum LayoutChange::Kind;
+  const ClusterState& state = context_->whole();
+  if (state.settings.keys.together.Contains(db) == together && !flushes) return std::deque<Stage>();
+  if (const auto may = MayChangeLayout(state, db, together); !may)
+    return tl::unexpected(may.error());
+  // The first search only spares the clients of a database in use a pause.
+  std::deque<Stage> stages{kTellMode, kFindKey, kClose,   kDrain,
+                           kSendOn,   kSeal,    kFindKey, together ? kTogether : kSpread,
+                           kLearn};
+  if (flushes) std::erase(stages, Stage(kFindKey));
+  return stages;
 }
 
 void SwitchDriver::Start(const NodeStep& step, uint64_t client, const StrictOperation& operation) {
@@ -82,6 +100,31 @@ Result<bool> SwitchDriver::Decide(const NodeStep& step, StrictMode mode) {
   return true;
 }
 
+Result<bool> SwitchDriver::Decide(const NodeStep& step, LayoutChange::Kind kind) {
+  const uint32_t db = switch_->operation.db;
+  // The context may not have adopted a decision of this step yet.
+  const ClusterState& state = membership_->state();
+  // FORCE may make another state of the same epoch.
+  const bool fits =
+      kind == LayoutChange::Kind::kClose ? !state.strict.contains(db) : state.layouts.closed == db;
+  if (state.epoch == switch_->epoch && fits) {
+    if (IsLate())
+      return NoSwitch("the members have not decided in time: see DYN.LAYOUT for the outcome");
+    membership_->ChangeLayout(step.now, {kind, db, switch_->flush_time}, step.effects);
+    return false;
+  }
+  const bool is_decided =
+      kind == LayoutChange::Kind::kClose
+          ? state.epoch == switch_->epoch + 1 && state.layouts.closed == db
+          : state.layouts.HasChangedAfter(db, switch_->epoch) &&
+                state.settings.keys.together.Contains(db) == switch_->operation.together;
+  if (!is_decided) return NoSwitch("another change of the ring came between: try again");
+  CODE_PROBE_IF(context_, "strict/layout-changed", kind != LayoutChange::Kind::kClose);
+  switch_->epoch = state.epoch;
+  switch_->since_us = common_->now_us;
+  return true;
+}
+
 Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSelf ask_self) {
   constexpr int64_t kLongestPreparationUs = 3'600'000'000;
   const uint32_t db = switch_->operation.db;
@@ -112,9 +155,11 @@ Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSel
   }
   if (context_->epoch() != switch_->epoch)
     return NoSwitch("another change of the ring came between: try again");
-  const bool is_late = asked == SwitchStep::kPrepare
-                           ? common_->now_us > switch_->since_us + kLongestPreparationUs
-                           : IsLate();
+  const bool prepares = asked == SwitchStep::kPrepare ||
+                        (asked == SwitchStep::kFindKey && !context_->state->layouts.closed);
+  if (awaited == 0 && switch_->operation.together) return JudgeLayout(step, asked);
+  const bool is_late =
+      prepares ? common_->now_us > switch_->since_us + kLongestPreparationUs : IsLate();
   if (!is_late) return awaited == 0 ? Judge(asked) : false;
   if (awaited == 0)
     return NoSwitch("the replicas still differ, so the old mode returns: try again");
@@ -162,6 +207,35 @@ Result<bool> SwitchDriver::Judge(SwitchStep asked) {
   return true;
 }
 
+Result<bool> SwitchDriver::JudgeLayout(const NodeStep& step, SwitchStep asked) {
+  const uint32_t db = switch_->operation.db;
+  const bool is_closed = context_->state->layouts.closed == db;
+  if (!is_closed) switch_->since_us = common_->now_us;
+  const auto [node, figure] =
+      *std::ranges::max_element(switch_->figures, {}, [](const auto& one) { return one.second; });
+  if (figure == 0) return true;
+  if (asked == SwitchStep::kTellMode && db == 0 && switch_->operation.together == false) {
+    return NoSwitch(
+        fmt::format("node {} has `redis-mode standalone`, which needs database 0 together: spread "
+                    "another database, or restart such nodes with `redis-mode both`",
+                    FormatNodeId(node)));
+  }
+  if (asked == SwitchStep::kFindKey) {
+    CODE_PROBE_IF(context_, "strict/key-found-after-closing", is_closed);
+    return NoSwitch(
+        fmt::format("database {} has keys at node {}: stop its writers, take a backup, change the "
+                    "layout with FLUSH (--flush), and restore the database",
+                    db, FormatNodeId(node)));
+  }
+  if (asked != SwitchStep::kSeal) return true;
+  if (HybridClock::ToWall(figure) > step.now.wall_ms + context_->options.max_clock_skew_ms) {
+    return NoSwitch(fmt::format("the clock of node {} is far ahead: correct it, and try again",
+                                FormatNodeId(node)));
+  }
+  switch_->flush_time = figure;
+  return true;
+}
+
 void SwitchDriver::End(const NodeStep& step, const Result<void>& result) {
   Answer& answer = step.effects->answers.emplace_back();
   answer.id = switch_->client;
@@ -174,14 +248,20 @@ void SwitchDriver::End(const NodeStep& step, const Result<void>& result) {
 void SwitchDriver::Reopen(const NodeStep& step) {
   const ClusterState& state = *context_->state;
   const auto is_closed = [&state](uint32_t db) {
-    return state.StrictModeOf(db) == StrictMode::kHeld ||
+    return state.layouts.closed == db || state.StrictModeOf(db) == StrictMode::kHeld ||
            state.StrictModeOf(db) == StrictMode::kDraining;
   };
   std::erase_if(asked_us_, [&](const auto& one) { return !is_closed(one.first); });
-  for (const auto& [db, entry] : state.strict) {
-    if (entry.mode == StrictMode::kOn) continue;
+  const auto is_abandoned = [this](uint32_t db) {
     const int64_t asked_us = asked_us_.try_emplace(db, common_->now_us).first->second;
-    if (common_->now_us < asked_us + context_->options.node_timeout_ms * 1000) continue;
+    return common_->now_us >= asked_us + context_->options.node_timeout_ms * 1000;
+  };
+  if (const auto db = membership_->state().layouts.closed; db && is_abandoned(*db)) {
+    CODE_PROBE(context_, "strict/abandoned-closing-undone");
+    return membership_->ChangeLayout(step.now, {LayoutChange::Kind::kOpen, *db}, step.effects);
+  }
+  for (const auto& [db, entry] : state.strict) {
+    if (entry.mode == StrictMode::kOn || !is_abandoned(db)) continue;
     CODE_PROBE(context_, "strict/abandoned-switch-undone");
     return membership_->SetStrictMode(
         step.now, db, state.IsStrict(db) ? StrictMode::kOn : StrictMode::kOff, step.effects);
@@ -197,7 +277,9 @@ void SwitchDriver::Work(const NodeStep& step, AskSelf ask_self, Check check_forc
     const Stage stage = switch_->stages.front();
     const auto* const mode = std::get_if<StrictMode>(&stage);
     const auto* const check = std::get_if<ForceCheck>(&stage);
-    const Result<bool> is_over = mode != nullptr ? Decide(step, *mode)
+    const auto* const layout = std::get_if<LayoutChange::Kind>(&stage);
+    const Result<bool> is_over = mode != nullptr     ? Decide(step, *mode)
+                                 : layout != nullptr ? Decide(step, *layout)
                                  : check != nullptr
                                      ? check_force(switch_->operation.db, *check, &switch_->wait)
                                      : Survey(step, std::get<SwitchStep>(stage), ask_self);

@@ -1,6 +1,6 @@
-// SwitchDriver runs a client's DYN.STRICT. It has the register decide each mode, and takes all
-// members through the steps between. Any other change of the ring ends the switch. If a database
-// stays closed and no driver asks, any member proposes the mode that its data is in.
+// SwitchDriver runs a client's DYN.STRICT or DYN.LAYOUT. It has the register decide each mode, and
+// takes all members through the steps between. Any other change of the ring ends the switch. If a
+// database stays closed and no driver asks, any member proposes the mode that its data is in.
 #pragma once
 
 #include <deque>
@@ -40,7 +40,7 @@ class SwitchDriver {
   void Work(const NodeStep& step, AskSelf ask_self, Check check_force);
 
  private:
-  using Stage = std::variant<SwitchStep, StrictMode, ForceCheck>;
+  using Stage = std::variant<SwitchStep, StrictMode, ForceCheck, LayoutChange::Kind>;
   struct Switch {
     uint64_t client = 0;
     StrictOperation operation;
@@ -48,6 +48,7 @@ class SwitchDriver {
     uint64_t epoch = 0;
     int64_t since_us = 0;  // of the database's present mode
     std::map<NodeId, int64_t> heard_us = {};
+    uint64_t flush_time = 0;  // the highest clock that a sealed member has told
     // Of the first stage:
     uint64_t request = 0;
     int64_t ask_us = 0;
@@ -57,10 +58,13 @@ class SwitchDriver {
   };
 
   Result<std::deque<Stage>> Plan(const StrictOperation& operation) const;
+  Result<std::deque<Stage>> PlanLayout(uint32_t db, bool together, bool flushes) const;
   // Returns true if the stage is over.
   Result<bool> Decide(const NodeStep& step, StrictMode mode);
+  Result<bool> Decide(const NodeStep& step, LayoutChange::Kind kind);
   Result<bool> Survey(const NodeStep& step, SwitchStep asked, AskSelf ask_self);
   Result<bool> Judge(SwitchStep asked);
+  Result<bool> JudgeLayout(const NodeStep& step, SwitchStep asked);
   bool IsLate() const;
   void End(const NodeStep& step, const Result<void>& result);
   void Reopen(const NodeStep& step);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/collection/liveness.h"
 #include "storage/shown.h"
 
 namespace cartwheel::strict {
@@ -11,6 +12,7 @@ SwitchResponse SwitchSteps::Report(const NodeStep& step, const SwitchRequest& re
   SwitchResponse response{
       .db = request.db, .request = request.request, .evicts = context_->replica.is_cache()};
   if (request.epoch > context_->epoch()) return response;
+  if (request.step == SwitchStep::kSeal && request.epoch < context_->epoch()) return response;
   const Task fresh{request.db, context_->SlotOf({request.db, {}}), step.now.mono_us};
   Task& task = tasks_.try_emplace(request.request, fresh).first->second;
   task.asked_us = step.now.mono_us;
@@ -36,6 +38,14 @@ bool SwitchSteps::IsDone(const NodeStep& step, SwitchStep asked, const OfStrict*
     case SwitchStep::kCompare: break;
     case SwitchStep::kRepair: return !holds || (HasRepaired(step, task) && HasSynced(0, task));
     case SwitchStep::kLearn: return strict == nullptr || strict->is_whole;
+    case SwitchStep::kTellMode:
+      task->figure = context_->options.mode == RedisMode::kStandalone ? 1 : 0;
+      return true;
+    case SwitchStep::kFindKey: return HasSearched(step, task);
+    case SwitchStep::kDrain: return HasDrained(step, task->db);
+    case SwitchStep::kSendOn:
+      return context_->other_sites == nullptr || context_->other_sites->HasSent(task->since_us);
+    case SwitchStep::kSeal: return HasSealed(step, task);
   }
   if (!holds) return true;
   if (strict == nullptr) return HasSynced(context_->SumOfSlot(task->slot), task);
@@ -85,6 +95,49 @@ bool SwitchSteps::HasSynced(uint64_t figure, Task* task) {
     disk.SyncSoon(task->to_sync.emplace(disk.sequences().applied));
   }
   return disk.sequences().synced >= *task->to_sync;
+}
+
+bool SwitchSteps::HasDrained(const NodeStep& step, uint32_t db) const {
+  uses_.coordinator->reads().batches().EndAll(step);
+  return !uses_.coordinator->HasWorkIn(step, db) && !uses_.coordinator->HasRoundsIn(db);
+}
+
+// A late request may have begun a round since kDrain. After the seal, none can.
+bool SwitchSteps::HasSealed(const NodeStep& step, Task* task) {
+  if (context_->state->layouts.closed != task->db) return false;
+  context_->sealed = task->db;
+  if (!HasDrained(step, task->db)) return false;
+  task->figure = context_->clock.Tick(step.now.wall_ms);
+  return true;
+}
+
+bool SwitchSteps::HasSearched(const NodeStep& step, Task* task) {
+  Replica& replica = context_->replica;
+  const uint32_t db = task->db;
+  // The counts of values are exact only when a flush is swept.
+  if (replica.since_flush()->FlushOf(db)) return false;
+  const View view = context_->ViewOf(db, step.now);
+  const auto look = [&](const Position& position, ScannedRecord& met) {
+    if (IsNote(position) || !met.HoldsValueOf(db)) return true;
+    if (met.Outline() == nullptr || IsAlive(*met.Outline(), view)) task->figure = 1;
+    return task->figure == 0;
+  };
+  WalkBudget budget{.timer = SliceTimer(context_->options.stopwatch)};
+  while (task->to_search && task->figure == 0) {
+    if (budget.IsSpent()) return false;
+    Position from = *task->to_search;
+    if (!IsHint(from) && replica.CountKeys(db, from.slot, kSlotCount - 1).keys == 0)
+      from = {kSlotCount, 0, 0};
+    while (!IsHint(from) && replica.ValueCount(db, from.slot) == 0)
+      from = {static_cast<uint16_t>(from.slot + 1), 0, 0};
+    const uint16_t last = IsHint(from) ? kEngineSlots - 1 : from.slot;
+    const auto stop = replica.Walk(from, {last, UINT64_MAX, UINT64_MAX}, &budget, look);
+    if (!stop) task->figure = 1;  // an unreadable record may be a key
+    task->to_search = stop.value_or(std::nullopt);
+    if (!task->to_search && !IsHint(from))
+      task->to_search = Position{static_cast<uint16_t>(last + 1), 0, 0};
+  }
+  return true;
 }
 
 void SwitchSteps::CountSiblings(const NodeStep& step, Task* task) {

@@ -1,5 +1,5 @@
-// SwitchSteps: a member's part in DYN.STRICT. It does each step that the driver asks for, and says
-// when that is done (cluster/messages/strict_messages.h).
+// SwitchSteps: a member's part in DYN.STRICT and DYN.LAYOUT. It does each step that the driver asks
+// for, and says when that is done (cluster/messages/strict_messages.h).
 #pragma once
 
 #include <map>
@@ -49,6 +49,7 @@ class SwitchSteps {
     std::optional<Position> to_count = {};
     uint64_t figure = 0;
     std::optional<uint64_t> to_sync = {};
+    std::optional<Position> to_search = Position();
   };
 
   bool IsDone(const NodeStep& step, SwitchStep asked, const OfStrict* strict, Task* task);
@@ -57,6 +58,10 @@ class SwitchSteps {
   bool HasRepaired(const NodeStep& step, Task* task);
   // Notes the figure at the first call.
   bool HasSynced(uint64_t figure, Task* task);
+  bool HasDrained(const NodeStep& step, uint32_t db) const;
+  bool HasSealed(const NodeStep& step, Task* task);
+  // Looks for a live value for one slice of time, also among hints and left-overs.
+  bool HasSearched(const NodeStep& step, Task* task);
   void CountSiblings(const NodeStep& step, Task* task);
 
   NodeContext* const context_;

@@ -113,7 +113,7 @@ void Forger::Fill(PieceResponse* m) {
 }
 
 void Forger::Fill(SwitchRequest* m) {
-  *m = {AnyStrictName().db, Epoch(), Request(), Small(SwitchStep::kLearn)};
+  *m = {AnyStrictName().db, Epoch(), Request(), Small(SwitchStep::kSeal)};
 }
 
 void Forger::Fill(SwitchResponse* m) {

@@ -10,6 +10,7 @@ namespace cartwheel::sim {
 CommandRun::Command& AddCall(const Node& node, uint32_t db, const CallWords& call,
                              bool is_transaction, CommandRun* run) {
   CommandRun::Command& command = run->commands.emplace_back();
+  run->layout_epoch = node.state().layouts.epoch;
   command.db = db;
   command.first_word = static_cast<uint32_t>(run->words.size());
   if (is_transaction) command.flags = CommandRun::kTransaction;

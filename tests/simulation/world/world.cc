@@ -374,7 +374,8 @@ void World::Apply(int node, Deferred input) {
     if (!broken_) broken_ = "a frame that does not parse: " + delivery.frame;
     return;
   }
-  if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields, keys()) && !broken_) {
+  const KeyPlacement& placement = at(node).node->state().settings.keys;
+  if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields, placement) && !broken_) {
     broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
   }
   if (IsIgnored(fields) || IsKeptOut(delivery, fields)) return;

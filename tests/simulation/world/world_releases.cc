@@ -29,6 +29,7 @@ bool NeedsLevelThree(const SegmentHeard&) { return true; }
 bool NeedsLevelThree(const ValuesRequest&) { return true; }
 bool NeedsLevelThree(const ReadRequest& m) { return m.wants_hash; }
 bool NeedsLevelThree(const Pong& m) { return m.time.is_known; }
+bool NeedsLevelThree(const SwitchRequest& m) { return m.step > SwitchStep::kLearn; }
 bool NeedsLevelThree(const SiteProgress&) { return true; }
 bool NeedsLevelThree(const Publish& m) { return m.id != 0; }
 bool NeedsLevelThree(const AudienceUpdate& m) { return m.wants_lease; }

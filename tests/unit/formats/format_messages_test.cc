@@ -339,6 +339,9 @@ void CheckToldTime(Frames* frames) {
   frames->Check("Pong.time", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
       .release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)},
       .time = {.is_known = true, .backed_size = 5, .correction_ms = -60'000}});
+  Pong pong{.release = {.highest_level = 300}, .time = {.is_known = true}};
+  pong.vitals.notices.cross_slot_db = 300;
+  frames->Check("Pong.cross_slot", pong);
 }
 
 void CheckBatches(Frames* frames) {
@@ -473,6 +476,10 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   level3.Check("RelaySettled", RelaySettled{kEpoch, {kRing, 300}});
   level3.Check("RelayHeard", RelayHeard{{kRing, 300}});
   CheckToldTime(&level3);
+  level3.Check("SwitchRequest.seal", SwitchRequest{9, kEpoch, kRequest, SwitchStep::kSeal});
+  SeedAnswer seed;
+  seed.has_new_layout = true;
+  level3.Check("SeedAnswer.layout", seed);
   level3.Check("SiteProgress", SiteProgress{kEpoch, {1, 2}, 3, true, 4, 5, 6, 7, "lacking"});
   level3.Check("SitesRequest.keys",
                SitesRequest{kRequest, kEpoch, {1, 2}, 3, 9, true, true, "\11\3key"});

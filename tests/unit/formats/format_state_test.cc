@@ -104,6 +104,8 @@ TEST(FormatOfStates, WithSectionsStaysAsFrozen) {
   state.level = LevelOf(Feature::kSiteCopies);
   state.sites.front().most_copies = state.sites.front().serving.n = 2;
   CheckState(&samples, "site_copies", state);
+  state.layouts = {.closed = 0, .changed = {{0, 2}, {300, 1}}, .epoch = 2};
+  CheckState(&samples, "layouts", state);
 }
 
 TEST(FormatOfStates, WithArcsStaysAsFrozen) {
