@@ -75,6 +75,16 @@ const ringAdvice = (health, status) => [
     "This node has met another ring of this name: see its log. Correct the seeds, or remove a site that is apart."],
 ];
 
+function crossSlotAdvice(members) {
+  const names = new Map(members.map(({ name, vitals }) => [vitals?.["cross-slot-db"] ?? -1, name]));
+  names.delete(-1);
+  return [...names].map(([db, name]) => [
+    `A client of ${name} got -CROSSSLOT in database ${db}, which is spread: ` +
+      `if its program expects a single Redis, run \`cartwheelctl layout ${db} together\`.`,
+    "busy",
+  ]);
+}
+
 let shownAdvice = "";
 
 export function showAdvice(members, health, status, sites) {
@@ -87,6 +97,7 @@ export function showAdvice(members, health, status, sites) {
     ...outageAdvice(heard, health),
     ...strictAdvice(unexplained),
     ...sitesAdvice(sites),
+    ...crossSlotAdvice(heard),
   ];
   // Drawing the same again would drop the selection of a user who copies a command.
   if (shownAdvice === (shownAdvice = JSON.stringify(advice))) return;

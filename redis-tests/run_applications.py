@@ -20,6 +20,7 @@ import unittest
 
 import node_packages
 from cluster import Cluster, pairs, wait_until
+from ctl import run_ctl
 from strict.rings import by_role, insist
 
 HERE = pathlib.Path(__file__).resolve().parent / "applications"
@@ -53,10 +54,13 @@ class Applications(unittest.TestCase):
     MODE, DB = "both", 1
     NODES = 3
     OPTIONS = {}
+    LAYOUT = None
 
     def setUp(self):
         self.ring = Cluster(self.NODES, redis_mode=self.MODE, **self.OPTIONS).start()
         self.addCleanup(self.ring.stop)
+        if self.LAYOUT:
+            run_ctl("-p", self.ring.nodes[0].port, "layout", self.DB, self.LAYOUT)
         self.logs = []
         self.worker = None
         self.end_file = pathlib.Path(self.ring.directory, "end")  # some clients run until it exists
@@ -182,6 +186,14 @@ class StandaloneRuby(Ruby):
 
 class StandaloneNode(Node):
     MODE, DB = "standalone", 0
+
+
+class UnshardedPython(Python):
+    DB, LAYOUT = 0, "together"
+
+
+class UnshardedNode(Node):
+    DB, LAYOUT = 0, "together"
 
 
 class Spread(Applications):

@@ -26,7 +26,7 @@ constexpr uint64_t kHashedByteWork = 2;
 constexpr uint64_t kHostWork = 100'000;  // the server's commands do not count their own
 constexpr std::string_view kSpreadDatabase =
     "ERR a script cannot go through all keys of a database that is spread over the ring; use a "
-    "database that stays together, such as database 1, or a new ring with 'redis-mode standalone'";
+    "database that stays together, such as database 1, or change this one with DYN.LAYOUT";
 
 // Numbers become text with all of their digits.
 bool MakeWords(lua_State* lua) {

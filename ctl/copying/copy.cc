@@ -146,9 +146,9 @@ Result<void> WarnIfSpread(const ImportJob& job, const std::map<uint32_t, uint64_
   if (!is_used || !job.ring->IsSpread(job.choice.Target(db))) return {};
   return job.console->WarnAndAsk(fmt::format(
       "the source is a single Redis, and database {} of the ring is spread: scripts and moves over "
-      "several keys will get -CROSSSLOT, and a MULTI is not isolated. Make the ring with "
-      "`redis-mode standalone`, or import with --db {} --into-db 1",
-      job.choice.Target(db), db));
+      "several keys will get -CROSSSLOT, and a MULTI is not isolated. First run "
+      "`cartwheelctl layout {} together`, or import with --db {} --into-db 1",
+      job.choice.Target(db), job.choice.Target(db), db));
 }
 
 Result<void> WriteRdb(const ImportJob& job, RdbSource rdb, LoadOptions options, Progress* progress,

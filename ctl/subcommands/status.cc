@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -198,6 +199,19 @@ void SayMotion(const RingReport& ring, Console* console) {
                            awaited.empty() ? "" : " It waits for " + awaited + "."));
 }
 
+// One mistyped command is no fault of the ring, so this does not count as a problem.
+void SayCrossSlots(const RingReport& ring, Console* console) {
+  std::set<int64_t> databases;
+  for (const MemberReport& member : ring.members) {
+    const Reply* const db = FieldOf(member.vitals, "cross-slot-db");
+    if (db == nullptr || db->integer < 0 || !databases.insert(db->integer).second) continue;
+    console->Say(
+        fmt::format("A client of {0} got -CROSSSLOT in database {1}, which is spread: if its "
+                    "program expects a single Redis, run `cartwheelctl layout {1} together`.",
+                    member.Name(), db->integer));
+  }
+}
+
 Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   const auto node =
       AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections).and_then(LookTwiceIfCut);
@@ -215,6 +229,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   }
   for (const std::string& line : SiteChangesOf(ring, nodes_per_site)) console->Say(line);
   SayMotion(ring, console);
+  SayCrossSlots(ring, console);
   for (const std::string& line : StrictHomesOf(ring)) console->Say(line);
   std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
   std::ranges::move(SiteProblemsOf(ring, nodes_per_site), std::back_inserter(problems));

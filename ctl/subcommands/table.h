@@ -11,6 +11,7 @@ extern const Subcommand kDemo;
 extern const Subcommand kExplain;
 extern const Subcommand kImport;
 extern const Subcommand kJoin;
+extern const Subcommand kLayout;
 extern const Subcommand kLeave;
 extern const Subcommand kPlan;
 extern const Subcommand kRemove;
@@ -24,8 +25,8 @@ extern const Subcommand kWait;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
-    &kDemo,    &kStatus, &kWait,   &kExplain, &kPlan,   &kJoin,   &kLeave,   &kRemove,
-    &kReplace, &kRepair, &kStrict, &kSites,   &kImport, &kBackup, &kRestore,
+    &kDemo,    &kStatus, &kWait,   &kExplain, &kPlan,  &kJoin,   &kLeave,  &kRemove,
+    &kReplace, &kRepair, &kLayout, &kStrict,  &kSites, &kImport, &kBackup, &kRestore,
 };
 
 }  // namespace cartwheel::ctl

@@ -96,7 +96,7 @@ class Calls(unittest.TestCase):
     def test_a_spread_database_names_the_way_out(self):
         for command in ("SCAN 0", "KEYS *", "DBSIZE", "RANDOMKEY", "FLUSHDB"):
             self.assertRegex(str(self.client.ask("EVAL", CALL, 0, *command.split())),
-                             "database 1.*new ring.*redis-mode standalone")
+                             "database 1.*DYN.LAYOUT")
         script = "redis.call('select', 2) " + SIZE
         self.assertEqual(self.client.call("EVAL", script, 0), 0)
         self.assertIn("CROSSSLOT", str(self.client.ask("EVAL", script, 1, "k")))

@@ -1,10 +1,10 @@
-"""Procedures that take a backup and bring it back: docs/backup.md."""
+"""Procedures that take a backup and bring it back: docs/backup.md and layout.md."""
 
 import os
 import pathlib
 import shutil
 
-from cluster import wait_until
+from cluster import pairs, wait_until
 from procedures.procedure import WITH_A_SPARE, procedure
 from procedures.trial import Trial
 
@@ -26,6 +26,16 @@ def flush_and_restore(trial: Trial, file: pathlib.Path) -> None:
 @procedure()
 def back_up_and_restore(trial: Trial) -> None:
     flush_and_restore(trial, back_up(trial))
+
+
+@procedure()
+def change_layouts_with_data(trial: Trial) -> None:
+    file = back_up(trial)
+    for db, layout in enumerate(("together", "spread")):
+        trial.ctl("layout", db, layout, "--flush")
+        trial.ctl("restore", file, "--db", db)
+        for node in trial.nodes:
+            assert pairs(node.call("DYN.LAYOUT")[db])["layout"] == layout.encode()
 
 
 @procedure()

@@ -69,7 +69,7 @@ class Standalone(unittest.TestCase):
             member.start()
             self.assertEqual(member.wait_end(), 1)
             for node in (joiner, member):
-                self.assertRegex(node.log(), "use database 1 .* or make a new ring")
+                self.assertRegex(node.log(), "use database 1 .* layout 0 together")
             del member.options["redis_mode"]
             member.start()
             wait_until(lambda: member.ready(1))

@@ -44,7 +44,8 @@ CommandSet AllCommands() {
        TransactionCommands(), PubSubCommands(),  WaitCommands(),          ScanCommands(),
        SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
        ClusterCommands(),     MigrateCommands(), BackupCommands(),        HealthCommands(),
-       SentinelCommands(),    ImportCommands(),  StrictCommands(),        SiteCommands()},
+       SentinelCommands(),    ImportCommands(),  StrictCommands(),        SiteCommands(),
+       LayoutCommands()},
       HandlerOf,
       HelpCommand};
   for (const CommandFamily& family : ProgramFamilies()) set.families.push_back(family);

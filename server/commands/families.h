@@ -38,6 +38,7 @@ CommandFamily ImportCommands();         // server/commands/imports.cc
 CommandFamily VersionCommands();        // server/commands/dyn.cc
 CommandFamily RingCommands();           // server/commands/ring.cc
 CommandFamily SiteCommands();           // server/commands/sites.cc
+CommandFamily LayoutCommands();         // server/commands/layout.cc
 CommandFamily StrictCommands();         // server/commands/strict.cc
 CommandFamily HealthCommands();         // server/commands/health.cc
 CommandFamily SentinelCommands();       // server/commands/sentinel.cc

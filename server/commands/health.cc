@@ -33,9 +33,10 @@ void NamedNumber(ReplyWriter* reply, std::string_view name, uint64_t number) {
   reply->Integer(static_cast<int64_t>(number));
 }
 
-void WriteVitals(ReplyWriter* reply, const Vitals& vitals, int64_t wall_ms) {
+void WriteVitals(ReplyWriter* reply, const Vitals& vitals, const TogetherSet& together,
+                 int64_t wall_ms) {
   if (!vitals.is_known) return reply->Map(0);
-  reply->Map(10 + kUsageFields.size());
+  reply->Map(11 + kUsageFields.size());
   NamedNumber(reply, "catches-up", vitals.catches_up ? 1 : 0);
   NamedNumber(reply, "hands-over", vitals.hands_over ? 1 : 0);
   NamedNumber(reply, "full", vitals.is_full ? 1 : 0);
@@ -48,6 +49,10 @@ void WriteVitals(ReplyWriter* reply, const Vitals& vitals, int64_t wall_ms) {
   for (const auto& [name, field] : kUsageFields) NamedNumber(reply, name, vitals.usage.*field);
   NamedNumber(reply, "has-outage", vitals.has_outage ? 1 : 0);
   NamedNumber(reply, "disk-stalls", vitals.disk_stalls ? 1 : 0);
+  // The member's last pong may be older than a change of the layout.
+  const int64_t db = static_cast<int64_t>(vitals.notices.cross_slot_db) - 1;
+  reply->Bulk("cross-slot-db");
+  reply->Integer(together.Contains(static_cast<uint32_t>(db)) ? -1 : db);
 }
 
 void WriteAllVitals(ReplyWriter* reply, const Node& node, int64_t wall_ms) {
@@ -55,7 +60,7 @@ void WriteAllVitals(ReplyWriter* reply, const Node& node, int64_t wall_ms) {
   reply->Map(node.whole_state().members.size());
   for (const Member& member : node.whole_state().members) {
     reply->Bulk(FormatNodeId(member.id));
-    WriteVitals(reply, node.VitalsOf(member.id), wall_ms);
+    WriteVitals(reply, node.VitalsOf(member.id), node.state().settings.keys.together, wall_ms);
   }
 }
 

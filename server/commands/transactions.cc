@@ -286,6 +286,14 @@ void RunWithFunctions(Call& call, Answer& answer) {
   RunWithScripts(call);
 }
 
+// The versions of a key in two layouts cannot be compared.
+bool WatchesOldLayout(const Transaction& transaction, const Layouts& layouts) {
+  return std::ranges::any_of(transaction.watched, [&](const auto& watched) {
+    const uint32_t db = watched.first.first;
+    return layouts.closed == db || layouts.HasChangedAfter(db, transaction.layout_epoch);
+  });
+}
+
 void ExecCommand(Call& call) {
   Transaction& transaction = call.session().transaction;
   if (!transaction.open) return call.Error("ERR EXEC without MULTI");
@@ -303,8 +311,9 @@ void ExecCommand(Call& call) {
   }
   // A missing key may have come and gone. After this long its tombstone may be gone, too.
   const int64_t min_age_us = call.server().options.tombstone_min_age_s * 1'000'000;
-  if (transaction.missing_since_us &&
-      call.now().mono_us - *transaction.missing_since_us >= min_age_us) {
+  if ((transaction.missing_since_us &&
+       call.now().mono_us - *transaction.missing_since_us >= min_age_us) ||
+      WatchesOldLayout(transaction, call.server().node->state().layouts)) {
     transaction = {};
     return call.Reply().NullArray();
   }
@@ -327,6 +336,8 @@ struct WatchState : CallState {
 void NoteWatched(Call& call) {
   if (!call.ExpectAll<ReadAnswer>()) return;
   Transaction& transaction = call.session().transaction;
+  if (transaction.watched.empty())
+    transaction.layout_epoch = call.server().node->state().layouts.epoch;
   std::vector<Key>& keys = call.StateAs<WatchState>().keys;
   for (size_t i = 0; i < keys.size(); ++i) {
     const View view = call.server().node->ViewOf(keys[i].db, call.now());

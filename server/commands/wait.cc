@@ -189,6 +189,7 @@ void WaitAofCommand(Call& call) {
     return call.Error("ERR WAITAOF works only at the database's home site: use DYN.QUORUM SITES");
   }
   const Node& node = *call.server().node;
+  call.session().unsynced.FollowLayouts(node.state().layouts.epoch);
   auto state = std::make_unique<SyncWaitState>(
       SyncTally(call.session().unsynced, node.state().settings.keys, node.id(), has_disk, wanted));
   state->wanted = wanted;

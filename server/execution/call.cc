@@ -9,6 +9,7 @@
 #include "server/counters/shown_words.h"
 #include "server/execution/call_stats.h"
 #include "server/execution/command.h"
+#include "server/execution/cross_slot.h"
 #include "server/execution/replies.h"
 
 namespace cartwheel {
@@ -246,6 +247,11 @@ std::string FailureText(const Server& server, uint32_t db, const Answer& answer)
       return "NOQUORUM this node reaches no majority of the strict database's replicas, and "
              "nothing is written: `cartwheelctl status` says what to do";
     }
+    if (quorum->which == kOfLayout) {
+      server.node->NoteRefusal(db);
+      return "NOQUORUM DYN.LAYOUT has closed the database, and nothing is written: it opens when "
+             "this node reaches most members";
+    }
     if (quorum->which == kOfHomeSite) {
       server.node->NoteRefusal(db);
       return "NOQUORUM the database's home site is silent or moving, and nothing is written: see "
@@ -297,6 +303,7 @@ std::string FailureText(const Server& server, uint32_t db, const Answer& answer)
 
 void Call::ReplyFailure(const Answer& answer) {
   if (IsFailureOfRing(answer)) NoteRingFailed();
+  NoteCrossSlot(server_, db(), answer);
   Error(FailureText(*server_, db(), answer));
 }
 

@@ -52,6 +52,7 @@ void NoteBegun(Server* server, Session* session, const Command& command, Command
   session->last_command_at_us = server->now.mono_us;
   if (!NeedsSync(command)) return;
   if (const Node& node = *server->node; node.serves()) {
+    session->unsynced.FollowLayouts(node.state().layouts.epoch);
     session->unsynced.Note(node.state().settings.keys, command, session->db, words,
                            CopiesOf(node, *session));
   }
@@ -62,6 +63,7 @@ void NoteBegun(Server* server, Session* session, const Command& command, Command
 void NoteBegun(Server* server, Session* session, const ClientRun& run, size_t commands) {
   const Node& node = *server->node;
   const uint8_t w = CopiesOf(node, *session);
+  session->unsynced.FollowLayouts(node.whole_state().layouts.epoch);
   std::pair<const CommandRow*, CommandRun::Words> written;
   for (const CommandRun::Command& command : std::span(run.commands).first(commands)) {
     if (command.only_reads) continue;

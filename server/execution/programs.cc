@@ -59,9 +59,30 @@ bool WaitsAfterWriting(Call& call, const ProgramOutcome& outcome) {
   return true;
 }
 
+void ReplyFromHome(Call& call, Answer& answer);
+
+// A change of layout has parted or joined the keys of a blocked pop. Returns whether it waits anew.
+bool WaitsInNewLayout(Call& call) {
+  if (call.scratch.empty() || (call.command().flags & kBlocking) == 0 ||
+      !call.server().node->state().layouts.changed.contains(call.db()))
+    return false;
+  ProgramCall program;
+  CHECK(DecodeCall(call.scratch, &program));
+  if (NeedsOneSlot(call.command(), program.commands[0].words)) return false;
+  if (ShareSlot(call.server(), program)) {
+    Key any;
+    program.ForEachKey([&any](const KeyName& key) { any = key.Copy(); });
+    StartAtHome(call, any, call.scratch);
+  } else {
+    StartKeyByKey(call, call.scratch, ReplyFromHome);
+  }
+  return true;
+}
+
 void ReplyFromHome(Call& call, Answer& answer) {
-  if (std::holds_alternative<Scattered>(answer.result) && call.state != nullptr) {
-    return ReadKeys(call);
+  if (std::holds_alternative<Scattered>(answer.result)) {
+    if (call.state != nullptr) return ReadKeys(call);
+    if (WaitsInNewLayout(call)) return;
   }
   auto* const program = call.Expect<ProgramAnswer>(answer);
   if (program == nullptr) return;

@@ -7,6 +7,7 @@
 #include "io/time/clocks.h"
 #include "server/execution/call_stats.h"
 #include "server/execution/command.h"
+#include "server/execution/cross_slot.h"
 #include "server/execution/observers.h"
 #include "server/execution/programs.h"
 
@@ -50,6 +51,7 @@ void RunInFlight::Begin(Call* place, const ClientRun& run, const RunPlan::Settin
   run_.r = session.r;
   run_.w = session.w;
   run_.sites = session.sites;
+  run_.layout_epoch = server_->node->whole_state().layouts.epoch;
   plan_.Make(setting, &run_);
   server_->calls.NoteStarted(plan_.size());
 }
@@ -130,6 +132,7 @@ void RunInFlight::Deliver(Answer&& answer) {
     const std::string_view count = reply.changed ? ":1\r\n" : ":0\r\n";
     return Take({reply, is_put ? "+OK\r\n" : count, MonotonicUs()});
   }
+  NoteCrossSlot(server_, command.db, answer);
   std::string line = FailureText(*server_, command.db, answer);
   if (command.Has(CommandRun::kTransaction) && line.starts_with("BUSY"))
     line.insert(0, "EXECABORT Transaction discarded because of: ");

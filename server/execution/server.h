@@ -119,6 +119,7 @@ struct Server {
   uint64_t lazyfree_pending = 0;  // server/memory/lazy_purge.h
   std::string run_id;             // 40 hex digits, new at every start
   ServerCounters counters;
+  std::set<uint32_t> cross_slot_dbs;  // server/execution/cross_slot.h
   CommandStats stats;
   Rates rates;
   UsageLog usage;

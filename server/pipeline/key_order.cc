@@ -100,6 +100,9 @@ bool KeyOrder::BeginsRun(const Request& request) const {
 
 KeyOrder::Verdict KeyOrder::JudgeWrite(const Request& request) {
   const Command& command = request.command;
+  // The claims of an earlier layout name other slots.
+  if (!slots_.empty() && layout_epoch_ != server_->node->state().layouts.epoch)
+    return Verdict::kWaits;
   if (MayUseAllKeys(command)) {
     const bool waits = all_.all() > 0 && (!RunsScript(command) || ScriptMustWait(request));
     return waits ? Verdict::kWaits : Verdict::kBegins;
@@ -153,6 +156,7 @@ void KeyOrder::Claim(const Request& request, QueuePlace* place) {
     const std::pair claim(slot, place->at_home);
     if (!place->slots.empty() && place->slots.back() == claim) return;
     place->slots.push_back(claim);
+    if (slots_.empty()) layout_epoch_ = server_->node->state().layouts.epoch;
     SlotClaims& claims = slots_[slot];
     claims = {claims.writers + 1, claims.at_home + (place->at_home ? 1 : 0)};
   };

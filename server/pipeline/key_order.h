@@ -80,6 +80,7 @@ class KeyOrder {
   // list costs less than the table.
   std::vector<uint64_t> few_reads_;
   ClaimCounts all_;
+  uint64_t layout_epoch_ = 0;    // Layouts::epoch when `slots_` got its first entry
   bool waits_for_slot_ = false;  // the next command
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "io/log/log.h"
+#include "server/execution/cross_slot.h"
 #include "server/execution/saves.h"
 #include "server/statistics/metric_table.h"
 #include "server/statistics/readings.h"
@@ -24,6 +25,8 @@ void Chores::Run() {
   SaveIfDue(server_);
   WarnOfUnsavedRing();
   WarnOfUnusedStrict();
+  WarnOfUnusedTogether();
+  TellCrossSlots(server_);
   master_watch_.Look(server_);
   NoteUsage(server_);
   const int64_t now_us = server_->now.mono_us;
@@ -71,6 +74,18 @@ void Chores::WarnOfUnusedStrict() {
            "them with DYN.STRICT, or correct the option",
            options.strict.ToString(),
            databases.empty() ? "none" : fmt::format("{}", fmt::join(databases, ",")));
+}
+
+void Chores::WarnOfUnusedTogether() {
+  if (!server_->node->ready()) return;
+  const ClusterState& state = server_->node->state();
+  if (std::exchange(compared_layouts_, state.layouts.epoch) == state.layouts.epoch) return;
+  const Options& options = server_->options;
+  if (!options.Given("together") || options.together == state.settings.keys.together) return;
+  LogEvent(LogLevel::kWarning,
+           "`together {}` acts only on a new ring, and DYN.LAYOUT has made it {} in this one: "
+           "correct the option",
+           options.together.ToString(), state.settings.keys.together.ToString());
 }
 
 void Chores::LogFaults() {

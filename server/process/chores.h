@@ -30,6 +30,7 @@ class Chores {
   void LogFaults();
   void WarnOfUnsavedRing();
   void WarnOfUnusedStrict();
+  void WarnOfUnusedTogether();
 
   Server* const server_;
   Bus* const bus_;
@@ -38,7 +39,8 @@ class Chores {
   int64_t swept_at_us_ = 0;  // when the clients were last swept
   bool full_ = false;        // whether the engine was full at the last look
   bool is_unsaved_ring_ = false;
-  uint64_t compared_ring_ = 0;  // the last ring that was compared with the option `strict`
+  uint64_t compared_ring_ = 0;     // the last ring that was compared with the option `strict`
+  uint64_t compared_layouts_ = 0;  // the last Layouts::epoch that was compared with `together`
   FaultLog fault_log_;
   MasterWatch master_watch_;
 };

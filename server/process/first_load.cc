@@ -151,7 +151,8 @@ Result<bool> FirstLoad::GoOn(const ClusterState& ring, const std::function<void(
   if (!is_reload() && !job_.together.Contains(0)) {
     LogText(LogLevel::kNotice,
             "this ring spreads database 0: for the programs of a single Redis, begin again "
-            "with `redis-mode standalone`, in a directory that has only Redis's files");
+            "with `redis-mode standalone`, in a directory that has only Redis's files, or see "
+            "`cartwheelctl layout`");
   }
   thread_ = std::thread([this, wake] {
     BlockSignalsInThisThread();

@@ -37,6 +37,7 @@ struct Transaction {
   std::vector<QueuedCommand> queue;
   size_t bytes = 0;
   WatchedKeys watched;
+  uint64_t layout_epoch = 0;                // Layouts::epoch at the first WATCH
   std::optional<int64_t> missing_since_us;  // when WATCH first found a key missing
 };
 

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/api/types.h"
@@ -25,6 +26,10 @@ class UnsyncedWrites {
   // The same for a command on one key, and for a script. Past the bound they note only the slot.
   void NoteKey(const KeyName& key, uint16_t slot, uint8_t w);
   void NoteSlot(uint16_t slot, uint8_t w);
+  // Takes Layouts::epoch. A write that has waited for a new layout may lie in any slot.
+  void FollowLayouts(uint64_t epoch) {
+    if (std::exchange(layout_epoch_, epoch) != epoch && slots_ != nullptr) ChangeSlots().set();
+  }
   // A fallback has stood in for a replica.
   void NoteSloppy() { sloppy_ = true; }
   // All writes so far are on this many disks.
@@ -46,6 +51,7 @@ class UnsyncedWrites {
 
   std::string keys_;  // { db:varint key:bytes }
   std::unique_ptr<std::bitset<kSlotCount>> slots_;
+  uint64_t layout_epoch_ = 0;
   uint8_t least_w_ = UINT8_MAX;
   uint8_t synced_copies_ = 0;
   bool sloppy_ = false;

@@ -27,6 +27,7 @@ constexpr SamePower kSamePowers[] = {
     {"dyn.get", "-get"},
     {"dyn.import", "-replicaof -slaveof"},
     {"dyn.join", kDenialsOfJoining},
+    {"dyn.layout", "-config -config|set"},
     {"dyn.leave", "-cluster -cluster|failover -cluster|reset -failover -shutdown"},
     {"dyn.put", "-set"},
     {"dyn.remove", "-cluster -cluster|forget"},
