@@ -73,6 +73,7 @@ seed_range(cold 400000 5 ${quarter} --cold --seconds 15)
 seed_range(cache 1 10 ${seeds} --cache --seconds 60)
 seed_range(fields 1 10 ${seeds} --fields --seconds 20)
 seed_range(forced 1 10 ${seeds} --forced --seconds 20)
+seed_range(layouts 1 10 ${quarter} --layouts --seconds 10)
 seed_range(strict 1 20 ${double} --strict --seconds 20)
 seed_range(pipelines 1 20 ${double} --pipelines --seconds 20
            --reaches requests/batched-script-names-unconfirmed-key

@@ -16,6 +16,7 @@
 #include "tests/simulation/cache/cache_simulation.h"
 #include "tests/simulation/field_simulation.h"
 #include "tests/simulation/forced_simulation.h"
+#include "tests/simulation/layout_simulation.h"
 #include "tests/simulation/pipelines/pipeline_simulation.h"
 #include "tests/simulation/program/probe_counts.h"
 #include "tests/simulation/program/probe_names.h"
@@ -31,9 +32,10 @@ struct Mode {
   std::string_view flag;
   SimulationResult (*simulate)(const SimulationOptions&);
 };
-constexpr Mode kModes[] = {{"--cache", SimulateCache},   {"--fields", SimulateFields},
-                           {"--forced", SimulateForced}, {"--pipelines", SimulatePipelines},
-                           {"--sites", SimulateSites},   {"--strict", SimulateStrict}};
+constexpr Mode kModes[] = {{"--cache", SimulateCache},    {"--fields", SimulateFields},
+                           {"--forced", SimulateForced},  {"--pipelines", SimulatePipelines},
+                           {"--sites", SimulateSites},    {"--strict", SimulateStrict},
+                           {"--layouts", SimulateLayouts}};
 
 struct Arguments {
   SimulationOptions one;
@@ -51,7 +53,8 @@ constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
-    "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--no-runs]\n"
+    "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
+    "              [--no-runs]\n"
     "              [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {
