@@ -64,6 +64,7 @@ class Reference(unittest.TestCase):
             "DYN.EXPLAIN": {**explained, **pairs(explained["replicas"][0])},
             "DYN.HEALTH": {**health, **{name: 0 for name in vitals if name not in usage}},
             "DYN.USAGE": usage,
+            "DYN.LAYOUT": pairs(call("DYN.LAYOUT")[0]),
             "DYN.NODES": pairs(call("DYN.NODES")[0]),
             "DYN.PLAN": pairs(call("DYN.PLAN", "JOIN", 1, "default")),
             "DYN.QUORUM": pairs(call("DYN.QUORUM")),
