@@ -5,6 +5,7 @@ import pathlib
 from input_mutants import INPUT_MUTANTS
 from origin_mutants import ORIGIN_MUTANTS
 from run_mutants import RUN_MUTANTS
+from scale_mutants import SCALE_MUTANTS
 from site_mutants import SITE_MUTANTS
 from storage_mutants import STORAGE_MUTANTS
 from strict_mutants import STRICT_MUTANTS
@@ -58,10 +59,6 @@ MUTANTS = [
      "mine->siblings.push_back", STORAGE),
     ("parts that one replica has added up are lost", "storage/object.cc",
      " || PartsIn(*copy) > PartsIn(*own)", "", STORAGE),
-    ("a number that ended with a replaced sibling hashes as a live one", "storage/object.cc",
-     "if (EndedWithoutExpiry(object, sibling))", "if (false)", STORAGE),
-    ("an emptied side of a number counts no more", "storage/shown.cc",
-     "  Join(own, version);\n", "", STORAGE),
     ("merge forgets to join the contexts", "storage/object.cc",
      "  mine->context.Join(theirs->context);\n", "", STORAGE),
     ("the first read of a batch decides for all", BATCHES,
@@ -497,4 +494,5 @@ MUTANTS = [
     ("a batch of SETs needs no W copies", "cluster/requests/writes/write_batches.cc",
      " && batch.write.Enough(batch.replicas))", ")", SIMULATION),
     *STRICT_MUTANTS, *INPUT_MUTANTS, *ORIGIN_MUTANTS, *RUN_MUTANTS, *SITE_MUTANTS, *STORAGE_MUTANTS,
+    *SCALE_MUTANTS,
 ]

@@ -1,4 +1,4 @@
-"""The mutants of checkpoints and small collections, for mutant_table.py."""
+"""The mutants of checkpoints, small collections and numbers, for mutant_table.py."""
 
 STORAGE = ("unit_storage",)
 STORAGE_MUTANTS: list[tuple[str, str, str, str, tuple[str, ...]]] = [
@@ -12,4 +12,8 @@ STORAGE_MUTANTS: list[tuple[str, str, str, str, tuple[str, ...]]] = [
      "& used_buckets_) != 0", "& used_buckets_) == 0", STORAGE),
     ("a home that holds its peers stays on duty", "cluster/node/disk_watch.cc",
      "Replicas(0).size() > 1", "Replicas(0).empty()", ("unit_simulation",)),
+    ("a number that ended with a replaced sibling hashes as a live one", "storage/object.cc",
+     "if (EndedWithoutExpiry(object, sibling))", "if (false)", STORAGE),
+    ("an emptied side of a number counts no more", "storage/shown.cc",
+     "  Join(own, version);\n", "", STORAGE),
 ]

@@ -134,7 +134,8 @@ STRICT_MUTANTS = [
            "if (ballot.placement != group_->context()->placement()) return false;", "",
            "ABallotEndsWithItsPlacement"),
     mutant("placement: a home outlives its placement", ELECTION,
-           "Resign();\n  heard_.clear();", "heard_.clear();", "ABallotEndsWithItsPlacement"),
+           "Resign();\n  is_chosen_ = false;", "is_chosen_ = false;",
+           "ABallotEndsWithItsPlacement"),
 
     # Progress (docs/internals/progress.md)
     ("strict: progress: a home whose syncs hang stays", DISKS,
