@@ -94,7 +94,8 @@ bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
   frame.Number(settings.n).Number(settings.r).Number(settings.w).Number(settings.partitions);
   frame.Number(settings.placement, UINT8_MAX).Number(settings.keys.partitioner, UINT8_MAX);
   frame.Number(settings.tokens).Flags(m.refused_for_good);
-  const bool has_flags = m.has_strict || m.has_sites || m.knows_site || m.required_weight != 0 || m.has_new_layout;
+  const bool has_flags =
+      m.has_strict || m.has_sites || m.knows_site || m.required_weight != 0 || m.has_new_layout;
   if (frame.GoesOn(m.occupant != 0 || has_flags)) frame.Fixed(m.occupant);
   if (frame.GoesOn(has_flags))
     frame.Flags(m.has_strict, m.has_sites, m.knows_site, m.has_new_layout);

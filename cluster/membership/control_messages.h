@@ -111,7 +111,7 @@ struct SeedAnswer {
   bool knows_site = false;  // the asker has named a site, and the ring's level has sites
 
   uint32_t required_weight = 0;  // of the asker (cluster/ring/placement_rules.h); 0: any
-  bool has_new_layout = false;  // DYN.LAYOUT has changed the ring's `together`
+  bool has_new_layout = false;   // DYN.LAYOUT has changed the ring's `together`
 };
 
 struct JoinRequest {

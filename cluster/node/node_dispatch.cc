@@ -45,7 +45,7 @@ template <typename Message>
 constexpr bool kRestsOnCopy =
     std::is_same_v<Message, ReadRequest> || std::is_same_v<Message, ProgramRequest> ||
     std::is_same_v<Message, BatchRequest> || std::is_same_v<Message, MintRequest> ||
-    std::is_same_v<Message, MintsRequest>;
+    std::is_same_v<Message, MintsRequest> || std::is_same_v<Message, ValuesRequest>;
 
 }  // namespace
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/layout_changes.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
 #include "cluster/ring/targets.h"
 

@@ -87,8 +87,8 @@ struct StateSection {
 // By tag. A released row never changes.
 constexpr StateSection kStateSections[] = {
     {1, Feature::kSiteCopies, EncodeSiteCopies, DecodeSiteCopies},
-    {3, Feature::kArcs, EncodeArcMarks, DecodeArcMarks},
     {2, Feature::kLayouts, EncodeLayouts, DecodeLayouts},
+    {3, Feature::kArcs, EncodeArcMarks, DecodeArcMarks},
 };
 
 }  // namespace

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "cluster/ring/import_changes.h"
-#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/layout_changes.h"
+#include "cluster/ring/placement_rules.h"
 #include "cluster/ring/strict_changes.h"
 
 namespace cartwheel {

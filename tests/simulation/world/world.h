@@ -64,7 +64,6 @@ struct WorldOptions {
   ClusterSettings settings;
   int zones = 1;                   // nodes take turns
   bool changes_placement = false;  // operators switch between `equal` and `arcs`
-  int zones = 1;  // nodes take turns
   TogetherSet strict = {};
   Release release = kThisRelease;  // of all nodes, until Install
   bool shares_users = false;

@@ -9,7 +9,7 @@
 #include "cluster/membership/control_messages.h"
 #include "cluster/messages/messages.h"
 #include "commands/notification.h"
-#include "tests/unit/cluster/messages/frame_reader.h"
+#include "tests/unit/formats/frames.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
 
@@ -27,42 +27,6 @@ constexpr uint64_t kRing = 0x0102030405060708;
 constexpr Stamp kStamp = {0x1006, 0x1007};
 constexpr Position kPlace = {0x1008, 0xa1a2a3a4a5a6a7a8, 0xb1b2b3b4b5b6b7b8};
 constexpr Ballot kBallot = {0x1009, kNodeA};
-
-// The samples of one level. `types` collects the type numbers that have one.
-class Frames {
- public:
-  Frames(int level, std::set<uint8_t>* types) : samples_(level, "messages"), types_(types) {}
-
-  void Check(const std::string& name, const DataMessage& message) {
-    std::string written;
-    std::visit([&written](const auto& m) { Encode(m, &written); }, message);
-    CheckFrame(name, written, [](Fields fields) {
-      std::string again;
-      DecodeData(fields, [&again](const auto& m) { Encode(m, &again); });
-      return again;
-    });
-  }
-
-  void Check(const std::string& name, const ControlMessage& message) {
-    CheckFrame(name, EncodeControl(message), [](Fields fields) {
-      const Result<ControlMessage> decoded = DecodeControl(fields);
-      return decoded ? EncodeControl(*decoded) : "";
-    });
-  }
-
- private:
-  // Messages have no operator==. Two of them are equal if they encode alike.
-  void CheckFrame(const std::string& name, const std::string& written,
-                  std::string (*encode_again)(Fields)) {
-    types_->insert(FrameType(FrameReader(written).fields()));
-    samples_.Check(name, written, [&](const std::string& frame) {
-      return encode_again(FrameReader(frame).fields()) == written;
-    });
-  }
-
-  Samples samples_;
-  std::set<uint8_t>* types_;
-};
 
 // clang-format off
 void CheckReads(Frames* frames) {
