@@ -6,6 +6,7 @@
 #include "cluster/replica/snapshot.h"
 #include "storage/collection/edit.h"
 #include "storage/collection/liveness.h"
+#include "storage/shown.h"
 #include "storage/successor.h"
 
 namespace cartwheel {
@@ -17,8 +18,8 @@ bool Replica::WritesInPlace(const KeyRef& key) const {
 
 bool Replica::MayLend(const KeyRef& key, const Object& object) const {
   if (!snapshots_.empty() || !WritesInPlace(key)) return false;
-  if (object.siblings.size() > 1 || !IsPlain(object) || !object.elements->HasEntries())
-    return false;
+  // A borrower unites the siblings, and the journal could not undo that.
+  if (!IsUnited(object) || !IsPlain(object) || !object.elements->HasEntries()) return false;
   const PageFile* const file = object.elements->file();
   return file == nullptr || (!file->has_lost_page() && !file->MayBeCold());
 }
