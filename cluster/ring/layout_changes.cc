@@ -67,6 +67,9 @@ Result<void> MayChangeLayout(const ClusterState& state, uint32_t db, bool togeth
     return refuse(
         fmt::format("site {} is away, and may have keys: wait for it, or remove it", away->name));
   }
+  const auto joins = std::ranges::find(state.sites, SiteStatus::kJoining, &Site::status);
+  if (joins != state.sites.end())
+    return refuse(fmt::format("site {} is still joining: see `cartwheelctl sites`", joins->name));
   if (!IsAtRest(state)) return refuse("the ring is in motion: try again when it has settled");
   if (!TogetherWith(state.settings.keys.together, db, together)) {
     return refuse(

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import threading
+import time
 import unittest
 
 from cluster import Cluster, ReplyError, pairs, wait_until
@@ -70,6 +71,19 @@ class RingOfFour(Layouts):
             self.assertEqual(blocked.read()[1], [b"b", layout.encode()])
             self.assertIsNone(watcher.pipeline([("MULTI",), ("PING",), ("EXEC",)])[-1])
             self.assertEqual(watcher.call("INFO", "clients").count(b"blocked_clients:0"), 1)
+
+    def test_a_blocked_reader_finds_an_entry_that_comes_during_the_change(self):
+        admin, writer, reader, looker = (self.client(node, 11) for node in (0, 0, 1, 1))
+        for pause in (0, 0.01, 0.02, 0.04):
+            admin.call("DYN.LAYOUT", 11, "SPREAD", "FLUSH")
+            reader.send("XREAD", "BLOCK", 0, "STREAMS", "s", "t", "$", "$")
+            wait_until(lambda: b"blocked_clients:1" in looker.call("INFO", "clients"))
+            looker.call("XLEN", "t")  # the reader has resolved `$` by then
+            admin.send("DYN.LAYOUT", 11, "TOGETHER")
+            time.sleep(pause)
+            writer.call("XADD", "t", "1-1", "a", 1)
+            admin.read()  # the change fails if the entry comes first
+            self.assertEqual(reader.read()[1], [[b"t", [[b"1-1", [b"a", b"1"]]]]])
 
     def test_pipelines_get_no_error_and_leave_each_key_once(self):
         admin, ends = self.client(db=3), threading.Event()

@@ -6,10 +6,21 @@
 #include "io/log/log.h"
 
 namespace cartwheel {
+namespace {
+
+// The change itself refuses the held commands whose keys it parts.
+bool HasJustSpread(const Server& server, uint32_t db) {
+  constexpr int64_t kJustMs = 2000;
+  const ClusterState& state = server.node->whole_state();
+  return !state.history.empty() && state.layouts.HasChangedAfter(db, state.epoch - 1) &&
+         server.now.wall_ms < state.history.front().wall_ms + kJustMs;
+}
+
+}  // namespace
 
 void NoteCrossSlot(Server* server, uint32_t db, const Answer& failure) {
   if (!std::holds_alternative<Scattered>(failure.result) ||
-      server->node->state().settings.keys.together.Contains(db) ||
+      server->node->state().settings.keys.together.Contains(db) || HasJustSpread(*server, db) ||
       !server->cross_slot_dbs.insert(db).second)
     return;
   LogEvent(LogLevel::kWarning,

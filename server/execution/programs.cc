@@ -215,6 +215,10 @@ void FinishScattered(Call& call, Workspace* workspace, ProgramOutcome* outcome) 
   if (state.outcome.waiting) {
     // The keys have no data yet, so the command now waits at their home.
     const std::string again = CallAfterWait(state.program, *state.outcome.waiting);
+    // A change of layout runs it once more, and XREAD's `$` must keep its meaning.
+    state.bytes = again;
+    state.program = {};
+    CHECK(DecodeCall(state.bytes, &state.program));
     if (ShareSlot(call.server(), state.program)) return StartAtHome(call, state.keys[0], again);
     return StartKeyByKey(call, again, ReplyFromHome);
   }
