@@ -63,7 +63,8 @@ void StrikeNextReturn(World* world, Random* random, bool* has_struck) {
     *has_struck = true;
     const int victim = random->Chance(1, 5) ? delivery.to : delivery.from;
     const bool crashes = random->Chance(1, 3);
-    world->Call(world->now_us() + static_cast<int64_t>(random->Below(20 * kMs)), [=] {
+    const uint64_t within_us = random->Chance(2, 3) ? 100 : 20 * kMs;
+    world->Call(world->now_us() + static_cast<int64_t>(random->Below(within_us)), [=] {
       const int64_t until_us = world->now_us() + 2 * kSecond;
       if (!crashes) return world->Pause(victim, until_us);
       world->Crash(victim, Loss::kNothing);
@@ -104,7 +105,7 @@ void SpreadAfterRestarts(World* world, Requests* requests, TransactionClients* c
   RunPast(world, requests, at_rest);
   const uint64_t errors = requests->errors();
   bool has_struck = false;
-  if (random.Chance(1, 2)) StrikeNextReturn(world, &random, &has_struck);
+  if (random.Chance(2, 3)) StrikeNextReturn(world, &random, &has_struck);
   RunPast(world, requests, [&] {
     if (const int node = members[random.Below(members.size())]; world->IsUp(node)) {
       random.Chance(1, 2) ? clients->AddTally(true) : clients->AddWrite();

@@ -375,6 +375,9 @@ void World::Apply(int node, Deferred input) {
     return;
   }
   const KeyPlacement& placement = at(node).node->state().settings.keys;
+  // The receiver may keep a batch until it knows the sender's layout.
+  if (!tamper_ && delivery.Is(BatchRequest::kType) && IsUp(delivery.from))
+    slot_watch_.Note(delivery.from, node, fields, at(delivery.from).node->state().settings.keys);
   if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields, placement) && !broken_) {
     broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
   }
