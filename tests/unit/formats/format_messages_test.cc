@@ -303,7 +303,7 @@ void CheckToldTime(Frames* frames) {
   frames->Check("Pong.time", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
       .release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)},
       .time = {.is_known = true, .backed_size = 5, .correction_ms = -60'000}});
-  Pong pong{.release = {.highest_level = 300}, .time = {.is_known = true}};
+  Pong pong{.stamp = {}, .release = {.highest_level = 300}, .time = {.is_known = true}};
   pong.vitals.notices.cross_slot_db = 300;
   frames->Check("Pong.cross_slot", pong);
 }
@@ -423,9 +423,9 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   level3.Check("SerialRequest.succession",
                SerialRequest{{9, kRing}, kEpoch, kHash, 1, {}, false, {{2, 3, kNodeA}, kNodeB}});
   level3.Check("SerialResponse.wanted",
-               SerialResponse{.name = kName, .promise = {}, .serial = {}, .is_wanted = true});
+               SerialResponse{.name = {9, 0x1010}, .promise = {}, .serial = {}, .is_wanted = true});
   level3.Check("SerialResponse.chosen",
-               SerialResponse{.name = kName, .promise = {}, .serial = {}, .is_chosen = true});
+               SerialResponse{.name = {9, 0x1010}, .promise = {}, .serial = {}, .is_chosen = true});
   level3.Check("BackupRequest.scope",
                BackupRequest{.backup = kHash, .scope = BackupScope::kCopy, .db = 9});
   level3.Check("BackupRequest.rank", BackupRequest{.backup = kHash, .scope = BackupScope::kRank});
