@@ -75,7 +75,9 @@ TEST(ControlMessages, SurviveTheWire) {
 }
 
 TEST(ControlMessages, FieldsOfALaterVersionAreIgnored) {
-  for (const ControlMessage& message : OneOfEach()) {
+  for (ControlMessage message : OneOfEach()) {
+    // A later version sends every optional number that precedes its own.
+    if (auto* const seed = std::get_if<SeedAnswer>(&message)) seed->required_weight = 1;
     const std::string frame = EncodeControl(message);
     const FrameReader reader(frame);
     std::vector<std::string_view> fields(reader.fields().begin(), reader.fields().end());

@@ -254,7 +254,11 @@ void AddEndOfLevel3(DataMessage* message) {
   if (auto* const publish = std::get_if<Publish>(message)) publish->id = 1;
   if (auto* const heard = std::get_if<AudienceHeard>(message)) heard->last_relayed = {1, 1};
   if (auto* const backup = std::get_if<BackupRequest>(message)) backup->scope = BackupScope::kCopy;
-  if (auto* const pong = std::get_if<Pong>(message)) pong->time.is_known = true;
+  if (auto* const pong = std::get_if<Pong>(message)) {
+    pong->time.is_known = true;
+    pong->vitals.notices.cross_slot_db = 1;
+  }
+  if (auto* const sites = std::get_if<SitesRequest>(message)) sites->has_keys = true;
 }
 
 TEST(MessagesTest, TrailingFieldsAndNumbersAreIgnored) {
