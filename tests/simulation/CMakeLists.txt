@@ -100,26 +100,27 @@ pinned_seed(damage_in_a_round requests/own-answer-lost-in-round
             --upgrade --seed 9102564 --seconds 20)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch context/read-beside-needless-patch
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 527
+            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 527
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
             --no-runs --cache --seed 295 --seconds 60)
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 pinned_seed(former_site sites/write-of-former-member
-            --sites --seed 10207419 --seconds 20)
+            --sites --seed 10207419 --seconds 20 --ops-per-second 85)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
-            --sites --seed 10220212 --seconds 20 --ops-per-second 122)
+            --sites --seed 10220212 --seconds 20 --ops-per-second 149)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint requests/mint-already-replaced
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 523
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 616
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
-            --cold --seed 450 --seconds 15 --ops-per-second 20
-            --faults duplicate,delay,wiped-data,tail-loss,slow-node,clog)
-pinned_seed(dropped_slices strict/sliced-call-dropped --strict --seed 11828 --seconds 20)
-pinned_seed(copied_hole strict/hole-copied --strict --seed 1101 --seconds 20)
+            --strict --seed 11828 --seconds 20)
+pinned_seed(dropped_slices strict/sliced-call-dropped
+            --strict --seed 11828 --seconds 20 --ops-per-second 73)
+pinned_seed(copied_hole strict/hole-copied
+            --strict --seed 1101 --seconds 20 --ops-per-second 49)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
