@@ -92,6 +92,8 @@ void ClockFaults::ChooseNodes() {
   } else {
     std::ranges::copy_if(members_, std::back_inserter(wrong_), is_of_site);
     std::erase_if(right, is_of_site);
+    // A larger site outvotes one of a single node, so only that node can be a wrong minority.
+    if (right.size() == 1 && wrong_.size() > 1) right.swap(wrong_);
   }
   // A node that restarts after damage may have lost writes, and must then hear all replicas.
   if (world_->hits().Of(FaultKind::kFlippedRecord) > 0) return;
