@@ -94,8 +94,14 @@ void RelaySender::OnHeard(const NodeStep& step, NodeId from, const RelayHeard& h
 }
 
 // `settled` stays, because a later message could carry it past these frames, through a relay.
+// A repeated message has the relay 0. Its answer gets one more period, because a node that ended at
+// once could reset its connection with these frames still on their way.
 void RelaySender::Repeat(const NodeStep& step, NodeId to, Stream* stream) {
-  for (const Unheard& one : stream->unheard) {
+  std::deque<Unheard>& unheard = stream->unheard;
+  while (!unheard.empty() && unheard.front().relay == 0) Forget(unheard.front().number, stream);
+  if (unheard.empty()) return;
+  for (Unheard& one : unheard) {
+    one.relay = 0;
     if (one.copy == nullptr) continue;
     const auto& [sharded, channel, text] = one.copy->published;
     RelayPublish frame{context_->epoch(), context_->self(), run_, sharded,
@@ -104,7 +110,8 @@ void RelaySender::Repeat(const NodeStep& step, NodeId to, Stream* stream) {
     step.Request(to, frame);
   }
   step.Request(to, RelaySettled{context_->epoch(), {run_, stream->sent}});
-  Forget(stream->sent, stream);
+  stream->progress_us = step.now.mono_us;
+  next_us_ = std::min(next_us_, DueUs(to, *stream));
 }
 
 void RelaySender::OnPeerLost(const NodeStep& step, NodeId peer) {
