@@ -77,8 +77,9 @@ void Sites::Start(const NodeStep& step, uint64_t client, SitesOperation operatio
   }
   Result<SitesOperation> judged = ChoosesBestCopy(*context_, *uses_.strict, operation);
   if (!judged) return step.effects->answers.push_back({client, 0, judged.error()});
-  CODE_PROBE_IF(context_, "sites/strict-moves-to-small-site", judged->accepts_small_site);
-  uses_.membership->ChangeSites(step.now, client, *std::move(judged), step.effects);
+  operation = *std::move(judged);
+  CODE_PROBE_IF(context_, "sites/strict-moves-to-small-site", operation.accepts_small_site);
+  uses_.membership->ChangeSites(step.now, client, std::move(operation), step.effects);
 }
 
 void Sites::Collect(const NodeStep& step) {
