@@ -81,7 +81,8 @@ class Reference(unittest.TestCase):
         text = page("reference/metrics.md")
         self.assertEqual(set(re.findall(r"DYN.STATUS(?: also has\s| )`(\S+)`", text)),
                          self.status_fields(), "run `make compatibility`")
-        shown = set(re.findall(r"^cartwheel_\w+", self.node.call("INFO", "ALL").decode(), re.M))
+        shown = set(re.findall(r"^cartwheel_\w+|^availability_zone",
+                               self.node.call("INFO", "ALL").decode(), re.M))
         repeated = {"cartwheel_" + name.replace("-", "_") for name in self.status_fields()}
         self.assertEqual(first_column(text.partition("\n## More of INFO")[2]) |
                          set(re.findall(r"INFO `(cartwheel_\w+)`", text)), shown - repeated)

@@ -83,6 +83,7 @@ class RingOfFour(Layouts):
             time.sleep(pause)
             writer.call("XADD", "t", "1-1", "a", 1)
             admin.read()  # the change fails if the entry comes first
+            admin.call("XLEN", "t")  # waits until the database is open again
             self.assertEqual(reader.read()[1], [[b"t", [[b"1-1", [b"a", b"1"]]]]])
 
     def test_pipelines_get_no_error_and_leave_each_key_once(self):
