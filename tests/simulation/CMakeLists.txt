@@ -110,7 +110,7 @@ pinned_seed(former_site sites/write-of-former-member
             --sites --seed 10207419 --seconds 20 --ops-per-second 85)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
-            --sites --seed 10220212 --seconds 20 --ops-per-second 149)
+            --sites --seed 10220212 --seconds 20 --ops-per-second 162)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint requests/mint-already-replaced
             --no-runs --cold --seed 22 --seconds 5 --ops-per-second 616
