@@ -17,8 +17,8 @@ void ReadOrderWatch::Begin(const Node& node, const ClientOp& op) {
   open_.push_back({op.id, position, read->r != 0 ? std::min(read->r, ring.n()) : ring.r()});
 }
 
-std::optional<std::string> ReadOrderWatch::Judge(const Answer& answer, bool is_cache) {
-  auto at = std::ranges::find(open_, answer.id, &Read::id);
+std::optional<std::string> ReadOrderWatch::Judge(uint64_t id, const Answer& answer, bool is_cache) {
+  auto at = std::ranges::find(open_, id, &Read::id);
   if (at == open_.end()) return std::nullopt;
   const Read read = std::move(*at);
   at = open_.erase(at);

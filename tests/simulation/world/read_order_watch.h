@@ -17,7 +17,7 @@ class ReadOrderWatch {
   // The node is about to take this operation.
   void Begin(const Node& node, const ClientOp& op);
   // Says how the answer breaks the rule. A cache merges no versions, so only its order counts.
-  std::optional<std::string> Judge(const Answer& answer, bool is_cache);
+  std::optional<std::string> Judge(uint64_t id, const Answer& answer, bool is_cache);
 
  private:
   struct Read {

@@ -41,6 +41,8 @@ class RunSender {
   // Leaves only answers, with the ids of their operations. A reply to a command that another has
   // sent becomes a ProgramAnswer.
   void Translate(Effects* effects);
+  // The id that Translate will give an answer with this one.
+  uint64_t ClientOf(uint64_t id) const { return sent_.contains(id) ? sent_.at(id).id : id; }
   // Whether the operation went as a strict read that may run again behind later calls of its lane.
   bool MayRepeat(uint64_t id) const { return repeatable_.contains(id); }
   const std::optional<std::string>& failure() const { return failure_; }

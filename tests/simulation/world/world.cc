@@ -192,6 +192,11 @@ void World::SubmitWave(int node, const SentRun& wave) {
 
 void World::Serve(int node, std::span<ClientOp> ops) {
   SimNode& n = at(node);
+  // A read that has ended earlier in this turn does not overlap these.
+  for (const Answer& answer : effects_.answers) {
+    const uint64_t id = runs_.ClientOf(answer.id);
+    if (!broken_) broken_ = n.read_order.Judge(id, answer, n.options.evicts != Evicts::kNothing);
+  }
   for (const ClientOp& op : ops) n.read_order.Begin(*n.node, op);
   while (!ops.empty()) {
     const size_t begun = runs_.Begin({n.node.get(), &n.engine, NowOf(node), &effects_}, ops);

@@ -23,7 +23,8 @@ void World::EndTurn(int node) {
   runs_.Translate(&effects_);
   if (!broken_) broken_ = runs_.failure();
   for (const Answer& answer : effects_.answers) {
-    if (!broken_) broken_ = n.read_order.Judge(answer, n.options.evicts != Evicts::kNothing);
+    if (!broken_)
+      broken_ = n.read_order.Judge(answer.id, answer, n.options.evicts != Evicts::kNothing);
   }
   if (effects_.stop && !broken_) {
     broken_ = "node " + std::to_string(node + 1) + " stops: " + *effects_.stop;
