@@ -57,6 +57,7 @@ enum class Feature : uint32_t {
   kFarReads = 3,            // a node that is no replica reads in batches, and asks for hashes
   kLayouts = 3,             // DYN.LAYOUT changes `together`; pongs tell of -CROSSSLOT
   kSegments = 3,            // long transfers travel in segments
+  kRedis8Commands = 3,      // the rows with kFromLevel3; JSON documents and Bloom filters
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -74,6 +74,8 @@ enum CommandFlag : uint32_t {
   kBatches = 1 << 22,
   // Ours: a home of level 0 does not know it. New options are listed in commands/level_gate.cc.
   kFromLevel1 = 1 << 21,
+  // Ours: the same for the levels below 3.
+  kFromLevel3 = 1 << 20,
 };
 
 // How a command uses its keys, in the terms of COMMAND's key specifications.

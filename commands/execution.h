@@ -53,6 +53,10 @@ struct ProgramSettings {
   uint64_t max_key_bytes = 1ULL << 30;      // object-max-bytes
   uint64_t max_write_bytes = UINT64_MAX;    // of a key or a program, under maxmemory
   uint64_t hll_sparse_max_bytes = 3000;
+  // Of a Bloom filter that BF.ADD makes.
+  double bf_error_rate = 0.01;
+  uint64_t bf_initial_size = 100;
+  uint32_t bf_expansion_factor = 2;
   uint32_t siblings_max = 100;
   uint32_t databases = 16;
   // Redis keeps collections with more or longer elements in another encoding. Here only OBJECT

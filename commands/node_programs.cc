@@ -67,7 +67,7 @@ void ChangeElements(Execution& x) {
   const bool expires = in.Byte() != 0;
   const auto expires_at_ms = static_cast<int64_t>(expires ? in.Varint() : 0);
   std::vector<Change> changes;
-  bool sound = in.ok() && kind > ElementKind::kExpiry && kind <= kLastCollectionKind;
+  bool sound = in.ok() && IsCollectionKind(kind);
   while (sound && !in.done()) {
     Change& change = changes.emplace_back();
     change.name = in.Bytes();

@@ -24,7 +24,7 @@ bool UnpackEntries(std::string_view bytes, ScanResponse* m) {
     const std::string_view key = in.Bytes();
     const uint8_t type = in.Byte();
     const std::string_view object = in.Bytes();
-    if (type > static_cast<uint8_t>(KeyType::kString)) return false;
+    if (type > static_cast<uint8_t>(kLastKeyType)) return false;
     if (in.ok()) m->entries.push_back({key, static_cast<KeyType>(type), object});
   }
   m->failed = m->failed || !in.ok();

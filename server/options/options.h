@@ -160,6 +160,9 @@ struct Options : PlainOptions {
   bool reset_users = false;
   uint64_t proto_max_bulk_bytes = 512ULL << 20;
   uint64_t hll_sparse_max_bytes = 3000;
+  double bf_error_rate = 0.01;
+  uint64_t bf_initial_size = 100;
+  uint32_t bf_expansion_factor = 2;
   uint64_t hash_max_listpack_entries = 512;
   uint64_t hash_max_listpack_value = 64;
   uint64_t set_max_intset_entries = 512;
@@ -203,6 +206,9 @@ struct Options : PlainOptions {
             .max_key_bytes = object_max_bytes,
             .max_write_bytes = MostWriteBytes(),
             .hll_sparse_max_bytes = hll_sparse_max_bytes,
+            .bf_error_rate = bf_error_rate,
+            .bf_initial_size = bf_initial_size,
+            .bf_expansion_factor = bf_expansion_factor,
             .siblings_max = siblings_max,
             .databases = databases,
             .hash_max_listpack_entries = hash_max_listpack_entries,

@@ -85,6 +85,11 @@ class Collection {
   const CausalContext& seen() const { return object_->context; }
   // The actor that mints this program's events. Requires MayChange().
   const Actor& minter() const { return events_->next.actor; }
+  // The dot and the time of the next Put, for a name that no other event has. It counts as a write.
+  std::pair<Dot, uint64_t> NextEvent() {
+    Begin();
+    return {events_->next, events_->time};
+  }
 
   // --- one element of a list, whose name is its place (storage/collection/list_place.h)
   void PushBack(std::string_view value);

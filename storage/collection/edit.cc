@@ -66,7 +66,9 @@ bool Edit::Decode(std::string_view bytes) {
 bool Edit::DecodeChange(Reader* in, const ActorIndex& actors) {
   const auto kind = static_cast<ElementKind>(in->Byte());
   const PackedElement packed = ReadChange(in);
-  if (!in->ok() || kind > kLastCollectionKind || !IsKeyOf(kind, packed.key)) return false;
+  if (!in->ok() || kind > kLastElementKind || kind == ElementKind::kChunk ||
+      !IsKeyOf(kind, packed.key))
+    return false;
   Change& change = changes_.emplace_back();
   change.kind = kind;
   change.key = packed.key;

@@ -39,7 +39,7 @@ uint64_t DotHash(const Dot& dot) {
 }
 
 bool HasIdentifiers(ElementKind kind) {
-  return kind == ElementKind::kList || kind == ElementKind::kStream;
+  return kind == ElementKind::kList || kind == ElementKind::kStream || IsRooted(kind);
 }
 
 void PutRun(const DotRun& run, ActorIndex* actors, std::string* out) {

@@ -27,9 +27,19 @@ enum class ElementKind : uint8_t {
   kList = 4,
   kStream = 5,
   kChunk = 6,  // of a string, from level 1 on (storage/collection/chunks.h)
+  kJson = 7,   // from level 3 on
+  kBloom = 8,  // from level 3 on
 };
-inline constexpr auto kLastCollectionKind = ElementKind::kStream;
-inline constexpr auto kLastElementKind = ElementKind::kChunk;
+inline constexpr auto kLastElementKind = ElementKind::kBloom;
+
+// Whether the elements of this kind are a key's value, which TYPE names.
+constexpr bool IsCollectionKind(ElementKind kind) {
+  return kind != ElementKind::kExpiry && kind != ElementKind::kChunk && kind <= kLastElementKind;
+}
+
+// A key of such a kind exists only while it has its root, the element with the first identifier.
+constexpr bool IsRooted(ElementKind kind) { return kind >= ElementKind::kJson; }
+inline constexpr std::string_view kRootName{"\0\0\0\0\0\0\0\0", sizeof(uint64_t)};
 
 // Four chunks fill a block. Zeros fill up the last one of a string.
 inline constexpr size_t kChunkBytes = 992;

@@ -86,7 +86,8 @@ class Endings {
 }  // namespace
 
 std::string_view NameOf(KeyType type) {
-  constexpr std::string_view kNames[] = {"none", "hash", "set", "zset", "list", "stream", "string"};
+  constexpr std::string_view kNames[] = {"none",   "hash",   "set",       "zset",     "list",
+                                         "stream", "string", "ReJSON-RL", "MBbloom--"};
   return kNames[static_cast<size_t>(type)];
 }
 
@@ -127,7 +128,7 @@ KeyType TypeOf(const Object& object, const View& view) {
   const Elements& elements = *object.elements;
   if (string == nullptr) {
     const std::optional<ElementKind> kind = elements.OnlyKind();
-    if (kind && *kind <= kLastCollectionKind && SurelyAllLive(view, elements))
+    if (kind && *kind < ElementKind::kChunk && SurelyAllLive(view, elements))
       return static_cast<KeyType>(*kind);
   }
   const int64_t expires_at_ms = KeyExpiryOf(elements);
@@ -135,8 +136,8 @@ KeyType TypeOf(const Object& object, const View& view) {
   const Endings endings(view, elements);
   int types = string != nullptr ? 1 : 0;
   KeyType last = type;
-  for (const KeyType kind :
-       {KeyType::kHash, KeyType::kSet, KeyType::kSortedSet, KeyType::kList, KeyType::kStream}) {
+  for (const KeyType kind : {KeyType::kHash, KeyType::kSet, KeyType::kSortedSet, KeyType::kList,
+                             KeyType::kStream, KeyType::kJson, KeyType::kBloom}) {
     if (elements.Count(static_cast<ElementKind>(kind)) == 0) continue;
     if (kind == KeyType::kHash && HaveAllFieldsExpired(elements, view.wall_ms)) continue;
     ++types;

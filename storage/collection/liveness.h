@@ -22,7 +22,10 @@ enum class KeyType : uint8_t {
   kList = 4,
   kStream = 5,
   kString = 6,
+  kJson = 7,
+  kBloom = 8,
 };
+inline constexpr auto kLastKeyType = KeyType::kBloom;
 
 // "hash", "none"
 std::string_view NameOf(KeyType type);

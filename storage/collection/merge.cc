@@ -164,9 +164,9 @@ bool ElementMerge::EndsMost(const Elements& mine, const Elements& theirs) const 
   constexpr size_t kSamples = 16;
   if (mine.size() / 2 < theirs.size() + kSamples) return false;
   size_t ended = 0;
-  for (uint8_t number = 0; number <= static_cast<uint8_t>(kLastCollectionKind); ++number) {
+  for (uint8_t number = 0; number <= static_cast<uint8_t>(kLastElementKind); ++number) {
     const auto kind = static_cast<ElementKind>(number);
-    const ElementTable* const table = mine.Find(kind);
+    const ElementTable* const table = kind != ElementKind::kChunk ? mine.Find(kind) : nullptr;
     for (size_t sample = 0; table != nullptr && sample < kSamples; ++sample) {
       const ElementTable::Place place = table->AtRank(table->size() * sample / kSamples);
       const Element other = theirs.Get(kind, table->At(place).key);

@@ -32,11 +32,11 @@ std::optional<Offer> PartTaker::DecodeOffer(std::string_view bytes) {
   }
   if (!in.ok() || offer.tables.empty() || offer.size > UINT32_MAX) return std::nullopt;
   const Offer::Table& first = offer.tables.front();
-  const bool has_chunks = offer.tables.back().kind == ElementKind::kChunk;
+  const bool has_chunks =
+      std::ranges::count(offer.tables, ElementKind::kChunk, &Offer::Table::kind) != 0;
   if (has_chunks != IsChunked(offer.outline)) return std::nullopt;
-  if (has_chunks &&
-      (first.kind != ElementKind::kChunk || !offer.outline.elements->CoversNothing() ||
-       first.count != CountChunks(offer.outline.siblings.front().size()))) {
+  if (has_chunks && (offer.tables.size() != 1 || !offer.outline.elements->CoversNothing() ||
+                     first.count != CountChunks(offer.outline.siblings.front().size()))) {
     return std::nullopt;
   }
   return offer;

@@ -12,7 +12,7 @@ ScanAnswer ReadScanReply(std::string_view text) {
   Reader in(text);
   ScanAnswer page{in.Varint(), {}};
   while (in.ok() && !in.done()) {
-    const auto type = std::min(static_cast<KeyType>(in.Byte()), KeyType::kString);
+    const auto type = std::min(static_cast<KeyType>(in.Byte()), kLastKeyType);
     page.keys.push_back({std::string(in.Bytes()), type});
   }
   return page;

@@ -14,7 +14,9 @@
 namespace cartwheel {
 
 ElementKind Forger::AnyKind() {
-  return static_cast<ElementKind>(1 + random_.Below(static_cast<uint64_t>(kLastCollectionKind)));
+  const auto kind =
+      static_cast<ElementKind>(1 + random_.Below(static_cast<uint64_t>(kLastElementKind)));
+  return IsCollectionKind(kind) ? kind : ElementKind::kHash;
 }
 
 // It may be too short for its kind.
