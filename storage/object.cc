@@ -191,9 +191,13 @@ uint64_t Object::LatestTime() const {
 }
 
 bool HoldsValue(const Object& object) {
-  return (object.elements && object.elements->HasEntries()) ||
+  return (object.elements && object.elements->HasValue()) ||
          std::any_of(object.siblings.begin(), object.siblings.end(),
                      [](const Sibling& sibling) { return sibling.kind == Kind::kValue; });
+}
+
+bool AddsData(const Object& delta) {
+  return (delta.elements && delta.elements->HasEntries()) || HoldsValue(delta);
 }
 
 const Sibling* Object::Newest(const View& view) const {

@@ -142,8 +142,11 @@ inline bool IsChunked(const Object& object) {
 // Whether it has elements that are no chunks.
 inline bool HasCollection(const Object& object) { return object.elements && !IsChunked(object); }
 
-// Whether the object holds more than tombstones. Expired and flushed values count.
+// Whether the object holds more than tombstones. Expired and flushed values count. Elements
+// without their root do not.
 bool HoldsValue(const Object& object);
+// Whether a delta does more than remove. The root of its elements may be at the receiver.
+bool AddsData(const Object& delta);
 // Whether nothing is left, not even a tombstone. This happens if each side of a network partition
 // removes the elements that the other kept. Only a tombstone lets the replicas forget the key.
 inline bool LacksTombstone(const Object& object) {

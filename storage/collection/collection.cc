@@ -33,6 +33,15 @@ class OwnName {
 
 bool HasCounter(const Entry& entry) { return bool(entry.counter); }
 
+// JSON tells 3.0 from 3. A sum is a float if one of the entries is.
+[[gnu::noinline]] bool LacksPoint(const Sibling& sum, const Element& element) {
+  const auto is_float = [](std::string_view text) {
+    return ParseAmount(text) && text.find_first_of(".eE") != std::string_view::npos;
+  };
+  return sum.counter && sum.counter->Counts() && ParseAmount(sum.bytes) && !is_float(sum.bytes) &&
+         std::ranges::any_of(element.entries, is_float, &Entry::value);
+}
+
 }  // namespace
 
 Collection::Collection(ElementKind kind, const View& view, Object* object, Events* events)
@@ -58,13 +67,15 @@ Collection::Collection(ElementKind kind, const View& view, Object* object, Event
   CountExpiredAgain();
 }
 
+bool Collection::LacksNothing() const { return cartwheel::LacksNothing(*object_, *object_); }
+
 // Then one event may delete all. But it would also end an extension that only a cover names.
 bool Collection::HoldsOnlyExpiredFields() const {
   const Elements& elements = *object_->elements;
   return HaveAllFieldsExpired(elements, view_.wall_ms) &&
          elements.size() ==
              elements.Count(ElementKind::kHash) + elements.Count(ElementKind::kExpiry) &&
-         object_->Newest(view_) == nullptr && LacksNothing(*object_, *object_);
+         object_->Newest(view_) == nullptr && LacksNothing();
 }
 
 [[gnu::noinline]] void Collection::CountExpiredAgain() {
@@ -110,6 +121,8 @@ Element Collection::ElementAt(ElementTable::Place place) const {
 Element Collection::ShownOf(Element element) const {
   if (kind_ == ElementKind::kHash && (expired_ > 0 || element.entries.size() > 1)) {
     KeepShownEntries(view_.wall_ms, &element);
+  } else if (element.entries.size() > 1 && IsRooted(kind_)) {
+    HideEnded(view_, *object_->elements, &element);
   }
   if (element.IsBare()) element.entries.clear();
   return element;
@@ -123,7 +136,9 @@ Element Collection::ReplacedOf(const Element& element) const {
 std::string_view Collection::Shown(const Element& element) {
   if (!MayAddUp(element)) return element.entries.front().value;
   if (kind_ == ElementKind::kSortedSet) return room_ = BytesOfScore(ShownScore(element));
-  room_ = NumberOf(kind_, element).bytes;
+  const Sibling number = NumberOf(kind_, element);
+  room_ = number.bytes;
+  if (kind_ == ElementKind::kJson && LacksPoint(number, element)) room_ += ".0";
   return room_;
 }
 
@@ -152,8 +167,9 @@ std::optional<double> Collection::GetScore(std::string_view name) {
   EndValues(object_, events_);
   EndOtherKinds(kind_, object_, events_);
   // An EXPIRE that was concurrent with a DEL must not end the key's next life.
-  if (Count() != 0 || object_->context.empty()) return;
-  if (object_->elements && !LacksNothing(*object_, *object_)) return;
+  if (Count() != 0 && (!IsRooted(kind_) || object_->elements->HasValue(kind_))) return;
+  if (object_->context.empty()) return;
+  if (object_->elements && !LacksNothing()) return;
   if (events_->notes_removals) {
     StartValue(object_, events_);
   } else if (expires_at_ms() != 0) {
@@ -445,7 +461,11 @@ Collection::Cursor Collection::Find(std::string_view name, Order order) {
 // --- the key
 
 int64_t Collection::expires_at_ms() const {
-  return object_->elements && !has_ended_ ? KeyExpiryOf(*object_->elements) : 0;
+  if (!object_->elements || has_ended_ || !object_->elements->MayExpire()) return 0;
+  const Elements& elements = *object_->elements;
+  // A new value must not take the expiry that the elements of a deleted root have noted.
+  if (elements.Count(ElementKind::kExpiry) == 0 && !elements.HasValue()) return 0;
+  return KeyExpiryOf(elements);
 }
 
 void Collection::DeleteIfOver() {

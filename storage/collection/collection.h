@@ -83,6 +83,8 @@ class Collection {
   auto VersionsOf(std::string_view name) const { return ElementOf(name).entries; }
   // All events on the key that this replica has seen.
   const CausalContext& seen() const { return object_->context; }
+  // Whether this replica has received every event on the key that it has heard of.
+  bool LacksNothing() const;
   // The actor that mints this program's events. Requires MayChange().
   const Actor& minter() const { return events_->next.actor; }
   // The dot and the time of the next Put, for a name that no other event has. It counts as a write.
@@ -173,7 +175,7 @@ class Collection {
 
   // --- the key
   int64_t expires_at_ms() const;
-  // Leaves a tombstone if the key has expired, or if nothing is left of it.
+  // Leaves a tombstone if the key has expired, or if no value is left of it.
   void DeleteIfOver();
   void SetExpiry(int64_t expires_at_ms);
 

@@ -192,13 +192,17 @@ bool ElementTable::IsAt(Place place, const ElementKey& key) const {
   const BlockNode* node = is_last ? nullptr : &blocks_.NodeAt(place.block);
   const Element old = is_last ? Element() : ElementBlock(node->block).At(place.index);
   const bool exists = !is_last && old.key == key;
-  // Between two blocks, a new element goes to the end of the first.
-  if (is_last || (!exists && place.index == 0 && !is_first)) {
+  // Between two blocks, a new element goes to the end of the first, unless that would copy a large
+  // value, such as the text of a document.
+  constexpr size_t kLargeBytes = 4 * ElementBlock::kMostBytes;
+  if (is_last || (!exists && place.index == 0 && !is_first &&
+                  blocks_[blocks_.Before(place.block)].bytes().size() <
+                      std::max(kLargeBytes, node->block.size()))) {
     place.block = blocks_.Before(place.block);
     node = &blocks_.NodeAt(place.block);
     place.index = ElementBlock(node->block).count();
   }
-  if (node->file != nullptr && !exists && !is_first &&
+  if (node->file != nullptr && !exists && place.index != 0 &&
       blocks_.TakesAddition(place.block, element)) {
     return blocks_.Add(place.block, element, file);
   }

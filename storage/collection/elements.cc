@@ -44,6 +44,30 @@ size_t Elements::Count(ElementKind kind) const {
   return group == nullptr ? 0 : group->table.size() - group->bare;
 }
 
+[[gnu::noinline]] bool Elements::HasRoot(const Group& group) const {
+  const BlockList& blocks = group.table.blocks();
+  if (blocks.first_order() != 0 || !blocks.root()->first_rest().bytes.empty()) return false;
+  if (group.bare == 0) return true;
+  // Engines count keys by this answer, so it must not depend on which pages are in memory.
+  PageReader reader(file_ ? &file_->cache() : nullptr, PageReader::IfCold::kRead);
+  const PageReader::Scope scope(&reader);
+  bool is_bare = false;
+  (void)RunInterruptible([&] { is_bare = At(group.kind, {}).IsBare(); });
+  return !is_bare;
+}
+
+bool Elements::HasValue(ElementKind kind) const {
+  return Count(kind) != 0 && (!IsRooted(kind) || HasRoot(*FindGroup(kind)));
+}
+
+bool Elements::HasValue() const {
+  for (const Group& group : groups_) {
+    if (group.kind == ElementKind::kExpiry || group.table.size() == group.bare) continue;
+    if (!IsRooted(group.kind) || HasRoot(group)) return true;
+  }
+  return false;
+}
+
 bool Elements::HasEntries() const {
   return std::any_of(groups_.begin(), groups_.end(), [](const Group& group) {
     return group.kind != ElementKind::kExpiry && group.table.size() > group.bare;

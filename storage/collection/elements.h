@@ -53,6 +53,12 @@ class Elements {
   }
   // How many elements of the kind are not bare.
   size_t Count(ElementKind kind) const;
+  // Whether the elements of the kind make a value: there are some, and a rooted kind has its root.
+  // It is never interrupted, and reads a page only while elements of a rooted kind are bare.
+  bool HasValue(ElementKind kind) const;
+  // The same for any kind.
+  bool HasValue() const;
+  // Unlike HasValue, it counts elements without their root.
   bool HasEntries() const;
   // The kind of a collection that has just one beside its expiry, with entries and no deadline.
   std::optional<ElementKind> OnlyKind() const {
@@ -242,6 +248,7 @@ class Elements {
     size_t bare = 0;  // see Element::IsBare
   };
 
+  bool HasRoot(const Group& group) const;
   Group* FindGroup(ElementKind kind);
   const Group* FindGroup(ElementKind kind) const;
   void Read(std::string_view data, Element* element) const;

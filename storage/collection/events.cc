@@ -91,8 +91,8 @@ void ChangeElement(const Elements::Located& located, std::optional<Entry> entry,
   if (entry) {
     entry->dot = dot;
     entry->time = events->time;
-    if (kind == ElementKind::kHash && Has(events->level, Feature::kFieldOrder) &&
-        !entry->is_tombstone())
+    if ((kind == ElementKind::kHash || kind == ElementKind::kJson) &&
+        Has(events->level, Feature::kFieldOrder) && !entry->is_tombstone())
       entry->inserted = old.Inserted();
     changed.entries.push_back(*std::move(entry));
   }
@@ -215,9 +215,13 @@ void EndOtherKinds(ElementKind kind, Object* object, Events* events) {
       others += elements.Count(static_cast<ElementKind>(other));
   }
   if (others == 0) return;
-  const auto names = elements.NamesOf([&](ElementKind other, const ElementKey&, const Element& e) {
-    return other != kind && other != ElementKind::kExpiry && !e.IsBare();
-  });
+  const bool lacks_nothing = LacksNothing(*object, *object);
+  const auto names =
+      elements.NamesOf([&](ElementKind other, const ElementKey& key, const Element& e) {
+        // The element may belong to a root that is on its way.
+        if (IsRooted(other) && key != ElementKey() && !lacks_nothing) return false;
+        return other != kind && other != ElementKind::kExpiry && !e.IsBare();
+      });
   for (const ElementName& name : names) {
     ChangeElement(name.kind, name.key(), std::nullopt, object, events);
   }

@@ -83,6 +83,11 @@ class Endings {
   const bool any_;
 };
 
+// Such an element is nothing without its root. It gives the key neither a type nor an age.
+bool HangsOnRoot(ElementKind kind, const ElementKey& key) {
+  return IsRooted(kind) && key != ElementKey();
+}
+
 }  // namespace
 
 std::string_view NameOf(KeyType type) {
@@ -104,13 +109,17 @@ std::optional<int64_t> OwnExpiryOf(const Elements::Ends& ends) {
   if (!own.LeavesItToEntries()) return own.at_ms;
   int64_t latest_ms = own.at_ms;
   bool ends = true;
-  elements.ForEachWhileReadable([&](ElementKind kind, const ElementKey&, const Element& element) {
-    for (const Entry& entry : element.entries) {
-      if (entry.is_tombstone() || (kind == ElementKind::kExpiry && !entry.value.empty())) continue;
-      ends = ends && own.EndOf(entry) != 0;
-      latest_ms = std::max(latest_ms, own.EndOf(entry));
-    }
-  });
+  elements.ForEachWhileReadable(
+      [&](ElementKind kind, const ElementKey& key, const Element& element) {
+        // A cover may name another root, which is on its way.
+        if (HangsOnRoot(kind, key) && elements.CoversNothing()) return;
+        for (const Entry& entry : element.entries) {
+          if (entry.is_tombstone() || (kind == ElementKind::kExpiry && !entry.value.empty()))
+            continue;
+          ends = ends && own.EndOf(entry) != 0;
+          latest_ms = std::max(latest_ms, own.EndOf(entry));
+        }
+      });
   return ends ? latest_ms : 0;
 }
 
@@ -128,7 +137,8 @@ KeyType TypeOf(const Object& object, const View& view) {
   const Elements& elements = *object.elements;
   if (string == nullptr) {
     const std::optional<ElementKind> kind = elements.OnlyKind();
-    if (kind && *kind < ElementKind::kChunk && SurelyAllLive(view, elements))
+    if (kind && (*kind < ElementKind::kChunk || (IsRooted(*kind) && elements.HasValue())) &&
+        SurelyAllLive(view, elements))
       return static_cast<KeyType>(*kind);
   }
   const int64_t expires_at_ms = KeyExpiryOf(elements);
@@ -138,26 +148,36 @@ KeyType TypeOf(const Object& object, const View& view) {
   KeyType last = type;
   for (const KeyType kind : {KeyType::kHash, KeyType::kSet, KeyType::kSortedSet, KeyType::kList,
                              KeyType::kStream, KeyType::kJson, KeyType::kBloom}) {
-    if (elements.Count(static_cast<ElementKind>(kind)) == 0) continue;
+    if (!elements.HasValue(static_cast<ElementKind>(kind))) continue;
     if (kind == KeyType::kHash && HaveAllFieldsExpired(elements, view.wall_ms)) continue;
     ++types;
     last = kind;
   }
   if (types < 2 && !endings.any()) return last;
   uint64_t newest = string != nullptr ? string->OwnOrigin().time : 0;
-  elements.ForEachWhileReadable([&](ElementKind kind, const ElementKey&, const Element& element) {
-    if (kind == ElementKind::kExpiry || element.IsBare()) return;
-    if (HasExpired(element, view.wall_ms)) return;
-    const Entry& entry = *element.NewestValue();
-    if (endings.HasEnded(entry) || (type != KeyType::kNone && entry.time <= newest)) return;
-    newest = entry.time;
-    type = static_cast<KeyType>(kind);
-  });
+  elements.ForEachWhileReadable(
+      [&](ElementKind kind, const ElementKey& key, const Element& element) {
+        if (kind == ElementKind::kExpiry || element.IsBare() || HangsOnRoot(kind, key)) return;
+        if (HasExpired(element, view.wall_ms)) return;
+        const Entry* entry = element.NewestValue();
+        while (IsRooted(kind) && entry != &element.entries.back() && endings.HasEnded(*entry))
+          ++entry;
+        if (endings.HasEnded(*entry) || (type != KeyType::kNone && entry->time <= newest)) return;
+        newest = entry->time;
+        type = static_cast<KeyType>(kind);
+      });
   return type;
 }
 
 bool SomeMayHaveEnded(const View& view, const Elements& elements) {
   return Endings(view, elements).any();
+}
+
+[[gnu::noinline]] void HideEnded(const View& view, const Elements& elements, Element* element) {
+  const Endings endings(view, elements);
+  const auto has_ended = [&](const Entry& entry) { return endings.HasEnded(entry); };
+  auto& entries = element->entries;
+  entries.erase(std::remove_if(entries.begin(), entries.end(), has_ended), entries.end());
 }
 
 int64_t DropEnded(const View& view, Object* object, Events* events) {
@@ -185,7 +205,7 @@ int64_t DropEnded(const View& view, Object* object, Events* events) {
     entries.erase(std::remove_if(entries.begin(), entries.end(), goes), entries.end());
     if (events == nullptr) {
       object->elements->Set(name.kind, name.key(), element);
-    } else {
+    } else if (!IsRooted(name.kind) || entries.empty()) {
       const int64_t deadline_ms = DeadlineOf(element);
       KeepShownEntries(view.wall_ms, &element);
       auto newest = element.IsBare() ? std::nullopt : std::optional(*element.NewestValue());

@@ -30,7 +30,7 @@ inline constexpr auto kLastKeyType = KeyType::kBloom;
 // "hash", "none"
 std::string_view NameOf(KeyType type);
 
-// The type of the key's newest live version.
+// The type of the key's newest live version. Of a rooted kind, only the root counts.
 KeyType TypeOf(const Object& object, const View& view);
 
 inline bool IsAlive(const Object& object, const View& view) {
@@ -59,5 +59,8 @@ bool SomeMayHaveEnded(const View& view, const Elements& elements);
 // which one of them expired, or 0. Without `events` the object must not be stored: only an event
 // may end an entry that a replica has seen.
 int64_t DropEnded(const View& view, Object* object, Events* events);
+// An event keeps only one entry of an element, but a filter needs all live ones. So DropEnded
+// leaves an element of a rooted kind alone while one entry lives, and readers hide the others.
+void HideEnded(const View& view, const Elements& elements, Element* element);
 
 }  // namespace cartwheel

@@ -52,8 +52,8 @@ class ElementTombstones {
   std::vector<Kept> kept_;
 };
 
-// A key may have no value, and still have tombstones or a value's start among its elements. Returns
-// when its home may delete these remnants, and 0 for any other key.
+// A key may have no value, and still have tombstones, a value's start, or elements without their
+// root. Returns when its home may delete these remnants, and 0 for any other key.
 int64_t RemnantsEndOf(const Object& object);
 
 }  // namespace cartwheel
