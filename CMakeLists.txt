@@ -117,6 +117,8 @@ find_library(LUA_CJSON lua5.1-cjson REQUIRED)
 find_library(LUA_BITOP lua5.1-bitop REQUIRED)
 find_library(HTTP_PARSER http_parser REQUIRED)
 find_library(LMDB liblmdb.a REQUIRED)
+find_library(SIMDJSON simdjson REQUIRED)
+pkg_check_modules(RE2 REQUIRED re2)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 
@@ -138,6 +140,7 @@ unit(legacy cold legacy)
 unit(commands unwinding commands)
 unit(scripting unwinding commands/scripting)
 unit(node hot cluster)
+unit(json unwinding commands/json)
 unit(requests hot cluster/replica cluster/requests)
 unit(replication hot cluster/repair cluster/sites cluster/strict)
 unit(control cold cluster/backup cluster/membership cluster/rebalance cluster/ring
@@ -164,6 +167,11 @@ endif()
 set_source_files_properties(io/log/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
                             SKIP_PRECOMPILE_HEADERS ON)
 
+# It is no part of its layer's objects, so that the portable programs can link another.
+add_library(json_grammar STATIC commands/json/text/grammar.cc)
+target_link_libraries(json_grammar ${SIMDJSON})
+target_compile_definitions(json_grammar PRIVATE SIMDJSON_THREADS_ENABLED=1)
+
 layer(base PkgConfig::XXHASH PkgConfig::ZSTD OpenSSL::Crypto fmt::fmt)
 layer(protocol base)
 layer(storage base absl::btree absl::flat_hash_set absl::inlined_vector absl::node_hash_map
@@ -174,7 +182,7 @@ layer(values base absl::flat_hash_set)
 layer(moving values protocol)
 layer(legacy storage values)
 layer(commands legacy storage values protocol absl::flat_hash_map PkgConfig::LUA ${LUA_CJSON}
-      ${LUA_BITOP})
+      ${LUA_BITOP} json_grammar ${RE2_LINK_LIBRARIES})
 layer(cluster commands)
 layer(legacy/conversion cluster legacy)
 layer(io base PkgConfig::UV OpenSSL::SSL spdlog::spdlog Threads::Threads)

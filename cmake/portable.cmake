@@ -30,7 +30,11 @@ string(REGEX REPLACE ":lib([^;]+)\\.a" "\\1" crypto_needs "${CRYPTO_STATIC_LIBRA
 find_archives(common_archives "uv|uv_a" ssl crypto ${crypto_needs} xxhash zstd absl_base)
 # cjson and bitop are C. Lua's C++ build gives its functions C names, so it serves them too.
 find_archives(server_archives "jemalloc_pic|jemalloc" lmdb lua5.1-c++ lua5.1-cjson lua5.1-bitop
-              http_parser)
+              http_parser re2)
+find_path(RAPIDJSON_HEADERS rapidjson/reader.h)
+if(NOT RAPIDJSON_HEADERS)
+  set(portable_obstacle "RapidJSON is missing. Run scripts/install-deps portable.")
+endif()
 if(SANITIZE)
   set(portable_obstacle "sanitizers need shared libraries. Use a build directory without them.")
 endif()
@@ -63,6 +67,7 @@ endfunction()
 
 add_custom_target(portable_programs)
 portable_program(cartwheel "${server_objects}" ${server_archives})
+target_sources(portable_cartwheel PRIVATE deploy/portable/json_grammar.cc)
 target_link_options(portable_cartwheel PRIVATE $<TARGET_PROPERTY:storage,INTERFACE_LINK_OPTIONS>)
 portable_program(cartwheelctl "${ctl_objects}")
 if(TESTS AND CMAKE_BUILD_TYPE STREQUAL Release)

@@ -55,7 +55,8 @@ endfunction()
 function(layer folder)
   string(REPLACE / _ name ${folder})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${folder}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "^${folder}/conversion/|/main\\.cc$")  # targets of their own
+  # These have targets of their own.
+  list(FILTER sources EXCLUDE REGEX "^${folder}/conversion/|/(main|json/text/grammar)\\.cc$")
   add_library(${name} STATIC)
   target_link_libraries(${name} PUBLIC ${ARGN})
   foreach(source ${sources})

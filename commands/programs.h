@@ -66,6 +66,10 @@ CommandFamily GeoPrograms();             // geo.cc
 CommandFamily GeoSearchPrograms();       // geo_searches.cc
 CommandFamily ListPrograms();            // lists.cc
 CommandFamily ListMovePrograms();        // list_moves.cc
+CommandFamily JsonReadPrograms();        // json/reads.cc
+CommandFamily JsonWritePrograms();       // json/writes.cc
+CommandFamily JsonScalarPrograms();      // json/scalars.cc
+CommandFamily JsonArrayPrograms();       // json/arrays.cc
 CommandFamily ScriptPrograms();          // scripts.cc
 CommandFamily StreamPrograms();          // streams.cc
 CommandFamily StreamReadPrograms();      // stream_reads.cc

@@ -89,6 +89,7 @@ FOREIGN = [
     (r"spdlog/.*", {"io"}),
     (r"http_parser\.h", {"server"}),
     (r"lua.*|lauxlib\.h", {"commands"}),
+    (r"simdjson\.h|re2/.*", {"commands"}),
     (r"xxhash\.h|zstd\.h", {"base"}),
     (r"openssl/.*", {"base", "io", "server"}),
     (r"hiredis/.*|gtest/.*|gmock/.*|benchmark/.*", set()),

@@ -1,5 +1,6 @@
 #include "server/execution/key_by_key.h"
 
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -55,6 +56,22 @@ void StartKeyByKey(Call& call, std::string_view bytes, Continuation then) {
   calls.erase(calls.begin());
   operation.others = std::move(calls);
   call.Start(std::move(operation), then);
+}
+
+void JoinTriples(Call& call, std::span<const std::string_view> words, void (*then)(Call&)) {
+  std::map<std::string_view, ProgramCall> programs;
+  for (auto triple = words.begin() + 1; triple < words.end(); triple += 3) {
+    auto& commands = programs[*triple].commands;
+    if (commands.empty()) commands.push_back({call.db(), &call.command(), {words[0]}});
+    commands[0].words.insert(commands[0].words.end(), triple, triple + 3);
+  }
+  for (auto& [key, program] : programs) {
+    program.imports = call.imports();
+    std::string bytes;
+    EncodeCall(program, &bytes);
+    call.Join(ProgramOperation{{call.db(), std::string(key)}, std::move(bytes), call.r(), call.w()},
+              then);
+  }
 }
 
 }  // namespace cartwheel

@@ -225,6 +225,8 @@ void FinishScattered(Call& call, Workspace* workspace, ProgramOutcome* outcome) 
   if (!state.outcome.changed) return ConfirmUnchanged(call);
   // Some reading commands also write, as PFCOUNT caches its count. They run again at the home.
   if (state.keys.size() == 1) return StartAtHome(call, state.keys[0], std::move(state.bytes));
+  if (call.command().name == "json.mset")
+    return JoinTriples(call, state.program.commands[0].words, RemoveWhenWritten);
   CrossesStrictDatabase(call) ? TransferKey(call, workspace) : WriteKeys(call, workspace);
 }
 

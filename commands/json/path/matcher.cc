@@ -1,0 +1,182 @@
+#include "commands/json/path/matcher.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "commands/json/document/items.h"
+
+namespace cartwheel {
+namespace {
+
+class JsonMatcher {
+ public:
+  JsonMatcher(JsonDocument* document, const JsonNode& root)
+      : document_(document), budget_(document->budget()), root_(root) {}
+
+  void Match(std::span<const JsonSegment> path, const JsonNode& node, JsonVisitor visit) {
+    budget_->Spend(kCompareWork);
+    if (path.empty()) return visit(node);
+    if (!IsJsonContainer(node.part.json)) return;
+    for (const JsonSelector& selector : path.front().selectors)
+      Select(selector, node, [&](const JsonNode& child) { Match(path.subspan(1), child, visit); });
+    if (path.front().descends)
+      document_->ForEachChild(node, [&](const JsonNode& child) { Match(path, child, visit); });
+  }
+
+ private:
+  using Kind = JsonFilter::Kind;
+
+  void Select(const JsonSelector& selector, const JsonNode& node, JsonVisitor visit) {
+    budget_->Spend(kCompareWork);
+    switch (selector.kind) {
+      case JsonSelector::Kind::kName:
+        if (const auto member = document_->Member(node, selector.name)) visit(*member);
+        return;
+      case JsonSelector::Kind::kAll: return document_->ForEachChild(node, visit);
+      case JsonSelector::Kind::kFilter:
+        return document_->ForEachChild(node, [&](const JsonNode& child) {
+          if (Holds(selector.filter.front(), child)) visit(child);
+        });
+      default:
+        if (node.type() == JsonType::kArray) SelectItems(selector, node, visit);
+    }
+  }
+
+  void SelectItems(const JsonSelector& selector, const JsonNode& array, JsonVisitor visit) {
+    JsonItems items(document_, array);
+    const auto size = static_cast<int64_t>(items.size());
+    const auto absolute = [size](int64_t index) { return index < 0 ? size + index : index; };
+    const auto each = [&](int64_t first, int64_t end, JsonVisitor one) {
+      items.ForEach(std::max<int64_t>(first, 0), std::max<int64_t>(end, 0), one);
+    };
+    const int64_t step = selector.step;
+    const int64_t first = absolute(selector.first.value_or(step < 0 ? -1 : 0));
+    if (selector.kind == JsonSelector::Kind::kIndex) return each(first, first + 1, visit);
+    if (step == 0) return;
+    if (step > 0) {
+      int64_t passed = 0;
+      return each(first, absolute(selector.end.value_or(size)), [&](const JsonNode& item) {
+        if (passed++ % step == 0) visit(item);
+      });
+    }
+    std::vector<JsonNode> range;
+    each(selector.end ? absolute(*selector.end) + 1 : 0, first + 1, [&](const JsonNode& item) {
+      budget_->CheckMatches(++reversed_);
+      range.push_back(item);
+    });
+    for (int64_t index = std::ssize(range) - 1; index >= 0; index += step) visit(range[index]);
+    reversed_ -= range.size();
+  }
+
+  // Returns how many values the operand has.
+  size_t Evaluate(const JsonFilter& operand, const JsonNode& current, JsonNode* last) {
+    if (operand.kind == Kind::kLiteral) {
+      *last = {{operand.literal}};
+      return 1;
+    }
+    size_t count = 0;
+    const JsonNode& start = operand.kind == Kind::kFromRoot ? root_ : current;
+    Match(operand.segments, start, [&](const JsonNode& match) {
+      *last = match;
+      ++count;
+    });
+    return count;
+  }
+
+  bool Holds(const JsonFilter& filter, const JsonNode& current) {
+    budget_->Spend(kCompareWork);
+    const auto holds = [&](const JsonFilter& operand) { return Holds(operand, current); };
+    if (filter.kind == Kind::kOr) return std::ranges::any_of(filter.operands, holds);
+    if (filter.kind == Kind::kAnd) return std::ranges::all_of(filter.operands, holds);
+    if (filter.kind == Kind::kNot) return !holds(filter.operands.front());
+    JsonNode a;
+    JsonNode b;
+    if (filter.operands.empty()) return Evaluate(filter, current, &a) > 0;
+    const size_t left = Evaluate(filter.operands[0], current, &a);
+    const size_t right = Evaluate(filter.operands[1], current, &b);
+    const bool both = left == 1 && right == 1;
+    const auto equal = [&] { return both ? document_->Equal(a, b, false) : left + right == 0; };
+    switch (filter.kind) {
+      case Kind::kEqual: return equal();
+      case Kind::kUnequal: return !equal();
+      case Kind::kLess: return both && Less(a, b);
+      case Kind::kGreater: return both && Less(b, a);
+      case Kind::kLessOrEqual: return equal() || (both && Less(a, b));
+      case Kind::kGreaterOrEqual: return equal() || (both && Less(b, a));
+      default: return both && Matches(a, b, filter.operands[1].kind == Kind::kLiteral);
+    }
+  }
+
+  std::string_view StringOf(const JsonNode& node, std::string* room) {
+    budget_->Spend(node.part.json.size());
+    return Unescaped(InsideQuotes(node.part.json), room);
+  }
+
+  bool Less(const JsonNode& a, const JsonNode& b) {
+    if (a.type() != b.type()) return false;
+    if (a.type() == JsonType::kString) return StringOf(a, &left_) < StringOf(b, &right_);
+    if (a.type() != JsonType::kNumber) return false;
+    const JsonNumber one = ReadJsonNumber(a.part.json);
+    const JsonNumber other = ReadJsonNumber(b.part.json);
+    return one.integer && other.integer ? one.integer < other.integer : one.real < other.real;
+  }
+
+  const RE2& Compiled(std::string_view pattern) {
+    constexpr size_t kMostKept = 32;
+    constexpr size_t kMostPatternBytes = 4096;
+    constexpr int64_t kMostMemoryBytes = 512 << 10;
+    constexpr uint64_t kFailureWork = 2'000'000;
+    for (const auto& regex : regexes_) {
+      if (regex->pattern() == pattern) return *regex;
+    }
+    if (pattern.size() > kMostPatternBytes)
+      budget_->Fail("ERR a regular expression may have at most 4096 bytes");
+    if (regexes_.size() == kMostKept) regexes_.pop_back();
+    RE2::Options options(RE2::Quiet);
+    options.set_max_mem(kMostMemoryBytes);
+    const RE2& regex = *regexes_.emplace_back(std::make_unique<RE2>(std::string(pattern), options));
+    budget_->Spend(regex.ok() ? kCommandWork * (pattern.size() + regex.ProgramSize())
+                              : kFailureWork);
+    return regex;
+  }
+
+  // A broken pattern in the path is an error. One in the document matches nothing.
+  bool Matches(const JsonNode& subject, const JsonNode& pattern, bool is_literal) {
+    if (subject.type() != JsonType::kString || pattern.type() != JsonType::kString) return false;
+    const RE2& regex = Compiled(StringOf(pattern, &right_));
+    if (!regex.ok()) {
+      if (!is_literal) return false;
+      budget_->Fail(std::string("ERR invalid regular expression: ").append(Shown(regex.error())));
+    }
+    // At worst each byte runs the whole program, and RE2 cannot pause.
+    constexpr uint64_t kMostSteps = 50'000'000;
+    const std::string_view text = StringOf(subject, &left_);
+    const uint64_t steps = text.size() * regex.ProgramSize();
+    if (steps > kMostSteps) budget_->Fail("ERR a string is too long for this regular expression");
+    budget_->Spend(kReadElementWork + steps);
+    return RE2::PartialMatch({text.data(), text.size()}, regex);
+  }
+
+  JsonDocument* const document_;
+  JsonBudget* const budget_;
+  const JsonNode& root_;
+  std::vector<std::unique_ptr<RE2>> regexes_;
+  size_t reversed_ = 0;  // the items that slices with a negative step hold just now
+  std::string left_;     // room for the operands of a comparison
+  std::string right_;
+};
+
+}  // namespace
+
+void MatchJsonPath(std::span<const JsonSegment> path, JsonDocument* document, const JsonNode& root,
+                   JsonVisitor visit) {
+  JsonMatcher(document, root).Match(path, root, visit);
+}
+
+}  // namespace cartwheel
