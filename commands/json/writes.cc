@@ -1,5 +1,5 @@
 // The JSON commands that set, merge and delete values of any type.
-#include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -113,7 +113,10 @@ void JsonDel(JsonCommand& c) {
 void JsonClear(JsonCommand& c) {
   c.AllowWords(3);
   size_t count = 0;
+  std::set<std::pair<uint64_t, uint32_t>> emptied;
   c.ForEachOutermost([&](const JsonNode& node) {
+    if (emptied.contains({node.parent.id, node.parent.offset})) return;
+    if (IsJsonContainer(node.part.json)) emptied.emplace(node.part.id, node.part.offset);
     bool clears = node.type() == JsonType::kNumber && ReadJsonNumber(node.part.json).real != 0;
     if (clears) c.changes.Set(node, {"0"});
     // The container itself stays, so that a concurrent new child does too.

@@ -140,6 +140,8 @@ void JsonChanges::Merge(const JsonNode& node, std::string_view patch) {
       Merge(old.value_or(node.Child({}, member.name())), member.part().json);
     } else if (old) {
       Remove(*old);
+      // A nested match may have planned a patch for the member.
+      Plan({Verb::kRemove, {node.part.id, node.part.offset}, old->ElementName()});
     }
   }
 }

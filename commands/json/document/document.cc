@@ -14,6 +14,8 @@ bool IsMarked(const JsonRanges& marks, uint32_t index) {
   return mark != marks.end() && mark->first <= index;
 }
 
+bool HasIncrements(const Entry& entry) { return bool(entry.counter); }
+
 }  // namespace
 
 std::string JsonNode::ElementName() const {
@@ -25,9 +27,15 @@ std::string JsonNode::ElementName() const {
 
 // --- elements
 
-JsonPart JsonDocument::PartOf(std::string_view name, std::string_view value) {
+std::optional<JsonPart> JsonDocument::PartOf(std::string_view name) {
+  const auto versions = elements_->VersionsOf(name);
+  if (versions.empty()) return std::nullopt;
+  std::string_view value = versions.front().value;
+  if (versions.size() > 1 && std::ranges::any_of(versions, HasIncrements)) {
+    value = Keep(elements_->Get(name).value_or(""));
+    budget_->Spend(value.size());
+  }
   JsonPart part = DecodeJsonValue(value);
-  if (JsonTypeOf(part.json) == JsonType::kNumber) return {Keep(part.json)};
   part.is_plain = part.is_plain || elements_->Count() == 1;
   if (part.is_plain) return part;
   const uint64_t hash = Hash64(name);
@@ -76,18 +84,17 @@ JsonRanges JsonDocument::MarksOf(const JsonPart& container) {
 // --- values
 
 std::optional<JsonNode> JsonDocument::Root() {
-  const auto value = elements_->Get(kRootName);
-  if (!value) return std::nullopt;
-  return JsonNode{PartOf(kRootName, *value)};
+  const auto part = PartOf(kRootName);
+  if (!part) return std::nullopt;
+  return JsonNode{*part};
 }
 
 std::optional<JsonNode> JsonDocument::Member(const JsonNode& object, std::string_view name) {
   if (object.type() != JsonType::kObject || object.depth >= kMostJsonDepth) return std::nullopt;
   if (!object.part.is_plain) {
     budget_->Spend(kReadElementWork + name.size());
-    const std::string patch = JsonName(object.part, JsonTag::kMember, name);
-    if (const auto value = elements_->Get(patch))
-      return object.Child(PartOf(patch, *value), name, JsonNode::kNotSought);
+    if (const auto patch = PartOf(JsonName(object.part, JsonTag::kMember, name)))
+      return object.Child(*patch, name, JsonNode::kNotSought);
   }
   for (OwnChildren own(object.part, budget_); own.Next();) {
     if (own.name() != name) continue;
@@ -107,7 +114,7 @@ void JsonDocument::ForEachMember(const JsonNode& object, JsonVisitor visit) {
   };
   std::vector<Patch> patches;  // by name
   ForEachElement(object.part, JsonTag::kMember, [&](std::string_view name, Collection::Cursor& at) {
-    patches.push_back({Keep(name), PartOf(at.name(), at.value()), at.inserted()});
+    patches.push_back({Keep(name), PartOf(at.name()).value_or(JsonPart()), at.inserted()});
   });
   const JsonRanges marks = MarksOf(object.part);
   for (OwnChildren own(object.part, budget_); own.Next();) {

@@ -73,7 +73,7 @@ class JsonDocument {
 
   // The same node, with an exact JsonPart::is_plain.
   JsonNode Examined(JsonNode node);
-  JsonPart PartOf(std::string_view name, std::string_view value);
+  std::optional<JsonPart> PartOf(std::string_view name);
   std::string_view Keep(std::string_view bytes) { return *kept_bytes_.emplace(bytes).first; }
   Collection::Cursor Seek(const JsonPart& container, JsonTag tag, std::string_view rest = {});
   void ForEachElement(const JsonPart& container, JsonTag tag, ElementVisitor visit);

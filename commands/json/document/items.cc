@@ -119,7 +119,7 @@ void JsonItems::Walk(size_t first, size_t end, absl::FunctionRef<bool(const Json
     const std::string_view name = at.name();
     document_->budget()->Spend(kReadElementWork + name.size());
     const std::string_view place = document_->Keep(name.substr(kJsonPrefixBytes));
-    const JsonNode item = array_.Child(document_->PartOf(name, at.value()), place);
+    const JsonNode item = array_.Child(document_->PartOf(name).value_or(JsonPart()), place);
     ++new_number < new_count_ ? at.Next() : inserted.reset();
     return item;
   };
@@ -128,9 +128,8 @@ void JsonItems::Walk(size_t first, size_t end, absl::FunctionRef<bool(const Json
     if (++own_index == range->second && ++range != left_.end()) own_index = range->first;
     if (!array_.part.is_plain) {
       document_->budget()->Spend(kReadElementWork);
-      const std::string name = item.ElementName();
-      if (const auto patch = document_->elements()->Get(name))
-        return array_.Child(document_->PartOf(name, *patch), {}, item.own);
+      if (const auto patch = document_->PartOf(item.ElementName()))
+        return array_.Child(*patch, {}, item.own);
     }
     while (own.passed() <= item.own) {
       if (!own.Next()) return item;
