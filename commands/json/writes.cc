@@ -18,8 +18,12 @@ void AddJsonMember(JsonCommand& c, const CompactText& text) {
   if (!c.path.IsSingular()) c.Fail("ERR wrong static path");
   const std::span<const JsonSegment> path = c.path.segments;
   const JsonSelector& last = path.back().selectors.front();
-  if (last.kind != JsonSelector::Kind::kName) c.Fail("ERR array index out of range");
+  constexpr std::string_view kNoItem = "ERR array index out of range";
+  const bool is_index = last.kind == JsonSelector::Kind::kIndex;
+  // JSON.MSET goes on if the array is missing: an earlier triple may have removed it.
+  if (is_index && c.x.name() != "json.mset") c.Fail(kNoItem);
   MatchJsonPath(path.first(path.size() - 1), &c.document, c.Root(), [&](const JsonNode& parent) {
+    if (is_index) c.Fail(kNoItem);
     if (parent.type() == JsonType::kObject) c.changes.Set(parent.Child({}, last.name), text);
   });
 }

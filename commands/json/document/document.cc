@@ -105,32 +105,32 @@ std::optional<JsonNode> JsonDocument::Member(const JsonNode& object, std::string
 }
 
 void JsonDocument::ForEachMember(const JsonNode& object, JsonVisitor visit) {
-  struct Patch {
+  struct MemberPatch {
     std::string_view name;
     JsonPart part;
     Insertion inserted;
     uint32_t own = JsonNode::kNotOwn;
     bool was_shown = false;
   };
-  std::vector<Patch> patches;  // by name
+  std::vector<MemberPatch> patches;  // by name
   ForEachElement(object.part, JsonTag::kMember, [&](std::string_view name, Collection::Cursor& at) {
     patches.push_back({Keep(name), PartOf(at.name()).value_or(JsonPart()), at.inserted()});
   });
   const JsonRanges marks = MarksOf(object.part);
   for (OwnChildren own(object.part, budget_); own.Next();) {
-    const auto patch = std::ranges::lower_bound(patches, own.name(), {}, &Patch::name);
+    const auto patch = std::ranges::lower_bound(patches, own.name(), {}, &MemberPatch::name);
     const bool has_patch = patch != patches.end() && patch->name == own.name() && !patch->was_shown;
     if (has_patch) patch->own = own.index();
     if (IsMarked(marks, own.index())) continue;
     if (has_patch) patch->was_shown = true;
     visit(object.Child(has_patch ? patch->part : own.part(), own.name(), own.index()));
   }
-  std::erase_if(patches, [](const Patch& patch) { return patch.was_shown; });
-  std::sort(patches.begin(), patches.end(), [&](const Patch& a, const Patch& b) {
+  std::erase_if(patches, [](const MemberPatch& patch) { return patch.was_shown; });
+  std::sort(patches.begin(), patches.end(), [&](const MemberPatch& a, const MemberPatch& b) {
     budget_->Spend(kCompareWork);
     return a.inserted != b.inserted ? a.inserted < b.inserted : a.name < b.name;
   });
-  for (const Patch& patch : patches) visit(object.Child(patch.part, patch.name, patch.own));
+  for (const MemberPatch& patch : patches) visit(object.Child(patch.part, patch.name, patch.own));
 }
 
 void JsonDocument::ForEachChild(const JsonNode& node, JsonVisitor visit) {
