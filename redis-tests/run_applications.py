@@ -235,6 +235,10 @@ class NewPython(Applications):
         self.end_file.touch()
         self.assertEqual(self.finish(client)["lost"], [], self.logs[0].read_text()[-4000:])
 
+    def test_json_methods(self):
+        client = self.start(new_python(), "redis_py_json.py", self.urls[0])
+        self.assertGreater(min(self.finish(client).values()), 20)
+
     def test_client_side_cache(self):
         client = self.start(new_python(), "redis_py_cache.py", *self.urls)
         self.assertEqual(self.finish(client), {"first": "old", "last": "new"})

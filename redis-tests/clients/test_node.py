@@ -35,6 +35,9 @@ class NodeClientsTest(unittest.TestCase):
     def test_node_redis(self):
         self.run_program("node_redis.mjs", self.cluster.nodes, least=20)
 
+    def test_json_of_node_redis(self):
+        self.run_program("json.mjs", self.cluster.nodes, least=2)
+
     def test_ioredis(self):
         self.run_program("ioredis.mjs", self.cluster.nodes, least=20)
 

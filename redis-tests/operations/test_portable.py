@@ -11,7 +11,8 @@ import sys
 import tempfile
 
 from certificates import Authority
-from cluster import BINARY, PATIENT_SECONDS, ROOT, SECRET, Connection, pairs, wait_until
+from cluster import BINARY, PATIENT_SECONDS, ROOT, SECRET, Cluster, Connection, pairs, wait_until
+from commands.tables.json_commands import ODD_TEXTS
 
 sys.path.append(os.path.join(ROOT, "redis-tests/machines"))
 from on_machines import SKIPPED, MachinesTest, main  # noqa: E402
@@ -99,7 +100,8 @@ class Portable(MachinesTest):
         licences = self.folder / "licences"
         sources = re.findall(r"^(\S+)=\d", (licences / "SOURCES").read_text(), re.M)
         for library in ("abseil bitop chart cjson cli11 expected fmt gcc glibc http-parser "
-                        "jemalloc libuv lmdb lua5.1 openssl spdlog xxhash zstd").split():
+                        "jemalloc libuv lmdb lua5.1 openssl rapidjson re2 spdlog xxhash "
+                        "zstd").split():
             self.assertIn(library, " ".join(sources))
         for source in sources:
             self.assertRegex((licences / source).read_text(), "(?i)copyright")
@@ -126,6 +128,18 @@ class Portable(MachinesTest):
                                 "return cjson.encode({bit.band(n, 6)})"), b"[4]")
         demo.terminate()
         self.assert_ends(demo)
+
+    def test_it_reads_json_as_the_ordinary_program_does(self):
+        def results(ask):
+            return [ask("JSON.SET", "k", "$", text) == "OK" and ask("JSON.GET", "k")
+                    for text in ODD_TEXTS]
+        self.await_serving(self.start("bin/cartwheel cartwheel.conf"))
+        with self.network.machine().inside(), Cluster(1) as ring:
+            with ring.nodes[0].connect() as ordinary:
+                right = results(ordinary.ask)
+        self.assertEqual(results(self.ask), right)
+        self.ask("JSON.SET", "k", "$", '["ab", "ba"]')
+        self.assertEqual(self.ask("JSON.GET", "k", "$[?@ =~ '^b']"), b'["ba"]')
 
     def test_the_configuration_works_from_the_folder_and_keeps_data(self):
         self.assertNotRegex((self.folder / "cartwheel.conf").read_text(),

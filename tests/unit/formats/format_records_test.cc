@@ -131,6 +131,21 @@ TEST(FormatOfRecords, CollectionsStayAsFrozen) {
   CheckRecord(&samples, "hyperloglog", After({{"pfadd", "k", "a", "b", "c"}}).object);
 }
 
+TEST(FormatOfCollections, DocumentsStayAsFrozen) {
+  Samples samples(3, "json_records");
+  Copy copy;
+  copy.level = 3;
+  const std::string text = R"({"l":[1,2],"n":1,"s":")" + std::string(4096, 's') + "\"}";
+  copy = After({{"json.set", "k", "$", text},
+                {"json.set", "k", "l[1]", "{}"},
+                {"json.arrinsert", "k", "l", "1", "3"},
+                {"json.numincrby", "k", "n", "1"},
+                {"json.del", "k", "s"}},
+               copy);
+  CheckRecord(&samples, "span_patches_and_mark", copy.object);
+  EXPECT_EQ(copy.Run({"json.get", "k"}), "$20\r\n{\"l\":[1,3,{}],\"n\":2}\r\n");
+}
+
 TEST(FormatOfCollections, FieldsAndConsumersNoteMoreFromLevel1On) {
   Samples samples(1, "collection_records");
   Copy hash = After({{"hset", "k", "b", "1", "a", "2"}});
