@@ -36,7 +36,7 @@ class Json(unittest.TestCase):
         for line in ("SET e $ [1]", "SET e $ 1 NX", "TOGGLE e $", "MSET e $ 1 e $ {", "DEL e $.x",
                      "MSET e [0] 2 f $ 1", "ARRPOP e", "FORGET e"):
             self.client.ask(*("JSON." + line).split())
-        self.assertEqual([listener.read()[0][2] for _ in range(4)],
+        self.assertEqual([listener.read()[1][2] for _ in range(4)],
                          [b"json.set", b"json.mset", b"json.arrpop", b"json.del"])
 
     def test_long_work_happens_once_and_outlasts_a_restart(self):

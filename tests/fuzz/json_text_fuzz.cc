@@ -4,9 +4,17 @@
 
 #include "base/check.h"
 #include "commands/json/text/compact.h"
+#include "commands/json/text/pieces.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  const auto text = cartwheel::ParseJson({reinterpret_cast<const char*>(data), size}, nullptr);
+  using cartwheel::JsonFault;
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  const auto text = cartwheel::ParseJson(input, nullptr);
+  if (cartwheel::CheckJsonInPieces(input, nullptr, size % 8) == JsonFault::kNone) {
+    CHECK(cartwheel::CheckJsonInPieces(input, nullptr) == JsonFault::kNone);
+  } else {
+    CHECK(!text);
+  }
   if (!text) return 0;
   const auto again = cartwheel::ParseJson(text->json, nullptr);
   CHECK(again && again->json == text->json && again->depth <= text->depth);

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "commands/json/text/grammar.h"
+#include "commands/json/text/pieces.h"
 #include "commands/json/text/scan.h"
 #include "values/json_printing.h"
 
@@ -28,21 +28,6 @@ constexpr std::string_view kJsonFaultLines[] = {
     "ERR invalid JSON: a number is malformed or out of range",
     kJsonTooDeep,
     "OOM not enough memory to parse this JSON"};
-
-constexpr bool IsJsonDigit(char byte) { return byte >= '0' && byte <= '9'; }
-
-// Cuts each run of digits to two. The grammar stays right or wrong, and each number is in range.
-std::string WithShortNumbers(std::string_view text) {
-  std::string shorter;
-  size_t digits = 0;
-  for (size_t at = 0; at < text.size();) {
-    const size_t end = text[at] == '"' ? EndOfJsonString(text, at) : at + 1;
-    digits = IsJsonDigit(text[at]) ? digits + 1 : 0;
-    if (digits <= 2) shorter.append(text, at, end - at);
-    at = end;
-  }
-  return shorter;
-}
 
 // Passes once over a text whose grammar is right. It copies the parts that are compact already.
 class JsonCompactor {
@@ -221,10 +206,7 @@ class JsonCompactor {
 
 tl::expected<CompactText, std::string_view> ParseJson(std::string_view text, WorkMeter* meter) {
   using Failure = tl::unexpected<std::string_view>;
-  JsonFault fault = text.empty() ? JsonFault::kSyntax : CheckJsonGrammar(text);
-  // Later versions of simdjson have another error for a long integer.
-  if (!text.empty() && (fault == JsonFault::kNumber || fault == JsonFault::kSyntax))
-    fault = CheckJsonGrammar(WithShortNumbers(text));
+  JsonFault fault = CheckJsonInPieces(text, meter);
   JsonCompactor compactor(text, meter);
   if (fault == JsonFault::kNone) fault = compactor.Run();
   if (fault != JsonFault::kNone) return Failure(kJsonFaultLines[static_cast<size_t>(fault)]);

@@ -26,6 +26,7 @@ constexpr JsonType JsonTypeOf(std::string_view json) {
 constexpr bool IsJsonContainer(std::string_view json) {
   return JsonTypeOf(json) >= JsonType::kArray;
 }
+constexpr bool IsJsonDigit(char byte) { return byte >= '0' && byte <= '9'; }
 // A string without its quotes. It keeps its escapes.
 constexpr std::string_view InsideQuotes(std::string_view json) {
   return json.size() < 2 ? "" : json.substr(1, json.size() - 2);

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "commands/json/path/matcher.h"
+#include "commands/json/text/pieces.h"
 #include "commands/json/whole.h"
 #include "values/json_printing.h"
 
@@ -50,6 +51,14 @@ TEST(JsonText, AnErrorNamesItsCause) {
                  {std::string(400, '9'), "number"},
                  {std::string(129, '[') + std::string(129, ']'), "128 levels"}})
     EXPECT_NE(CompactOrError(text).find(cause), std::string::npos) << text;
+}
+
+TEST(JsonText, ACutHidesNoFault) {
+  EXPECT_EQ(CheckJsonInPieces(R"({"a":[1,{"b":",]","c":[]} ,2],"d":3})", nullptr, 1),
+            JsonFault::kNone);
+  for (const char* const text : {"[,1]", "[1,,2]", "[1,]", "[1,2}", "[1,2],[3]", "[1,2][3,4]",
+                                 "[[1,2]", R"({"a",1})", R"({"a":1,2})"})
+    EXPECT_NE(CheckJsonInPieces(text, nullptr, 1), JsonFault::kNone) << text;
 }
 
 TEST(JsonText, DoublesKeepTheirBitsAndCopiedOnesAreShortest) {
