@@ -38,6 +38,7 @@ std::span<const CommandFamily> ProgramFamilies() {
       BitPrograms(),
       BitfieldPrograms(),
       HyperLogLogPrograms(),
+      BloomPrograms(),
       KeyPrograms(),
       KeyCopyPrograms(),
       DumpPrograms(),

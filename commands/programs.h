@@ -48,6 +48,7 @@ CommandFamily RangePrograms();           // ranges.cc
 CommandFamily BitPrograms();             // bits.cc
 CommandFamily BitfieldPrograms();        // bitfield.cc
 CommandFamily HyperLogLogPrograms();     // hyperloglog.cc
+CommandFamily BloomPrograms();           // bloom.cc
 CommandFamily KeyPrograms();             // keys.cc
 CommandFamily KeyCopyPrograms();         // key_copies.cc
 CommandFamily DumpPrograms();            // dumps.cc

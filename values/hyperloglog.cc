@@ -2,10 +2,9 @@
 
 #include <bit>
 #include <cmath>
-#include <cstring>
 #include <limits>
 
-#include "base/coding.h"
+#include "values/murmur.h"
 
 namespace cartwheel {
 namespace {
@@ -17,27 +16,6 @@ constexpr double kCount = kHllRegisters;
 constexpr double kAlpha = 0.721347520444481703680;
 // Redis's seed, so that its HyperLogLogs and ours are the same.
 constexpr uint64_t kElementSeed = 0xadc83b19;
-
-// MurmurHash64A (Austin Appleby), little-endian.
-uint64_t Murmur64(std::string_view bytes, uint64_t seed) {
-  constexpr uint64_t kFactor = 0xc6a4a7935bd1e995;
-  constexpr int kShift = 47;
-  const auto scramble = [](uint64_t word) {
-    word *= kFactor;
-    return (word ^ word >> kShift) * kFactor;
-  };
-  uint64_t hash = seed ^ bytes.size() * kFactor;
-  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
-    hash = (hash ^ scramble(GetFixed64(bytes.data()))) * kFactor;
-  }
-  if (!bytes.empty()) {
-    uint64_t tail = 0;
-    std::memcpy(&tail, bytes.data(), bytes.size());
-    hash = (hash ^ tail) * kFactor;
-  }
-  hash = (hash ^ hash >> kShift) * kFactor;
-  return hash ^ hash >> kShift;
-}
 
 // Ertl's sigma: the term for the empty registers. `x` is their share.
 double Sigma(double x) {

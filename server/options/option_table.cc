@@ -4,6 +4,7 @@
 #include "server/options/options.h"
 #include "server/options/save_points.h"
 #include "storage/sibling_copy.h"
+#include "values/bloom.h"
 
 namespace cartwheel {
 namespace {
@@ -298,6 +299,14 @@ constexpr OptionRow kTable[] = {
      PrintInteger<&Options::proto_max_bulk_bytes>},
     {"hll-sparse-max-bytes", "3000", "a HyperLogLog becomes dense above this size", true,
      ReadBytes<&Options::hll_sparse_max_bytes, 0>, PrintInteger<&Options::hll_sparse_max_bytes>},
+    {"bf-error-rate", "0.01", "share of false positives in a Bloom filter that BF.ADD makes", true,
+     ReadBloomError, PrintBloomError},
+    {"bf-initial-size", "100", "capacity of that filter's first layer", true,
+     ReadInteger<&Options::bf_initial_size, 1, kMostBloomCapacity>,
+     PrintInteger<&Options::bf_initial_size>},
+    {"bf-expansion-factor", "2", "each further layer holds this many times more; 0: none", true,
+     ReadInteger<&Options::bf_expansion_factor, 0, kMostBloomExpansion>,
+     PrintInteger<&Options::bf_expansion_factor>},
     {"hash-max-listpack-entries", "512",
      "OBJECT ENCODING calls a hash with more fields a hashtable", true,
      ReadInteger<&Options::hash_max_listpack_entries, 0, INT64_MAX>,

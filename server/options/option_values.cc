@@ -14,6 +14,8 @@
 #include "server/options/config_file.h"
 #include "server/options/config_text.h"
 #include "storage/position.h"
+#include "values/bloom.h"
+#include "values/float_text.h"
 
 namespace cartwheel {
 
@@ -351,6 +353,17 @@ std::string ReadSite(Options* options, Words words) {
   if (words.size() == 1 && !IsSiteName(words[0]))
     return "a site's name is one printable word, and not `any`";
   return ReadName<&Options::site, 255>(options, words);
+}
+
+std::string ReadBloomError(Options* options, Words words) {
+  if (words.size() != 1) return std::string(kWrongCount);
+  const double error = ParseDouble(words[0]).value_or(0);
+  if (error <= 0 || error >= 1) return "argument must be a number above 0 and below 1";
+  options->bf_error_rate = std::min(error, kMostBloomError);
+  return {};
+}
+std::string PrintBloomError(const Options& options) {
+  return fmt::format("{}", options.bf_error_rate);
 }
 
 std::string ReadWeight(Options* options, Words words) {

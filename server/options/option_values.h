@@ -180,6 +180,8 @@ std::string PrintDatabases(const Options& options) {
 std::string ReadSite(Options* options, Words words);
 std::string ReadWeight(Options* options, Words words);
 std::string PrintWeight(const Options& options);
+std::string ReadBloomError(Options* options, Words words);
+std::string PrintBloomError(const Options& options);
 std::string ReadLogLevel(Options* options, Words words);
 std::string PrintLogLevel(const Options& options);
 std::string ReadOutputLimits(Options* options, Words words);
