@@ -120,7 +120,7 @@ Result<void> Loader::BeginKey(int64_t now_ms) {
     ++counts_.left_out;
     return {};
   }
-  if (const auto what = options_.skips_unknown ? WhyUnknown(entry_) : std::nullopt) {
+  if (const auto what = options_.skips_unknown ? WhyUnknown(entry_, options_) : std::nullopt) {
     ++counts_.unknown;
     if (options_.on_unknown) options_.on_unknown(entry_.db, entry_.name, *what);
     return {};
@@ -129,7 +129,7 @@ Result<void> Loader::BeginKey(int64_t now_ms) {
   if (has_expired_) ++counts_.expired;
   if (entry_.part.is_last || !options_.marks_unfinished) return {};
   // An earlier load may have left a part, which would then never expire.
-  if (has_expired_ && !WhyUnknown(entry_)) Queue(LoadCommand::Role::kProbe);
+  if (has_expired_ && !WhyUnknown(entry_, options_)) Queue(LoadCommand::Role::kProbe);
   return ChooseMark();
 }
 
@@ -245,8 +245,10 @@ Result<void> Loader::OnExpiryOfKey(int64_t expires_at_ms) {
   }
   if (expires_at_ms != mark_ms_) return RefuseUnfinished("that was of another file or snapshot");
   half_written_ = {entry_.db, entry_.name};
-  // If fields expire, the size says nothing. All later parts then go again.
-  if (!entry_.part.may_have_deadlines) Queue(LoadCommand::Role::kSizeProbe);
+  // If fields expire, or in a filter, the size says nothing. All later parts then go again.
+  if (!entry_.part.may_have_deadlines && entry_.part.type != DumpedType::kBloom) {
+    Queue(LoadCommand::Role::kSizeProbe);
+  }
   return {};
 }
 

@@ -25,7 +25,7 @@ Result<RdbContents> CheckContents(RdbSource source, std::optional<uint32_t> only
     } else if (entry.kind == RdbEntry::Kind::kAux && entry.name == kRdbWriterAux) {
       contents.is_backup = true;
     } else if (entry.kind == RdbEntry::Kind::kKey && only_db.value_or(entry.db) == entry.db) {
-      if (const auto what = WhyUnknown(entry);
+      if (const auto what = WhyUnknown(entry, load);
           what && !load.skips_unknown && IsChosen(entry, load)) {
         return Error(ErrorCode::kInvalid,
                      fmt::format("Cartwheel cannot load {}, which has {}; `cartwheelctl import "

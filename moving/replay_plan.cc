@@ -7,6 +7,7 @@
 
 #include "base/hash_tag.h"
 #include "base/text.h"
+#include "values/bloom.h"
 
 namespace cartwheel {
 namespace {
@@ -117,6 +118,10 @@ std::vector<OwnedCommand> SingleKeyCommands(OwnedCommand* whole) {
     for (size_t at = 1; at + 1 < words.size(); at += 2) {
       parts.push_back({"set", std::move(words[at]), std::move(words[at + 1])});
     }
+  } else if (name == "json.mset") {
+    for (size_t at = 1; at + 2 < words.size(); at += 3) {
+      parts.push_back({"json.set", words[at], words[at + 1], std::move(words[at + 2])});
+    }
   }
   return parts;
 }
@@ -137,6 +142,16 @@ void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bo
   FetchIfUnsure(&step);
   if (is_spread) SplitMove(&step);
   steps->push_back(std::move(step));
+}
+
+// BF.MADD refuses single items. Redis also passes on an add to a full filter, which it has refused.
+const Reply* RefusalIn(const Reply& reply) {
+  const auto refuses = [](const Reply& one) {
+    return one.is_error() && one.text != kFullBloomError;
+  };
+  if (refuses(reply)) return &reply;
+  const auto item = std::ranges::find_if(reply.elements, refuses);
+  return item != reply.elements.end() ? &*item : nullptr;
 }
 
 OwnedCommand RepeatableForm(OwnedCommand words) {

@@ -9,6 +9,7 @@
 
 #include "moving/command_stream.h"
 #include "moving/held_deadline.h"
+#include "protocol/reply_parser.h"
 
 namespace cartwheel {
 
@@ -33,6 +34,9 @@ enum class Deadlines : uint8_t { kHeld, kTrue };
 // `keys` are the command's, at least one. `is_spread` describes its database in the ring.
 void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bool is_spread,
                  std::vector<PlannedStep>* steps, Deadlines deadlines = Deadlines::kHeld);
+
+// The error in the reply to a step, or nullptr if the step has had the same effect as in Redis.
+const Reply* RefusalIn(const Reply& reply);
 
 // Makes a command on libraries or scripts one that may run twice.
 OwnedCommand RepeatableForm(OwnedCommand words);

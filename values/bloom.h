@@ -32,6 +32,8 @@ inline constexpr double kMostBloomError = 0.25;
 inline constexpr uint32_t kScalingBloom = 5;
 inline constexpr uint32_t kFixedBloom = 13;
 
+inline constexpr std::string_view kFullBloomError = "ERR non scaling filter is full";
+
 struct BloomShape {
   uint64_t capacity = 0;
   double error = 0;

@@ -123,7 +123,7 @@ void BfReserve(Execution& x) {
 
 void ReplyAdded(Execution& x, BloomFilter::Added added) {
   switch (added) {
-    case BloomFilter::Added::kFull: return x.Error("ERR non scaling filter is full");
+    case BloomFilter::Added::kFull: return x.Error(kFullBloomError);
     case BloomFilter::Added::kPastBound:
       return x.Error(
           "ERR problem inserting into filter: it would be past 512 MB, 1024 layers or the largest "

@@ -10,6 +10,7 @@
 #include "commands/execution.h"
 #include "commands/key_options.h"
 #include "commands/keys/dumped_elements.h"
+#include "commands/keys/module_dumps.h"
 #include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/streams/stream.h"
@@ -25,6 +26,8 @@ namespace {
 // The work per byte of a dump with short elements.
 constexpr uint64_t kDumpedByteWork = 8;
 constexpr std::string_view kBusyKey = "BUSYKEY Target key name already exists.";
+constexpr std::string_view kChangedBetweenParts =
+    "ERR the key was changed, deleted or evicted between two of its parts";
 
 std::string DumpElements(const Execution& x, Collection* elements) {
   const auto is_metered = [](uint64_t) {};  // by the collection and the writer
@@ -39,7 +42,9 @@ void Dump(Execution& x) {
   const KeyType type = x.Peek(key);
   if (!x.Affords(x.StoredBytes(key) * kDumpedByteWork)) return;
   if (type != KeyType::kNone && type != KeyType::kString) {
-    return x.reply().Bulk(DumpElements(x, &x.Open(key, static_cast<ElementKind>(type))));
+    Collection& elements = x.Open(key, static_cast<ElementKind>(type));
+    if (IsRooted(elements.kind())) return DumpModule(x, &elements);
+    return x.reply().Bulk(DumpElements(x, &elements));
   }
   const auto value = x.Get(key);
   if (!value) return x.reply().Null();
@@ -56,7 +61,7 @@ std::string_view ErrorOf(const Status& status) {
   }
 }
 
-// Not for a string.
+// Not for a string, or a module's value.
 ElementKind KindOfDumped(const DumpedValue& value) {
   switch (value.type()) {
     case DumpedType::kList: return ElementKind::kList;
@@ -92,6 +97,8 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
     if (value.error().code != ErrorCode::kTooMany || x.HasRoomFor(most + 1)) {
       x.Error(ErrorOf(value.error()));
     }
+  } else if (IsOfModule(value->type())) {
+    if (PrepareModule(x, &value->module_value())) return *std::move(value);
   } else if (!x.settings().Has(Feature::kLaterDumps) &&
              (IsOfLaterVersion(x.word(3)) || HasKeyNotes(x.word(3)))) {
     // A peer of an earlier release would refuse it.
@@ -126,9 +133,12 @@ void PutDumped(Execution& x, DumpedValue* value, int64_t expires_at_ms) {
   if (value->type() == DumpedType::kString) {
     return x.Put(key, std::move(value->text()), expires_at_ms);
   }
-  Collection& elements = x.Renew(key, KindOfDumped(*value));
+  // An expiry needs the root first.
+  const bool is_rooted = IsOfModule(value->type());
+  Collection& elements =
+      is_rooted ? RestoreModule(x, value->module_value()) : x.Renew(key, KindOfDumped(*value));
   if (expires_at_ms != 0) elements.SetExpiry(x.KeptExpiry(key, expires_at_ms));
-  PutElements(x, *value, &elements);
+  if (!is_rooted) PutElements(x, *value, &elements);
 }
 
 // Replies, and replaces the key with what `put` writes. An expired value is not written.
@@ -218,9 +228,15 @@ void RestorePart(Execution& x) {
   const auto position = ParseInteger(x.word(2));
   if (!position || *position < 0) return x.Error(kNotAnInteger);
   if (!x.Affords(x.word(3).size() * kDumpedByteWork)) return;
-  const auto value = ReadDumped(x);
+  auto value = ReadDumped(x);
   if (!value) return;
   if (value->type() == DumpedType::kString) return x.Error("ERR a string has no parts");
+  if (value->type() == DumpedType::kJson) return x.Error("ERR a document has no parts");
+  if (value->type() == DumpedType::kBloom) {
+    if (!RestoreBloomPart(x, value->module_value())) return x.Error(kChangedBetweenParts);
+    x.Note(kNotifyGeneric, "restore", x.Key(1));
+    return x.reply().Ok();
+  }
   Collection& elements = x.Open(x.Key(1), KindOfDumped(*value));
   const bool is_stream = elements.kind() == ElementKind::kStream;
   const auto earlier = static_cast<uint64_t>(*position);
@@ -229,7 +245,7 @@ void RestorePart(Execution& x) {
   const bool has_order = is_stream || elements.kind() == ElementKind::kList;
   if (has_order && added > 0 && present == earlier + added) return x.reply().Ok();
   if (has_order ? present != earlier : present == 0 && earlier > 0) {
-    return x.Error("ERR the key was changed, deleted or evicted between two of its parts");
+    return x.Error(kChangedBetweenParts);
   }
   PutElements(x, *value, &elements);
   x.Note(kNotifyGeneric, "restore", x.Key(1));
@@ -241,7 +257,7 @@ constexpr KeyRange kRestoredKey = OneKey(kKeyOverwrite | kKeyUpdate);
 constexpr std::string_view kRestoreSyntax =
     "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]";
 constexpr std::string_view kRestoreDifference =
-    "ignores IDLETIME and FREQ; refuses the types of modules";
+    "ignores IDLETIME and FREQ; of the types of modules it takes only JSON and Bloom filters";
 
 constexpr CommandRow kDumpPrograms[] = {
     {"dump", 2, kReadonly, OneKey(kReadsKey), Dump, "2.6.0",

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "commands/keys/module_dumps.h"
 #include "storage/collection/chunks.h"
 #include "storage/shown.h"
 
@@ -23,6 +24,11 @@ void EntryWriter::WriteKey(const KeyName& key, Object* object, const View& view,
   }
   if (type == KeyType::kString) return WriteString(key.bytes, object, view, spend);
   Collection elements(static_cast<ElementKind>(type), view, object);
+  if (IsRooted(elements.kind())) {
+    WorkMeter unbounded;
+    WriteHead(kDumpedModule, key.bytes, elements.expires_at_ms());
+    return WriteModuleOf(&elements, &unbounded, spend, &out_);
+  }
   const DumpedElements dumped(*settings_, &elements, family_, spend);
   has_deadlines_ = has_deadlines_ || dumped.has_deadlines();
   WriteHead(dumped.type(), key.bytes, elements.expires_at_ms());

@@ -1,9 +1,11 @@
 #include "ctl/copying/backup_output.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/coding.h"
 #include "values/rdb/crc64.h"
+#include "values/rdb/module_value.h"
 #include "values/rdb/rdb_framing.h"
 
 namespace cartwheel::ctl {
@@ -22,10 +24,21 @@ Result<BackupOutput> BackupOutput::Open(const std::string& path, RdbFamily famil
   return output;
 }
 
+void BackupOutput::LookForModules(std::string_view bytes) {
+  last_bytes_.append(bytes);
+  for (const uint64_t id : {kJsonModule, kBloomModule}) {
+    DumpWriter written;
+    written.Count(id);
+    has_modules_ = has_modules_ || last_bytes_.find(written.Take()) != std::string::npos;
+  }
+  last_bytes_.erase(0, last_bytes_.size() - std::min(last_bytes_.size(), sizeof(uint64_t)));
+}
+
 // A pipe cannot replace its signature at the end. Redis 7.4 reads expiries of fields in a file of
 // any version, but Valkey's form of them needs Valkey's signature.
 Result<void> BackupOutput::Append(std::string bytes) {
   const bool is_first = std::exchange(size_, size_ + bytes.size()) == 0;
+  if (!has_modules_) LookForModules(bytes);
   if (file_) return file_->Append(bytes);
   if (is_first && family_ == RdbFamily::kValkey && bytes.starts_with(kFirstSignature)) {
     bytes.replace(0, kFirstSignature.size(), SignatureForDeadlines(family_));

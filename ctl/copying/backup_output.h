@@ -25,9 +25,12 @@ class BackupOutput {
 
   const std::string& name() const { return name_; }
   uint64_t size() const { return size_; }
+  // Whether the bytes have the id of a JSON document or a Bloom filter. A string may have one too.
+  bool has_modules() const { return has_modules_; }
 
  private:
   BackupOutput() = default;
+  void LookForModules(std::string_view bytes);
 
   std::string name_;
   RdbFamily family_ = RdbFamily::kRedis;
@@ -35,6 +38,8 @@ class BackupOutput {
   std::unique_ptr<Pipe> pipe_;
   uint64_t size_ = 0;
   uint64_t sum_ = 0;  // of what the pipe has got
+  bool has_modules_ = false;
+  std::string last_bytes_;  // in which an id may have begun
 };
 
 }  // namespace cartwheel::ctl

@@ -73,7 +73,8 @@ class Copying {
     const auto snapshot = ReceiveSnapshot(server.get(), job_.spool_directory, job_.console);
     server.reset();
     if (!snapshot) return tl::unexpected(snapshot.error());
-    const auto contents = CheckSnapshot(*snapshot, job_.choice, job_.skips_unknown, job_.console);
+    const auto contents =
+        CheckSnapshot(*snapshot, job_.choice, job_.unknown->With({}), job_.console);
     if (!contents) return tl::unexpected(contents.error());
     if (auto fits = CheckFit(job_, *contents); !fits) return fits;
     Progress progress(job_.console, "copying", {.bytes = snapshot->bytes});
@@ -203,7 +204,8 @@ Result<void> CheckDoubts(const ImportJob& job, const std::set<DbKey>& keys) {
   for (const DbKey& key : keys) {
     const auto type = job.ring->Call(job.choice.Target(key.db), {"TYPE", key.name});
     // Two copies of the other types merge into one.
-    if (type && type->text != "list" && type->text != "stream") continue;
+    if (type && type->text != "list" && type->text != "stream" && type->text != "MBbloom--")
+      continue;
     return Error(ErrorCode::kInvalid,
                  fmt::format("all is copied, but the ring failed during writes such as that of {}, "
                              "which may get its elements twice. When all nodes are up, run "

@@ -1,5 +1,7 @@
 #include "ctl/copying/difference.h"
 
+#include <fmt/format.h>
+
 #include <bit>
 #include <cstdlib>
 #include <optional>
@@ -7,6 +9,7 @@
 
 #include "base/hash.h"
 #include "moving/held_deadline.h"
+#include "moving/json_sum.h"
 #include "values/hyperloglog_coding.h"
 #include "values/rdb/dumped_value.h"
 
@@ -72,12 +75,26 @@ std::optional<uint64_t> SumOfElements(const DumpedValue& value, const Reading& r
   return sum;
 }
 
+// Two servers may round a logarithm differently, so the bits for each item do not count.
+uint64_t SumOfBloom(const ModuleValue& filter) {
+  uint64_t sum = Hash64(filter.bytes, filter.chain.scales ? filter.chain.expansion : 0);
+  for (const auto& [shape, count] : filter.chain.layers) {
+    sum = Hash64(fmt::format("{} {} {} {}", shape.capacity, shape.error, shape.bytes, count), sum);
+  }
+  return sum;
+}
+
 // Nothing if clients see no key.
 Result<std::optional<Digest>> DigestOf(const DumpedKey& key, const Reading& reading) {
   if (key.dump.empty() || reading.HasPassed(key.expires_at_ms)) return std::nullopt;
   auto value = DumpedValue::Read(key.dump, UINT64_MAX);
   if (!value) return tl::unexpected(value.error());
   const DumpedType type = value->type();
+  if (IsOfModule(type)) {
+    const ModuleValue& read = value->module_value();
+    if (!read.foreign.empty()) return Error(ErrorCode::kInvalid, read.foreign);
+    return Digest{type, type == DumpedType::kJson ? SumOfJson(read.bytes) : SumOfBloom(read)};
+  }
   const std::optional<uint64_t> sum = type == DumpedType::kString ? SumOfString(value->text())
                                       : type == DumpedType::kStream
                                           ? SumOfStream(value->stream())

@@ -116,7 +116,7 @@ void NameKeptKeys(const std::vector<DbKey>& keys, uint64_t all, Console* console
 
 Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions options) {
   const int64_t start_ms = SteadyMs();
-  options.skips_unknown = job.skips_unknown;
+  options = job.unknown->With(std::move(options));
   LoadInput input;
   if (auto opened = input.Open(path, job.spool_directory); !opened) return opened;
   const auto contents = CheckFile(job, options, &input);

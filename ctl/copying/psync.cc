@@ -121,14 +121,12 @@ Result<Snapshot> ReceiveSnapshot(Connection* source, const std::string& director
 }
 
 Result<RdbContents> CheckSnapshot(const Snapshot& snapshot, const DatabaseChoice& choice,
-                                  bool skips_unknown, Console* console) {
+                                  const LoadOptions& load, Console* console) {
   Progress progress(console, "checking", {.bytes = snapshot.bytes});
   const auto on_offset = [&progress](uint64_t offset) {
     progress.Update(0, offset);
     return Result<void>();
   };
-  LoadOptions load;
-  load.skips_unknown = skips_unknown;
   auto contents = CheckContents(snapshot.Bytes(), choice.only, on_offset, load);
   if (contents) return contents;
   return Error(ErrorCode::kInvalid, "cannot take the source's data: " + contents.error().message);

@@ -54,6 +54,6 @@ Result<Snapshot> ReceiveSnapshot(Connection* source, const std::string& director
 
 // Checks the whole file.
 Result<RdbContents> CheckSnapshot(const Snapshot& snapshot, const DatabaseChoice& choice,
-                                  bool skips_unknown, Console* console);
+                                  const LoadOptions& load, Console* console);
 
 }  // namespace cartwheel::ctl

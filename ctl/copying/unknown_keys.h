@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "ctl/copying/dumps.h"
+#include "ctl/copying/ring.h"
 #include "ctl/frame/console.h"
 #include "moving/load_commands.h"
 
@@ -18,7 +19,8 @@ namespace cartwheel::ctl {
 
 class UnknownKeys {
  public:
-  UnknownKeys(bool skips, Console* console) : skips_(skips), console_(console) {}
+  UnknownKeys(bool skips, const Ring* ring, Console* console)
+      : skips_(skips), ring_(ring), console_(console) {}
 
   // Options for a load that reports such keys here.
   LoadOptions With(LoadOptions options);
@@ -34,6 +36,7 @@ class UnknownKeys {
   void Name(uint32_t db, std::string_view key, std::string_view what);
 
   const bool skips_;
+  const Ring* ring_;
   Console* console_;
   std::set<std::pair<uint32_t, uint64_t>> named_;  // the database, and the hash of the name
 };

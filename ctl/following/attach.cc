@@ -68,7 +68,8 @@ class NewCopy {
     if (!snapshot) return tl::unexpected(snapshot.error());
     auto link = StartLink(job_, *std::move(server), *place);
     if (!link) return tl::unexpected(link.error());
-    const auto contents = CheckSnapshot(*snapshot, job_.choice, job_.skips_unknown, job_.console);
+    const auto contents =
+        CheckSnapshot(*snapshot, job_.choice, job_.unknown->With({}), job_.console);
     if (!contents) return tl::unexpected(contents.error());
     if (auto fits = CheckFit(job_, *contents); !fits) return fits;
     (*link)->set_db(contents->stream_db);

@@ -15,7 +15,9 @@
 #include "ctl/following/noted_record.h"
 #include "ctl/following/rights.h"
 #include "ctl/following/streaming.h"
+#include "ctl/frame/info.h"
 #include "ctl/frame/stop.h"
+#include "values/float_text.h"
 
 namespace cartwheel::ctl {
 namespace {
@@ -48,6 +50,24 @@ Result<void> AskToReplaceLibraries(const ImportJob& job, const Endpoint& server)
                                     Quoted(LibraryNameIn(code))));
   }
   return {};
+}
+
+// A server that does not tell its options gets no warning.
+void WarnOfBloomDefaults(const ImportJob& job, const Endpoint& server) {
+  const Reply ours = job.ring->Call(0, {"CONFIG", "GET", "bf-*"}).value_or(Reply());
+  const auto source = Connection::Open(server);
+  if (!source) return;
+  const Reply theirs = (*source)->Call({"CONFIG", "GET", "bf-*"}).value_or(Reply());
+  for (const char* name : {"bf-error-rate", "bf-initial-size", "bf-expansion-factor"}) {
+    const Reply* const here = FieldOf(ours, name);
+    const Reply* const there = FieldOf(theirs, name);
+    if (here == nullptr || there == nullptr) continue;
+    if (ParseDouble(here->text) == ParseDouble(there->text)) continue;
+    job.console->Warn(fmt::format(
+        "{} is {} at the source, and {} in the ring: set it on all nodes, or BF.ADD makes other "
+        "filters after the move",
+        name, Quoted(there->text), Quoted(here->text)));
+  }
 }
 
 void SayThatImportHasEnded(const Record& record, std::string_view before, Console* console) {
@@ -134,6 +154,7 @@ class Following {
     if (auto goes_on = AskToReplaceLibraries(job_, source.shards[0].endpoint); !goes_on) {
       return goes_on;
     }
+    WarnOfBloomDefaults(job_, source.shards[0].endpoint);
     std::set<uint32_t> dbs;
     for (const Source::Shard& shard : source.shards) {
       for (const auto& [db, keys] : shard.keys) {

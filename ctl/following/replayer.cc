@@ -50,10 +50,11 @@ bool Replayer::MayRun(const PlannedStep& step, uint64_t doubt_until) {
 }
 
 // A cache may have evicted a key on which the step builds. An INCR would then begin at 0. So the
-// step's keys are fetched whole, unless a TOUCH before it finds them.
+// step's keys are fetched whole, unless a TOUCH before it finds them. The same holds for a filter
+// in any ring: the source's defaults shape a new one, and the copy may have left an old one out.
 std::span<const DbKey> Replayer::KeysToProbe(const PlannedStep& step) const {
-  if (!job_.ring->evicts()) return {};
   const std::string& name = step.words[0];
+  if (!job_.ring->evicts() && !name.starts_with("bf.")) return {};
   const bool keeps_ttl = name == "set" && EqualsIgnoreCase(step.words.back(), "KEEPTTL");
   const bool replaces = name == "set" || name == "del" || name == "restore";
   return replaces && !keeps_ttl ? std::span<const DbKey>() : step.keys;
@@ -104,12 +105,13 @@ void Replayer::Collect() {
 void Replayer::Judge(const PlannedStep& step, const Reply& reply,
                      std::vector<PlannedStep>* pushes) {
   if (IsRingFailure(reply)) return Doubt(step, reply.text);
+  const Reply* const refusal = RefusalIn(reply);
   const std::string& name = step.words[0];
-  if (reply.is_error() && refused_.insert(name).second) {
+  if (refusal != nullptr && refused_.insert(name).second) {
     job_.console->Warn(
         fmt::format("the ring refuses {} at offset {} ({}), so such keys are "
                     "fetched whole",
-                    UpperCase(name), step.offset, Shown(reply.text)));
+                    UpperCase(name), step.offset, Shown(refusal->text)));
   }
   const bool is_move = step.kind == PlannedStep::Kind::kMove;
   // The source has found an element or a key, so the ring's key is not the source's.
@@ -118,7 +120,7 @@ void Replayer::Judge(const PlannedStep& step, const Reply& reply,
               : (name == "pexpireat" || name == "persist" || name == "copy") && reply.integer == 0;
   // An earlier step of this pipeline may have failed, and this one has built on its key.
   const auto is_stale = [this](const DbKey& key) { return mender_->IsStale(key); };
-  if (reply.is_error() || finds_nothing || std::ranges::any_of(step.keys, is_stale)) {
+  if (refusal != nullptr || finds_nothing || std::ranges::any_of(step.keys, is_stale)) {
     for (const DbKey& key : step.keys) mender_->MarkStale(key);
   } else if (is_move) {
     const DbKey& key = step.keys[1];

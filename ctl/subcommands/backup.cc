@@ -130,9 +130,15 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
       .Add("file", path)
       .Add("keys", keys)
       .Add("bytes", bytes)
-      .Add("partitions_behind", behind);
+      .Add("partitions_behind", behind)
+      .Add("needs_modules", file->has_modules());
   console->Say(fmt::format("Wrote {} ({}) to {} in {}.", Counted(keys, "key"), FormatBytes(bytes),
                            file->name(), FormatDuration(progress.elapsed_ms())));
+  if (file->has_modules()) {
+    console->Say(
+        "It has JSON documents or Bloom filters: a Redis needs the modules ReJSON and bf to load "
+        "it.");
+  }
   return {};
 }
 

@@ -62,8 +62,8 @@ Result<Reply> CommandReplay::Collect(size_t left) {
   for (; sent_.size() > left; sent_.pop_front()) {
     reply = client_->Receive();
     if (!reply) break;
-    if (reply->is_error()) {
-      return tl::unexpected(ReplayFailure(sent_.front().name, sent_.front().offset, reply->text));
+    if (const Reply* const refusal = RefusalIn(*reply)) {
+      return tl::unexpected(ReplayFailure(sent_.front().name, sent_.front().offset, refusal->text));
     }
   }
   return reply;

@@ -62,10 +62,11 @@ std::string Write(DumpedValue* value) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  if (auto value = DumpedValue::Read(input, kMostBytes)) Write(&*value);
+  if (auto value = DumpedValue::Read(input, kMostBytes); value && !IsOfModule(value->type()))
+    Write(&*value);
   const std::string dump = WithItsEnd(input);
   auto value = DumpedValue::Read(dump, kMostBytes);
-  if (!value) return 0;
+  if (!value || IsOfModule(value->type())) return 0;  // module_fuzz.cc checks those
   const std::string written = Write(&*value);
   auto again = DumpedValue::Read(written, kMostBytes);
   CHECK(again.has_value() && again->type() == value->type() && Write(&*again) == written);

@@ -36,7 +36,16 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
   DumpedValue value;
   value.bytes_ = ValueOfDump(dump);
   DumpReader in(value.bytes_, most_bytes);
-  const auto form = FormOf(FamilyOfVersion(VersionOfDump(dump)), in.Byte());
+  const uint8_t stored = in.Byte();
+  if (stored == kDumpedModule) {
+    auto read = ReadModuleValue(&in, most_bytes, meter);
+    if (in.met_too_long()) return TooLarge();
+    if (!read || (read->foreign.empty() && !in.done())) return BadFormat();
+    value.form_.type = read->type;
+    value.module_ = *std::move(read);
+    return value;
+  }
+  const auto form = FormOf(FamilyOfVersion(VersionOfDump(dump)), stored);
   if (!form && IsOfLaterVersion(dump)) return Error(ErrorCode::kCorrupt, "of a later type");
   if (!in.ok() || !form) return BadFormat();
   value.form_ = *form;

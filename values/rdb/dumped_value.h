@@ -14,6 +14,7 @@
 //          | count { packed:string }                                14: a list in ziplists
 //          | count { kind:count string }     18: a list in single elements and listpacks
 //          | stream                        15, 19, 21, 26 and 27: see values/rdb/dumped_stream.h
+//          | module                        7: see values/rdb/module_value.h
 // Hashes with deadlines, in ms. In Redis's forms 0 means none, and in Valkey's a negative number:
 //          | earliest:fixed64 count { ttl:count field value }    24: it ends at earliest + ttl - 1
 //          | earliest:fixed64 packed:string          25: a listpack of { field value deadline }
@@ -30,6 +31,7 @@
 #include "base/status.h"
 #include "base/work_meter.h"
 #include "values/rdb/dumped_stream.h"
+#include "values/rdb/module_value.h"
 #include "values/rdb/stored_form.h"
 
 namespace cartwheel {
@@ -54,6 +56,8 @@ class DumpedValue {
   // Only for a string.
   std::string& text() { return text_; }
   const DumpedStream& stream() const { return stream_; }
+  // Only if IsOfModule(type()). It may be foreign.
+  ModuleValue& module_value() { return module_; }
   // For all other types. There is at least one element. Only a list may have a name twice.
   void ForEach(const std::function<void(const Element&)>& visit) const;
 
@@ -61,6 +65,7 @@ class DumpedValue {
   StoredForm form_ = {};
   std::string text_;
   DumpedStream stream_;
+  ModuleValue module_;
   std::string_view bytes_;  // from the type to the version
   uint64_t most_bytes_ = 0;
   uint64_t elements_ = 0;

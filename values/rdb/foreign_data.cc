@@ -3,27 +3,18 @@
 #include <fmt/format.h>
 
 #include "values/rdb/dump_writer.h"
+#include "values/rdb/module_value.h"
 #include "values/rdb/stored_form.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr uint8_t kEarlyModuleType = 6;
-constexpr uint8_t kModuleType = 7;
 // Of Redis.
 constexpr uint8_t kArrayType = 28;
 constexpr uint8_t kFirstTemplateType = 29;
 constexpr uint8_t kPackedTemplateType = 30;
 constexpr uint8_t kPlainTemplateType = 32;
-
-// A module's id is nine letters of six bits each, and ten bits for its version.
-std::string NameOfModule(uint64_t id) {
-  constexpr std::string_view kLetters =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name.push_back(kLetters[(id >> shift) & 63]);
-  return name == "vectorset" ? name + " (Redis's vector sets)" : name;
-}
 
 bool PassString(DumpReader* in) {
   std::string room;
@@ -108,19 +99,27 @@ std::string_view ValueOfDump(std::string_view dump) {
   return SkipKeyNotes(&input) ? value.substr(1 + input.offset()) : std::string_view();
 }
 
-std::optional<std::string> ForeignTypeOf(std::string_view dump) {
+std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_bytes,
+                                         bool takes_modules) {
   const std::string_view value = ValueOfDump(dump);
   const RdbFamily family = FamilyOfVersion(VersionOfDump(dump));
   if (value.empty() || FormOf(family, static_cast<uint8_t>(value[0]))) return std::nullopt;
+  if (static_cast<uint8_t>(value[0]) == kDumpedModule) {
+    DumpReader in(value.substr(1), most_bytes);
+    const auto read = ReadModuleValue(&in, most_bytes);
+    if (!read) return "a damaged value of a module";
+    if (!read->foreign.empty()) return read->foreign;
+    return takes_modules ? std::nullopt : std::optional<std::string>(kModulesNeedLevel);
+  }
   RdbInput input(SourceOfBytes(value.substr(1)), UINT64_MAX);
   const auto named = ForeignValues::Name(family, static_cast<uint8_t>(value[0]), &input);
   return named ? named->what : "a damaged value of a module";
 }
 
 Result<ForeignValue> ForeignValues::Name(RdbFamily family, uint8_t type, RdbInput* input) {
-  if (type == kModuleType || type == kEarlyModuleType) {
+  if (type == kEarlyModuleType) {
     return input->TakeOne(&DumpReader::Count).map([type](uint64_t id) {
-      return ForeignValue{type, "a value of the module " + NameOfModule(id), type == kModuleType};
+      return ForeignValue{type, DescribeModule(id)};
     });
   }
   const bool is_redis = family == RdbFamily::kRedis;
@@ -133,7 +132,7 @@ Result<ForeignValue> ForeignValues::Name(RdbFamily family, uint8_t type, RdbInpu
 }
 
 Result<void> ForeignValues::Skip(const ForeignValue& value, RdbInput* input) const {
-  if (value.type == kModuleType) return SkipModuleFields(input);
+  if (value.type == kDumpedModule) return SkipModuleFields(input);
   if (value.type == kArrayType) return SkipArray(input);
   if (value.type == kPackedTemplateType) return SkipItems(input, 1, PassString);
   const auto id = input->TakeOne(&DumpReader::Count);

@@ -1,5 +1,5 @@
-// Passes over what Cartwheel cannot hold: the notes and values of modules, and some types of
-// Redis 8. It keeps nothing of them, and holds one item at a time. One thread.
+// Passes over what Cartwheel cannot hold: notes of modules, most of their values, and some types
+// of Redis 8. It keeps nothing of them, and holds one item at a time. One thread.
 //
 // Grammar (count, string as in values/rdb/dump_reader.h):
 //   fields    := { 1 count | 2 count | 3 fixed32 | 4 fixed64 | 5 string } 0     each tag is a count
@@ -32,18 +32,23 @@ Result<void> SkipKeyNotes(RdbInput* input);
 // those are damaged.
 std::string_view ValueOfDump(std::string_view dump);
 // For a whole dump of a type that Cartwheel lacks: that type, in the words of ForeignValue::what.
-std::optional<std::string> ForeignTypeOf(std::string_view dump);
+std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_bytes,
+                                         bool takes_modules);
+// Those words for a ring that takes no values of modules yet.
+inline constexpr std::string_view kModulesNeedLevel =
+    "a JSON document or a Bloom filter (these need level 3: upgrade all nodes, and send "
+    "DYN.UPGRADE)";
 
 struct ForeignValue {
   uint8_t type = 0;
-  std::string what;  // for people: "a value of the module ReJSON-RL"
+  std::string what;  // for people: "a value of the module TSDB-TYPE"
   bool has_known_end = false;
 };
 
 // The values of one file.
 class ForeignValues {
  public:
-  // Call it where the value begins. It reads the id of a module.
+  // Call it where the value begins. ReadModuleValue names a value of type 7.
   static Result<ForeignValue> Name(RdbFamily family, uint8_t type, RdbInput* input);
   // Passes over the rest of a value that has a known end.
   Result<void> Skip(const ForeignValue& value, RdbInput* input) const;

@@ -198,29 +198,46 @@ Result<void> RdbReader::ReadKey(uint8_t type, RdbEntry* entry) {
   key_ = std::move(key);
   key_db_ = db_;
   key_state_ = KeyState::kInside;
-  if (!form) return ReadForeignKey(type, entry);
-  if (form->type != DumpedType::kString && !siblings_.empty()) {
+  if (!form && type != kDumpedModule) {
+    return ForeignValues::Name(family_, type, &input_).and_then([&](const ForeignValue& value) {
+      return ReadForeignKey(value, entry);
+    });
+  }
+  if (type != kDumpedString && !siblings_.empty()) {
     return Error(ErrorCode::kCorrupt, "siblings stand before a key that is no string");
   }
+  if (!form) return ReadModuleKey(entry);
   cutter_.emplace(*form, limits_);
   return {};
 }
 
-Result<void> RdbReader::ReadForeignKey(uint8_t type, RdbEntry* entry) {
-  const auto value = ForeignValues::Name(family_, type, &input_);
-  if (!value) return tl::unexpected(value.error());
-  if (!value->has_known_end) {
-    return Unsupported(value->what +
+Result<void> RdbReader::ReadModuleKey(RdbEntry* entry) {
+  ModuleValue value;
+  const auto taken = input_.Take([&](DumpReader* in) {
+    auto read = ReadModuleValue(in, limits_.most_bytes);
+    if (!read) return false;
+    value = *std::move(read);
+    return true;
+  });
+  if (!taken) return tl::unexpected(taken.error());
+  if (!value.foreign.empty()) return ReadForeignKey({kDumpedModule, value.foreign, true}, entry);
+  cutter_.emplace(std::move(value), limits_);
+  return {};
+}
+
+Result<void> RdbReader::ReadForeignKey(const ForeignValue& value, RdbEntry* entry) {
+  if (!value.has_known_end) {
+    return Unsupported(value.what +
                        ", nor find its end. If the file is not damaged, start its server on it, "
                        "and use `cartwheelctl import redis://... --scan --skip-unknown`");
   }
   if (!limits_.passes_foreign) {
-    return Unsupported(value->what + "; `cartwheelctl import --skip-unknown` leaves such keys out");
+    return Unsupported(value.what + "; `cartwheelctl import --skip-unknown` leaves such keys out");
   }
-  if (auto passed = foreign_.Skip(*value, &input_); !passed) return passed;
+  if (auto passed = foreign_.Skip(value, &input_); !passed) return passed;
   entry->name = key_;
   entry->db = db_;
-  entry->text = value->what;
+  entry->text = value.what;
   siblings_.clear();
   EndKey();
   Complete(RdbEntry::Kind::kForeignKey, entry);

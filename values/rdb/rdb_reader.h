@@ -80,7 +80,8 @@ class RdbReader {
   Result<void> ReadDatabase();
   Result<void> ReadAux(RdbEntry* entry);
   Result<void> ReadKey(uint8_t type, RdbEntry* entry);
-  Result<void> ReadForeignKey(uint8_t type, RdbEntry* entry);
+  Result<void> ReadModuleKey(RdbEntry* entry);
+  Result<void> ReadForeignKey(const ForeignValue& value, RdbEntry* entry);
   void EndKey();
   Result<void> ReadPart(RdbEntry* entry);
   Result<void> ReadEnd();

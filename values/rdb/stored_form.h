@@ -17,7 +17,7 @@
 
 namespace cartwheel {
 
-enum class DumpedType : uint8_t { kString, kList, kSet, kHash, kSortedSet, kStream };
+enum class DumpedType : uint8_t { kString, kList, kSet, kHash, kSortedSet, kStream, kJson, kBloom };
 
 // The views last until the next element.
 struct DumpedElement {
@@ -41,7 +41,7 @@ struct StoredForm {
   bool has_earliest = false;  // its head has the earliest deadline
 };
 
-// Returns nothing for a type that we do not have.
+// Returns nothing for a type that we do not have, and for that of modules (module_value.h).
 std::optional<StoredForm> FormOf(RdbFamily family, uint8_t stored);
 
 struct ItemsHead {

@@ -29,9 +29,16 @@ struct PartTally {
 
 }  // namespace
 
+ValueCutter::ValueCutter(ModuleValue value, const RdbLimits& limits)
+    : form_{kDumpedModule, value.type, kDumpVersion}, limits_(limits), module_(std::move(value)) {}
+
 Result<void> ValueCutter::Next(RdbInput* input, ValuePart* part) {
   *part = {.type = form_.type, .dump = {}, .is_first = !begun_, .position = position_};
   if (form_.type == DumpedType::kString) return CutString(input, part);
+  if (IsOfModule(form_.type)) {
+    CutModule(part);
+    return {};
+  }
   if (!std::exchange(begun_, true)) {
     const auto read = input->Take([this](DumpReader* in) {
       head_ = ReadItemsHead(form_, in);
@@ -55,6 +62,23 @@ Result<void> ValueCutter::CutString(RdbInput* input, ValuePart* part) const {
   out.Raw(*bytes);
   part->dump = out.Finish();
   return {};
+}
+
+// A filter's position counts bytes. A document has one part.
+void ValueCutter::CutModule(ValuePart* part) {
+  const std::string_view bytes = module_.bytes;
+  DumpWriter out(kDumpedModule);
+  if (form_.type == DumpedType::kJson) {
+    const auto write = [&](uint64_t, uint64_t) { out.Raw(bytes); };
+    WriteJsonValue(bytes.size(), write, &out);
+  } else {
+    const std::string_view piece = bytes.substr(position_, limits_.part_bytes);
+    WriteBloomPart(module_.chain, module_.offset + position_, piece, &out);
+    part->end = position_ += piece.size();
+    part->is_last = position_ == bytes.size();
+  }
+  begun_ = true;
+  part->dump = out.Finish();
 }
 
 // The items go into the part as they stand in the file.

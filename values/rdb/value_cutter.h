@@ -13,6 +13,7 @@
 
 #include "base/status.h"
 #include "values/rdb/dumped_stream.h"
+#include "values/rdb/module_value.h"
 #include "values/rdb/rdb_input.h"
 #include "values/rdb/stored_form.h"
 
@@ -40,12 +41,15 @@ struct ValuePart {
 class ValueCutter {
  public:
   ValueCutter(const StoredForm& form, const RdbLimits& limits) : form_(form), limits_(limits) {}
+  // For a value that the caller has read whole: a filter's first part must name all its layers.
+  ValueCutter(ModuleValue value, const RdbLimits& limits);
 
   // Call it until a part is the last. The errors are those of RdbInput.
   Result<void> Next(RdbInput* input, ValuePart* part);
 
  private:
   Result<void> CutString(RdbInput* input, ValuePart* part) const;
+  void CutModule(ValuePart* part);
   Result<void> CutElements(RdbInput* input, ValuePart* part);
   Result<void> CutStream(RdbInput* input, ValuePart* part);
   Result<void> ReadEntries(RdbInput* input, DumpedStream* piece);
@@ -56,6 +60,7 @@ class ValueCutter {
   bool begun_ = false;
   ItemsHead head_;  // its count is that of the items still to come
   uint64_t position_ = 0;
+  ModuleValue module_;
 
   // Of a stream.
   std::optional<StreamId> last_entry_;

@@ -190,7 +190,8 @@ TEST(RdbReaderTest, AHugeLengthFailsAtOnce) {
 TEST(RdbReaderTest, WhatWeLackIsRefusedByName) {
   const std::string id = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x00"s;
   EXPECT_EQ(RefusalOf(RdbFile().Select(2).Raw("\x07\x01k").Raw(id).Finish()),
-            "Cartwheel cannot load a value of the module ReJSON-RL; `cartwheelctl import "
+            "Cartwheel cannot load a value of the module ReJSON-RL in version 0; "
+            "`cartwheelctl import "
             "--skip-unknown` leaves such keys out (at offset 23, in key \"k\" of database 2)");
   const auto names = [](const std::string& file, std::string_view name) {
     return RefusalOf(file).find(name) != std::string::npos;
