@@ -243,6 +243,10 @@ class NewPython(Applications):
         client = self.start(new_python(), "redis_py_cache.py", *self.urls)
         self.assertEqual(self.finish(client), {"first": "old", "last": "new"})
 
+    def test_bloom_methods(self):
+        client = self.start(new_python(), "redis_py_bloom.py", self.urls[0])
+        self.assertEqual(self.finish(client), {"2": [1, 1, 0], "3": [1, 1, 0]})
+
 
 class Strict(Applications):
     """No `at-least-once`, no supervisor, and no retry. The broker's node is never killed."""

@@ -41,6 +41,9 @@ class NodeClientsTest(unittest.TestCase):
     def test_ioredis(self):
         self.run_program("ioredis.mjs", self.cluster.nodes, least=20)
 
+    def test_bloom_filters_of_node_redis(self):
+        self.run_program("bloom.mjs", self.cluster.nodes, least=2)
+
     def test_cluster_clients_go_on_when_a_node_dies(self):
         with cluster.Cluster(3, node_timeout=1000) as ring:
             victim = str(ring.nodes[2].process.pid)
