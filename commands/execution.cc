@@ -44,7 +44,7 @@ Workspace::Entry* Execution::FindLazily(const KeyName& key) {
 
 void Execution::RunProgram() {
   meter()->Spend(kCommandWork);
-  if (!settings().Has(Feature::kRedis74Commands)) [[unlikely]] {
+  if (!settings().Has(Feature::kRedis8Commands)) [[unlikely]] {
     const std::string line = WhyAboveLevel(row_, words_, settings().level);
     if (!line.empty()) return Error(line);
   }

@@ -128,6 +128,8 @@ struct Waiting {
   // The type that a key must get. kNone: the program runs again at every change of a key, and when
   // the key is gone. kStream: it runs again when its group has a new entry, or is gone.
   KeyType type = KeyType::kNone;
+  // Of XREADGROUP with CLAIM, else 0: it also runs again after this time, and after an XNACK.
+  uint32_t retry_ms = 0;
   std::vector<Key> keys;
   int64_t timeout_ms = 0;  // from when the client asked; 0: for ever
   // Words of the command to replace, such as XREAD's "$": (index, new word).

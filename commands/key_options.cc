@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "commands/argument_errors.h"
+#include "commands/command_row.h"
 
 namespace cartwheel {
 namespace {
@@ -22,6 +23,11 @@ struct ExpiryName {
 };
 constexpr ExpiryName kExpiryNames[] = {
     {"EX", true, false}, {"PX", false, false}, {"EXAT", true, true}, {"PXAT", false, true}};
+
+constexpr std::pair<std::string_view, uint32_t> kComparisonNames[] = {{"IFEQ", kIfEqual},
+                                                                      {"IFNE", kIfUnequal},
+                                                                      {"IFDEQ", kIfDigestEqual},
+                                                                      {"IFDNE", kIfDigestUnequal}};
 
 // If words[*index] names an allowed expiry, takes it with its number and returns true. A second
 // expiry of the same name replaces the first. One of another name is not allowed.
@@ -53,23 +59,37 @@ std::optional<ExpiryWord> ExpiryNamed(std::string_view word) {
   return std::nullopt;
 }
 
+uint32_t ComparisonNamed(std::string_view word) {
+  for (const auto& [name, flag] : kComparisonNames) {
+    if (EqualsIgnoreCase(word, name)) return flag;
+  }
+  return 0;
+}
+
+std::string_view NameOfComparison(uint32_t flags) {
+  for (const auto& [name, flag] : kComparisonNames) {
+    if ((flags & flag) != 0) return name;
+  }
+  return {};
+}
+
 Result<StringOptions> ParseSetOptions(std::span<const std::string_view> words) {
   StringOptions options;
   for (size_t index = 0; index < words.size(); ++index) {
     const std::string_view word = words[index];
-    if (TakeFlag(word, "NX", kIfAbsent, kIfPresent | kIfEqual, &options.flags) ||
-        TakeFlag(word, "XX", kIfPresent, kIfAbsent | kIfEqual, &options.flags) ||
+    if (TakeFlag(word, "NX", kIfAbsent, kIfPresent | kComparisons, &options.flags) ||
+        TakeFlag(word, "XX", kIfPresent, kIfAbsent | kComparisons, &options.flags) ||
         TakeFlag(word, "GET", kReturnOld, 0, &options.flags)) {
-      continue;
-    }
-    if (index + 1 < words.size() &&
-        TakeFlag(word, "IFEQ", kIfEqual, kIfAbsent | kIfPresent | kIfEqual, &options.flags)) {
-      options.expected = words[++index];
       continue;
     }
     if (!options.expiry.given && TakeFlag(word, "KEEPTTL", kKeepTtl, 0, &options.flags)) continue;
     const bool keeps = (options.flags & kKeepTtl) != 0;
-    if (keeps || !TakeExpiry(words, &index, &options.expiry)) return SyntaxError();
+    if (!keeps && TakeExpiry(words, &index, &options.expiry)) continue;
+    const uint32_t comparison = ComparisonNamed(word);
+    const bool has_condition = (options.flags & (kIfAbsent | kIfPresent | kComparisons)) != 0;
+    if (comparison == 0 || has_condition || ++index == words.size()) return SyntaxError();
+    options.flags |= comparison;
+    options.expected = words[index];
   }
   return options;
 }
@@ -185,6 +205,15 @@ Result<int64_t> RestoreTime(std::string_view ttl, bool absolute, int64_t wall_ms
   if (ms < 0) return ErrorLine("ERR Invalid TTL value, must be >= 0");
   if (ms == 0 || absolute) return ms;
   return __builtin_add_overflow(ms, wall_ms, &ms) ? 1 : ms;
+}
+
+std::optional<std::string_view> ClaimNamedIn(std::span<const std::string_view> words) {
+  std::optional<std::string_view> least_idle;
+  for (size_t index = 1, end = FirstStreamOf(words); index + 1 < end; ++index) {
+    if (EqualsIgnoreCase(words[index], "CLAIM")) least_idle = words[index + 1];
+    if (EqualsIgnoreCase(words[index], "GROUP")) index += 2;
+  }
+  return least_idle;
 }
 
 Result<uint32_t> ParseDatabase(std::string_view text, int64_t databases) {

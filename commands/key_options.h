@@ -33,16 +33,28 @@ enum ValueOption : uint32_t {
   kExpireXx = 64,
   kExpireGt = 128,
   kExpireLt = 256,
-  kIfEqual = 512,  // IFEQ of SET
+  kIfEqual = 512,  // IFEQ, IFNE, IFDEQ, IFDNE of SET and DELEX
+  kIfUnequal = 1024,
+  kIfDigestEqual = 2048,
+  kIfDigestUnequal = 4096,
+  kIfKeyAbsent = 8192,  // NX, XX of HSETEX
+  kIfKeyPresent = 16384,
 };
+inline constexpr uint32_t kComparisons = kIfEqual | kIfUnequal | kIfDigestEqual | kIfDigestUnequal;
+
+// The one of kComparisons that the word names, or 0.
+uint32_t ComparisonNamed(std::string_view word);
+// The name of the comparison among the flags. Empty if there is none.
+std::string_view NameOfComparison(uint32_t flags);
 
 struct StringOptions {
   uint32_t flags = 0;  // ValueOption
   ExpiryWord expiry;
-  std::string_view expected = {};  // with kIfEqual
+  std::string_view expected = {};  // with one of kComparisons
 };
 
-// [NX | XX | IFEQ value] [GET] [KEEPTTL | EX s | PX ms | EXAT s | PXAT ms]
+// [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET]
+// [KEEPTTL | EX s | PX ms | EXAT s | PXAT ms]
 Result<StringOptions> ParseSetOptions(std::span<const std::string_view> words);
 // [PERSIST | EX s | PX ms | EXAT s | PXAT ms]
 Result<StringOptions> ParseGetExOptions(std::span<const std::string_view> words);
@@ -71,6 +83,9 @@ struct RestoreOptions {
 Result<RestoreOptions> ParseRestoreOptions(std::span<const std::string_view> words);
 // RESTORE's ttl as an absolute time in ms: 0 for none, and 1 (long past) if the sum overflows.
 Result<int64_t> RestoreTime(std::string_view ttl, bool absolute, int64_t wall_ms);
+
+// The word after the last CLAIM of an XREADGROUP.
+std::optional<std::string_view> ClaimNamedIn(std::span<const std::string_view> words);
 
 // A database's number, as SELECT and COPY name it.
 Result<uint32_t> ParseDatabase(std::string_view text, int64_t databases);

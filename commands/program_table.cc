@@ -67,6 +67,7 @@ std::span<const CommandFamily> ProgramFamilies() {
       StreamReadPrograms(),
       StreamGroupPrograms(),
       StreamClaimPrograms(),
+      StreamDeletionPrograms(),
       StreamInfoPrograms(),
   };
   return kFamilies;

@@ -76,6 +76,7 @@ CommandFamily StreamPrograms();          // streams.cc
 CommandFamily StreamReadPrograms();      // stream_reads.cc
 CommandFamily StreamGroupPrograms();     // stream_groups.cc
 CommandFamily StreamClaimPrograms();     // stream_claims.cc
+CommandFamily StreamDeletionPrograms();  // stream_deletions.cc
 CommandFamily StreamInfoPrograms();      // stream_info.cc
 CommandFamily ListWaitPrograms();        // list_waits.cc
 // All of them.

@@ -22,7 +22,8 @@ Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, Sc
   ScanOptions options;
   for (size_t index = 0; index < words.size(); ++index) {
     const std::string_view word = words[index];
-    if (scanned == Scanned::kFields && EqualsIgnoreCase(word, "NOVALUES")) {
+    if ((scanned == Scanned::kFields && EqualsIgnoreCase(word, "NOVALUES")) ||
+        (scanned == Scanned::kScoredMembers && EqualsIgnoreCase(word, "NOSCORES"))) {
       options.no_values = true;
       continue;
     }

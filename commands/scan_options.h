@@ -19,15 +19,15 @@ struct ScanOptions {
   std::string_view pattern = "*";
   uint64_t count = 10;
   std::optional<std::string_view> type;
-  bool no_values = false;
+  bool no_values = false;  // or no scores
 
   bool matches_all() const { return pattern == "*"; }
 };
 
-enum class Scanned : uint8_t { kKeys, kFields, kMembers };
+enum class Scanned : uint8_t { kKeys, kFields, kMembers, kScoredMembers };
 
-// [MATCH pattern] [COUNT count], and [TYPE type] for keys or [NOVALUES] for fields. If an option
-// comes twice, the last one counts.
+// [MATCH pattern] [COUNT count], and [TYPE type] for keys, [NOVALUES] for fields or [NOSCORES] for
+// scored members. If an option comes twice, the last one counts.
 Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, Scanned scanned);
 
 }  // namespace cartwheel

@@ -43,14 +43,25 @@ void PlanDeadline(Deadlines deadlines, PlannedStep* step) {
     if (EqualsIgnoreCase(words[index], "FIELDS")) {
       const uint64_t fields = std::min(ParseUnsigned(words[index + 1]).value_or(0), words.size());
       index += 1 + fields * (name == "hsetex" ? 2 : 1);
-    } else if (IsOneOf(words[index], {"IFEQ", "IFNE", "IFDEQ", "IFDNE"})) {
-      ++index;  // a value follows
     }
   }
   const auto deadline_ms = at != 0 && at < words.size() ? ParseInteger(words[at]) : std::nullopt;
   if (deadline_ms.value_or(0) <= 0 || deadlines == Deadlines::kTrue) return;
   words[at] = std::to_string(HeldDeadline(deadline_ms.value_or(0)));
   (name.starts_with('h') ? step->holds.fields : step->holds.keys) = true;
+}
+
+// The comparison has held at the source. In a cache that has evicted the key, it would fail.
+void DropComparisons(OwnedCommand* command) {
+  OwnedCommand& words = *command;
+  for (size_t at = 3; words[0] == "set" && at + 1 < words.size();) {
+    const auto here = words.begin() + static_cast<ptrdiff_t>(at);
+    if (IsOneOf(*here, {"IFEQ", "IFNE", "IFDEQ", "IFDNE"})) {
+      words.erase(here, here + 2);
+    } else {
+      ++at;
+    }
+  }
 }
 
 // Redis sends the exact result of a trim with ~, and leaves LIMIT in, which it takes from no
@@ -66,7 +77,7 @@ void DropIdleStreamOptions(OwnedCommand* command) {
       words.erase(here, here + 2);
     } else if (IsOneOf(*here, {"MAXLEN", "MINID"}) && at + 1 < words.size()) {
       at += IsOneOf(here[1], {"=", "~"}) ? 3 : 2;
-    } else if (EqualsIgnoreCase(*here, "NOMKSTREAM")) {
+    } else if (IsOneOf(*here, {"NOMKSTREAM", "DELREF", "ACKED"})) {
       ++at;
     } else {
       return;  // the entry's id
@@ -114,6 +125,8 @@ std::vector<OwnedCommand> SingleKeyCommands(OwnedCommand* whole) {
     parts = {{"srem", words[1], words[3]}, {"sadd", words[2], words[3]}};
   } else if (name == "del" || name == "unlink") {
     for (size_t at = 1; at < words.size(); ++at) parts.push_back({"del", std::move(words[at])});
+  } else if (name == "delex" && words.size() > 1) {
+    parts.push_back({"del", std::move(words[1])});
   } else if (name == "mset" || name == "msetnx") {
     for (size_t at = 1; at + 1 < words.size(); at += 2) {
       parts.push_back({"set", std::move(words[at]), std::move(words[at + 1])});
@@ -137,6 +150,7 @@ void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bo
   if (!parts.empty()) return;
   PlannedStep step{Kind::kRun, command.offset, {}, std::move(command.words)};
   for (const std::string& key : keys) step.keys.push_back({command.db, key});
+  DropComparisons(&step.words);
   DropIdleStreamOptions(&step.words);
   PlanDeadline(deadlines, &step);
   FetchIfUnsure(&step);

@@ -40,7 +40,30 @@ void Fold(Bitwise operation, std::string_view source, std::span<char> result) {
     case Bitwise::kXor:
       for (size_t i = 0; i < size; ++i) set(i, out[i] ^ source[i]);
       return;
-    case Bitwise::kNot: CHECK(false);
+    default: CHECK(false);
+  }
+}
+
+// Adds a source to the bits that were set at least once, and at least twice.
+void Tally(std::string_view source, char* once, char* twice) {
+  for (size_t i = 0; i < source.size(); ++i) {
+    twice[i] = static_cast<char>(twice[i] | (once[i] & source[i]));
+    once[i] = static_cast<char>(once[i] | source[i]);
+  }
+}
+
+// `result` holds the first source. `once` and `twice` are the tally of the others.
+void FoldTally(Bitwise operation, const char* once, const char* twice, std::span<char> result) {
+  const auto set = [result](auto byte_at) {
+    for (size_t i = 0; i < result.size(); ++i) result[i] = static_cast<char>(byte_at(i));
+  };
+  switch (operation) {
+    case Bitwise::kOnlyFirst: return set([=](size_t i) { return result[i] & ~once[i]; });
+    case Bitwise::kOnlyOthers: return set([=](size_t i) { return ~result[i] & once[i]; });
+    case Bitwise::kFirstAndOther: return set([=](size_t i) { return result[i] & once[i]; });
+    case Bitwise::kExactlyOne:
+      return set([=](size_t i) { return (result[i] ^ once[i]) & ~twice[i]; });
+    default: CHECK(false);
   }
 }
 
@@ -110,10 +133,18 @@ std::string Combine(Bitwise operation, std::span<const std::string_view> sources
     if (operation == Bitwise::kNot) {
       for (char& byte : piece) byte = static_cast<char>(~byte);
     }
+    const bool tallies = operation >= Bitwise::kOnlyFirst;
+    std::string once(tallies ? count : 0, '\0');
+    std::string twice = once;
     for (const std::string_view source : sources.subspan(1)) {
-      Fold(operation, piece_of(source), piece);
+      if (tallies) {
+        Tally(piece_of(source), once.data(), twice.data());
+      } else {
+        Fold(operation, piece_of(source), piece);
+      }
       Spend(meter, count);
     }
+    if (tallies) FoldTally(operation, once.data(), twice.data(), piece);
   });
   return result;
 }

@@ -249,6 +249,7 @@ void Coordinator::SendWake(const NodeStep& step, const TicketId& ticket) {
 void Coordinator::Tick(const NodeStep& step) {
   hearsay_.Tick(step);
   tickets_.Tick(step);
+  waker_.Tick(step);
   keeper_.Tick(step);
   inquiries_.Tick(step);
   clients_.Tick(step);
@@ -268,7 +269,7 @@ int64_t Coordinator::NextDeadline() const {
   return std::min({timetable_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
                    inquiries_.NextDeadline(), gates_.NextDeadline(),
                    reads_.batches().NextDeadline(), batches_.NextDeadline(), puts_.NextDeadline(),
-                   hearsay_.NextDeadline()});
+                   hearsay_.NextDeadline(), waker_.NextDeadline()});
 }
 
 void Coordinator::Forgive(int64_t us) {

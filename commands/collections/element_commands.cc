@@ -109,7 +109,9 @@ void ReplyPage(Execution& x, ElementKind kind, ReplyValue reply_value) {
   Collection& elements = x.Open(x.Key(1), kind);
   // Redis reads the other words only if there are elements.
   if (elements.Count() == 0) return ReplyFound(x, 0, 0, {});
-  const Scanned scanned = kind == ElementKind::kHash ? Scanned::kFields : Scanned::kMembers;
+  const Scanned scanned = kind == ElementKind::kHash  ? Scanned::kFields
+                          : kind == ElementKind::kSet ? Scanned::kMembers
+                                                      : Scanned::kScoredMembers;
   const auto options = ParseScanOptions(x.words().subspan(3), scanned);
   if (!options) return x.Error(options.error().message);
   if (options->no_values) reply_value = nullptr;

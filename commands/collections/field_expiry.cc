@@ -183,8 +183,10 @@ void HGetEx(Execution& x) {
   deadline_ms ? NoteFieldsExpire(x, *deadline_ms) : x.Note(kNotifyHash, "hpersist", x.Key(1));
 }
 
-// FNX and FXX hold for all fields, or nothing is set.
+// NX and XX concern the key. FNX and FXX hold for all fields, or nothing is set.
 bool MaySetFields(const Collection& hash, const FieldWords& words) {
+  if ((words.flags & kIfKeyAbsent) != 0 && hash.Count() > 0) return false;
+  if ((words.flags & kIfKeyPresent) != 0 && hash.Count() == 0) return false;
   if ((words.flags & (kIfAbsent | kIfPresent)) == 0) return true;
   for (size_t index = 0; index < words.fields.size(); index += 2) {
     if (hash.Has(words.fields[index]) != ((words.flags & kIfPresent) != 0)) return false;
@@ -266,7 +268,7 @@ constexpr CommandRow kFieldExpiryPrograms[] = {
      "The milliseconds until fields of a hash expire.", kFieldList, kOwnClock},
     {"hsetex", -6, kFieldWrite | kDenyOom | kBatches, kUpdatedHash, HSetEx, "8.0.0",
      "Sets fields of a hash, and when they expire.",
-     "key condition:[FNX | FXX] expiration:[EX seconds | PX milliseconds | "
+     "key key-condition:[NX | XX] condition:[FNX | FXX] expiration:[EX seconds | PX milliseconds | "
      "EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] "
      "fields:(FIELDS numfields:integer data:(field value) ...)",
      kLastDeadline},

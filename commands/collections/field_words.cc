@@ -69,6 +69,12 @@ Result<void> TakeExOption(FieldWords::Words words, size_t* index, const ExSyntax
     parsed->flags |= is_fnx ? kIfAbsent : kIfPresent;
     return {};
   }
+  const bool is_nx = EqualsIgnoreCase(word, "NX");
+  if (syntax.sets && (is_nx || EqualsIgnoreCase(word, "XX"))) {
+    if ((parsed->flags & (is_nx ? kIfKeyPresent : kIfKeyAbsent)) != 0) return SyntaxError();
+    parsed->flags |= is_nx ? kIfKeyAbsent : kIfKeyPresent;
+    return {};
+  }
   auto expiry = ExpiryNamed(word);
   if (!expiry && !EqualsIgnoreCase(word, syntax.timeless)) return UnknownFieldOption(word);
   if (parsed->deadline_ms || (parsed->flags & syntax.timeless_flag) != 0) {
@@ -86,7 +92,7 @@ Result<void> TakeExOption(FieldWords::Words words, size_t* index, const ExSyntax
   });
 }
 
-// The options may stand before or behind the fields. They alone are too few words for the arity.
+// The options may stand before or behind the fields.
 Result<FieldWords> ParseEx(FieldWords::Words words, const ExSyntax& syntax, int64_t wall_ms) {
   FieldWords parsed;
   for (size_t index = 2; index < words.size(); ++index) {
@@ -106,6 +112,7 @@ Result<FieldWords> ParseEx(FieldWords::Words words, const ExSyntax& syntax, int6
     parsed.fields = *fields;
     index += fields->size();
   }
+  if (parsed.fields.empty()) return SyntaxError();
   return parsed;
 }
 

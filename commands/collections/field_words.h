@@ -29,7 +29,8 @@ Result<FieldWords> ParseFieldExpire(FieldWords::Words words, std::string_view co
                                     ExpiryWord unit, int64_t wall_ms);
 // key [EX s | PX ms | EXAT s | PXAT ms | PERSIST] FIELDS numfields field ...
 Result<FieldWords> ParseFieldGetEx(FieldWords::Words words, int64_t wall_ms);
-// key [FNX | FXX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] FIELDS numfields field value ...
+// key [NX | XX] [FNX | FXX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] FIELDS numfields field
+// value ...
 Result<FieldWords> ParseFieldSetEx(FieldWords::Words words, int64_t wall_ms);
 
 }  // namespace cartwheel

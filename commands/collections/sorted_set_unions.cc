@@ -22,11 +22,12 @@ namespace cartwheel {
 namespace {
 
 enum class Joining : uint8_t { kUnion, kIntersection, kDifference };
-enum class Aggregate : uint8_t { kSum, kLeast, kMost };
+enum class Aggregate : uint8_t { kSum, kLeast, kMost, kCount };
 
 struct Source {
   Collection* elements;
   double weight = 1;
+  bool has_scores = false;  // else each element counts as 1
 };
 
 struct JoinOptions {
@@ -42,13 +43,12 @@ struct JoinOptions {
 double NumberOr0(double score) { return std::isnan(score) ? 0 : score; }
 
 double ScoreAt(const Source& source, Collection::Cursor& at) {
-  const bool has_scores = source.elements->kind() == ElementKind::kSortedSet;
-  return NumberOr0(source.weight * (has_scores ? at.score() : 1));
+  return NumberOr0(source.weight * (source.has_scores ? at.score() : 1));
 }
 
 // The result may be NaN. A sum with NaN becomes 0.
 std::optional<double> ScoreIn(const Source& source, std::string_view name) {
-  if (source.elements->kind() == ElementKind::kSet) {
+  if (!source.has_scores) {
     return source.elements->Has(name) ? std::optional(source.weight) : std::nullopt;
   }
   const auto score = source.elements->GetScore(name);
@@ -59,6 +59,7 @@ double Aggregated(Aggregate how, double a, double b) {
   switch (how) {
     case Aggregate::kLeast: return std::min(a, b);
     case Aggregate::kMost: return std::max(a, b);
+    case Aggregate::kCount:
     case Aggregate::kSum: break;
   }
   return NumberOr0(a + b);
@@ -72,6 +73,7 @@ std::optional<Aggregate> FindAggregate(std::string_view word) {
   if (EqualsIgnoreCase(word, "SUM")) return Aggregate::kSum;
   if (EqualsIgnoreCase(word, "MIN")) return Aggregate::kLeast;
   if (EqualsIgnoreCase(word, "MAX")) return Aggregate::kMost;
+  if (EqualsIgnoreCase(word, "COUNT")) return Aggregate::kCount;
   return std::nullopt;
 }
 
@@ -251,6 +253,10 @@ void JoinSets(Execution& x, JoinOptions options) {
   }
   const std::string_view error = ParseJoinOptions(x.words().subspan(end), &options, &sources);
   if (!error.empty()) return x.Error(error);
+  for (Source& source : sources) {
+    source.has_scores = source.elements->kind() == ElementKind::kSortedSet &&
+                        options.aggregate != Aggregate::kCount;
+  }
   // Smallest source first. Scores add up in this order too: another would round differently.
   if (options.joining != Joining::kDifference) {
     std::stable_sort(sources.begin(), sources.end(), [](const Source& a, const Source& b) {
@@ -287,8 +293,8 @@ constexpr CommandRow kSortedSetUnionPrograms[] = {
      "Stores the elements of a sorted set that others lack.", "destination numkeys:integer key ...",
      kManySlots},
     {"zinter", -3, kJoins, kJoinedKeys, ZInter, "6.2.0", "The elements that all sorted sets have.",
-     "numkeys:integer key ... [WEIGHTS weight:integer ...] [AGGREGATE aggregate:(SUM | MIN | MAX)] "
-     "[WITHSCORES]",
+     "numkeys:integer key ... [WEIGHTS weight:integer ...] "
+     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)] [WITHSCORES]",
      kEachForItself},
     {"zintercard", -3, kJoins, kJoinedKeys, ZInterCard, "7.0.0",
      "Counts the elements that all sorted sets have.",
@@ -296,16 +302,16 @@ constexpr CommandRow kSortedSetUnionPrograms[] = {
     {"zinterstore", -4, kStoresJoined, kStoredAndJoinedKeys, ZInterStore, "2.0.0",
      "Stores the elements that all sorted sets have.",
      "destination numkeys:integer key ... [WEIGHTS weight:integer ...] "
-     "[AGGREGATE aggregate:(SUM | MIN | MAX)]",
+     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)]",
      kManySlots},
     {"zunion", -3, kJoins, kJoinedKeys, ZUnion, "6.2.0", "The elements of all sorted sets.",
-     "numkeys:integer key ... [WEIGHTS weight:integer ...] [AGGREGATE aggregate:(SUM | MIN | MAX)] "
-     "[WITHSCORES]",
+     "numkeys:integer key ... [WEIGHTS weight:integer ...] "
+     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)] [WITHSCORES]",
      kEachForItself},
     {"zunionstore", -4, kStoresJoined, kStoredAndJoinedKeys, ZUnionStore, "2.0.0",
      "Stores the elements of all sorted sets.",
      "destination numkeys:integer key ... [WEIGHTS weight:integer ...] "
-     "[AGGREGATE aggregate:(SUM | MIN | MAX)]",
+     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)]",
      kManySlots},
 };
 

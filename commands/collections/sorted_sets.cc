@@ -142,8 +142,8 @@ constexpr CommandRow kSortedSetPrograms[] = {
     {"zrevrank", -3, kFastRead, OneKey(kReadsKey), ZRevRank, "2.0.0",
      "The rank of an element, counted from the highest score.", "key member [WITHSCORE]"},
     {"zscan", -3, kReadonly, OneKey(kReadsKey), ZScan, "2.8.0",
-     "Lists the elements of a sorted set page by page.", "key cursor [MATCH pattern] [COUNT count]",
-     kElementCursors},
+     "Lists the elements of a sorted set page by page.",
+     "key cursor [MATCH pattern] [COUNT count] [NOSCORES]", kElementCursors},
     {"zscore", 3, kFastRead, OneKey(kReadsKey), ZScore, "1.2.0", "The score of an element.",
      "key member"},
 };

@@ -116,7 +116,8 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
 }
 
 void PutElements(Execution& x, const DumpedValue& value, Collection* elements) {
-  if (elements->kind() == ElementKind::kStream) return RestoreStream(value.stream(), elements);
+  if (elements->kind() == ElementKind::kStream)
+    return RestoreStream(value.stream(), elements, x.settings().level);
   value.ForEach([&](const DumpedValue::Element& element) {
     if (elements->kind() == ElementKind::kSortedSet) {
       elements->PutScore(element.name, element.score);

@@ -47,13 +47,13 @@ void JoinHead(std::string_view value, StreamHead* head) {
   }
 }
 
-void WriteEntry(ReplyWriter reply, StreamId id, std::string_view value) {
+void WriteEntry(ReplyWriter reply, StreamId id, std::string_view value, size_t more = 0) {
   size_t texts = 0;
   for (Reader in(value); !in.done(); ++texts) {
     in.Bytes();
     if (!in.ok()) break;
   }
-  reply.Array(2);
+  reply.Array(2 + more);
   reply.Bulk(FormatStreamId(id));
   reply.Array(texts);
   Reader in(value);
@@ -198,6 +198,17 @@ std::vector<StreamPlace> Stream::PlacesOf(StreamId id) {
   return places;
 }
 
+std::vector<StreamPlace> Stream::PlacesFrom(StreamId id, uint64_t count) {
+  std::vector<StreamPlace> places;
+  auto at = elements_->AtIdentifier(StreamEntryName({id, 0}));
+  for (; !at.AtEnd() && at.name().starts_with(kStreamEntries); at.Next()) {
+    const StreamPlace place = PlaceIn(at.name());
+    if (count > 0 && places.size() >= count && place.id != places.back().id) break;
+    places.push_back(place);
+  }
+  return places;
+}
+
 void Stream::RemoveFirst(uint64_t count) {
   std::vector<std::string> names;
   for (auto at = At(kStreamEntries); !at.AtEnd() && names.size() < count; at.Next()) {
@@ -238,8 +249,9 @@ void Stream::WriteArray(ReplyWriter reply, const StreamRange& range, uint64_t co
   reply.out()->append(entries);
 }
 
-void Stream::WriteOne(ReplyWriter reply, const StreamPlace& place) {
-  WriteEntry(reply, place.id, elements_->Get(StreamEntryName(place)).value_or(std::string_view()));
+void Stream::WriteOne(ReplyWriter reply, const StreamPlace& place, size_t more) {
+  WriteEntry(reply, place.id, elements_->Get(StreamEntryName(place)).value_or(std::string_view()),
+             more);
 }
 
 // --- elements by a prefix of their names
@@ -275,6 +287,17 @@ std::optional<StreamId> ReadStreamId(Execution& x, std::string_view word) {
   const auto id = ParseStreamId(word);
   if (!id) x.Error(kInvalidStreamId);
   return id;
+}
+
+std::optional<std::vector<StreamId>> ReadStreamIds(Execution& x,
+                                                   std::span<const std::string_view> words) {
+  std::vector<StreamId> ids;
+  for (const std::string_view word : words) {
+    const auto id = ReadStreamId(x, word);
+    if (!id) return std::nullopt;
+    ids.push_back(*id);
+  }
+  return ids;
 }
 
 std::optional<StreamRange> ReadStreamRange(Execution& x, std::string_view from,

@@ -86,6 +86,8 @@ class Stream {
   Dot DotOf(const StreamPlace& place);
   // Two sides of a network partition may give one id to two entries.
   std::vector<StreamPlace> PlacesOf(StreamId id);
+  // The places that Write would return for all entries from this id on.
+  std::vector<StreamPlace> PlacesFrom(StreamId id, uint64_t count);
   void Remove(const StreamPlace& place) { elements_->Remove(StreamEntryName(place)); }
   void RemoveFirst(uint64_t count);
 
@@ -93,7 +95,8 @@ class Stream {
   // stay together, or a client that continues after that id would miss one.
   std::vector<StreamPlace> Write(ReplyWriter reply, const StreamRange& range, uint64_t count,
                                  bool backwards = false);
-  void WriteOne(ReplyWriter reply, const StreamPlace& place);
+  // The caller appends `more` items to the entry's array.
+  void WriteOne(ReplyWriter reply, const StreamPlace& place, size_t more = 0);
   // The same as an array.
   void WriteArray(ReplyWriter reply, const StreamRange& range, uint64_t count,
                   bool backwards = false);
@@ -123,6 +126,8 @@ Stream OpenStream(Execution& x, const KeyName& key);
 
 // These parse the words of a command. On an error, they reply and return nothing.
 std::optional<StreamId> ReadStreamId(Execution& x, std::string_view word);
+std::optional<std::vector<StreamId>> ReadStreamIds(Execution& x,
+                                                   std::span<const std::string_view> words);
 // "-", "+", "5-1" and "(5-1", which leaves the id out.
 std::optional<StreamRange> ReadStreamRange(Execution& x, std::string_view from,
                                            std::string_view to);

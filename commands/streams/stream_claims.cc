@@ -1,10 +1,12 @@
 // XCLAIM and XAUTOCLAIM: a consumer takes over the pending entries of another consumer.
+// XNACK: a consumer releases its pending entries for that.
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/text.h"
+#include "commands/argument_errors.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "commands/streams/stream.h"
@@ -31,7 +33,7 @@ class Claims {
       : x_(x), options_(options), group_(group) {}
 
   bool IsIdle(const PendingEntry& entry) const {
-    return options_.least_idle_ms == 0 ||
+    return options_.least_idle_ms == 0 || entry.is_released() ||
            x_.now_ms() - entry.delivered_ms >= options_.least_idle_ms;
   }
 
@@ -39,8 +41,10 @@ class Claims {
     const std::string_view consumer = x_.word(3);
     if (count_++ == 0) Greet(true);
     entry.consumer = consumer;
+    entry.turn = 0;
     entry.delivered_ms = options_.delivered_ms;
-    entry.deliveries = options_.deliveries.value_or(entry.deliveries + (options_.only_ids ? 0 : 1));
+    entry.deliveries = options_.deliveries.value_or(options_.only_ids ? entry.deliveries
+                                                                      : entry.OneMoreDelivery());
     group_->PutPending(place, entry);
     ReplyWriter out(&entries_, x_.reply().version());
     if (options_.only_ids) {
@@ -257,6 +261,69 @@ void XAutoClaim(Execution& x) {
   for (const StreamPlace& place : found.deleted) x.reply().Bulk(FormatStreamId(place.id));
 }
 
+struct NackOptions {
+  std::span<const std::string_view> ids;
+  std::optional<uint64_t> deliveries;  // of FATAL or RETRYCOUNT
+  bool is_silent = false;              // the last delivery does not count
+  bool forces = false;                 // also releases entries that are not pending
+};
+
+// `words` begin with the mode.
+Result<NackOptions> ParseNackOptions(std::span<const std::string_view> words) {
+  NackOptions options;
+  options.is_silent = EqualsIgnoreCase(words[0], "SILENT");
+  if (EqualsIgnoreCase(words[0], "FATAL")) {
+    options.deliveries = INT64_MAX;
+  } else if (!options.is_silent && !EqualsIgnoreCase(words[0], "FAIL")) {
+    return ErrorLine("ERR mode must be SILENT, FAIL, or FATAL");
+  }
+  for (size_t index = 1; index < words.size(); ++index) {
+    const std::string_view word = words[index];
+    const bool has_value = index + 1 < words.size();
+    if (EqualsIgnoreCase(word, "FORCE")) {
+      options.forces = true;
+    } else if (EqualsIgnoreCase(word, "IDS") && has_value) {
+      const int64_t count = ParseInteger(words[++index]).value_or(0);
+      if (count < 1) return ErrorLine("ERR numids must be a positive integer");
+      if (count >= std::ssize(words.subspan(index)))
+        return ErrorLine("ERR number of IDs doesn't match numids");
+      options.ids = words.subspan(index + 1, static_cast<size_t>(count));
+      index += options.ids.size();
+    } else if (EqualsIgnoreCase(word, "RETRYCOUNT") && has_value) {
+      const auto count = ParseInteger(words[++index]);
+      if (!count) return NotAnInteger();
+      if (*count < 0) return ErrorLine("ERR Invalid RETRYCOUNT value, must be >= 0");
+      options.deliveries = static_cast<uint64_t>(*count);
+    } else {
+      return ErrorLine("ERR Unrecognized XNACK option '" + std::string(Shown(word)) + "'");
+    }
+  }
+  if (options.ids.empty()) return ErrorLine("ERR syntax error, expected IDS keyword");
+  return options;
+}
+
+// key group mode IDS numids id ... [RETRYCOUNT count] [FORCE]: like XACK, takes one entry of each
+// id.
+void XNack(Execution& x) {
+  StreamGroup group(OpenStream(x, x.Key(1)), x.word(2));
+  if (!group.exists()) return RefuseGroup(x);
+  const auto options = ParseNackOptions(x.words().subspan(3));
+  if (!options) return x.Error(options.error().message);
+  const auto ids = ReadStreamIds(x, options->ids);
+  if (!ids || !AffordsPending(x, x.Key(1), ids->size(), x.word(2).size())) return;
+  int64_t released = 0;
+  for (const StreamId id : *ids) {
+    std::vector<StreamPlace> places = group.PendingAt(id);
+    if (places.empty() && options->forces) places = group.stream().PlacesOf(id);
+    if (places.empty()) continue;
+    PendingEntry entry = group.Pending(places.front()).value_or(PendingEntry());
+    if (options->is_silent && entry.deliveries > 0) --entry.deliveries;
+    group.Release(places.front(), options->deliveries.value_or(entry.deliveries), entry.dot);
+    ++released;
+  }
+  x.reply().Integer(released);
+}
+
 constexpr CommandRow kStreamClaimPrograms[] = {
     {"xautoclaim", -6, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), XAutoClaim, "6.2.0",
      "Takes over pending entries that have been idle for a given time.",
@@ -265,6 +332,11 @@ constexpr CommandRow kStreamClaimPrograms[] = {
      "Takes over entries from other consumers.",
      "key group consumer min-idle-time id ... [IDLE ms:integer] "
      "[TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]"},
+    {"xnack", -7, kFastWrite | kFromLevel3, OneKey(kKeyReadWrite | kKeyUpdate), XNack, "8.8.0",
+     "Releases pending entries, so that any consumer can claim them at once.",
+     "key group mode:(SILENT | FAIL | FATAL) ids:(IDS numids:integer id ...) [RETRYCOUNT count] "
+     "[FORCE]",
+     "the entry stays pending if the other side of a network partition acknowledges it meanwhile"},
 };
 
 }  // namespace

@@ -36,11 +36,15 @@ DumpedStream::Group DumpedGroup(const Stream& stream, std::string name, SpendWor
   return dumped;
 }
 
-void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, Stream* stream) {
+// A dump gives released entries to the consumer whose name is empty, with the time 0. That consumer
+// is real only if it was ever seen, or has other entries.
+void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, bool may_release,
+                  Stream* stream) {
   StreamGroup group(*stream, from.name);
   group.Set(from.last,
             dumped.knows_reads ? from.entries_read : StreamLag(stream).CountTo(from.last));
   for (const DumpedStream::Consumer& consumer : from.consumers) {
+    if (may_release && consumer.name.empty() && consumer.seen_ms == 0) continue;
     group.PutConsumer(consumer.name, {consumer.seen_ms, consumer.seen_ms});
   }
   for (const DumpedStream::Pending& pending : from.pending) {
@@ -48,6 +52,11 @@ void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, S
                              pending.deliveries};
     std::vector<StreamPlace> places = stream->PlacesOf(pending.id);
     if (places.empty()) places.push_back({pending.id, 0});  // deleted meanwhile
+    if (may_release && entry.consumer.empty() && entry.delivered_ms == 0) {
+      for (const StreamPlace& place : places) group.Release(place, entry.deliveries);
+      continue;
+    }
+    if (entry.consumer.empty() && !group.HasConsumer("")) group.PutConsumer("", {0, 0});
     for (const StreamPlace& place : places) group.PutPending(place, entry);
   }
 }
@@ -91,7 +100,7 @@ void WriteStreamOf(Collection* elements, SpendWork spend, DumpWriter* out) {
   WriteStreamTail(tail, entries, first, out);
 }
 
-void RestoreStream(const DumpedStream& dumped, Collection* elements) {
+void RestoreStream(const DumpedStream& dumped, Collection* elements, uint32_t level) {
   Stream stream(elements);
   const Actor& minter = elements->minter();
   // Redis 6 did not count the entries that were ever added, so these are all that we know of.
@@ -105,7 +114,8 @@ void RestoreStream(const DumpedStream& dumped, Collection* elements) {
     last = entry.id;
     elements->Put(StreamEntryName({entry.id, who}), entry.texts);
   }
-  for (const DumpedStream::Group& group : dumped.groups) RestoreGroup(dumped, group, &stream);
+  for (const DumpedStream::Group& group : dumped.groups)
+    RestoreGroup(dumped, group, Has(level, Feature::kRedis8Commands), &stream);
 }
 
 }  // namespace cartwheel

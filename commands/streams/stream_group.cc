@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/text.h"
 #include "values/rdb/dumped_stream.h"
@@ -37,6 +39,7 @@ PendingEntry PendingFrom(std::string_view value) {
   entry.delivered_ms = StoredTime(in.Varint());
   entry.deliveries = in.Varint();
   entry.dot = DotFrom(&in);
+  if (!in.done()) entry.turn = in.Varint();
   return entry;
 }
 
@@ -255,16 +258,19 @@ std::optional<PendingEntry> StreamGroup::Pending(const StreamPlace& place) {
   return PendingFrom(*value);
 }
 
-// Two sides of a network partition may have given the entry to two consumers.
+// Two sides of a network partition may have given the entry to two consumers, or released it.
 void StreamGroup::RemoveFromConsumers(const StreamPlace& place,
                                       std::optional<std::string_view> but) {
-  std::vector<std::string> consumers;
+  std::vector<std::string> names;
   for (const Entry& version : stream_.elements().VersionsOf(names_.Pending(place))) {
-    consumers.push_back(PendingFrom(version.value).consumer);
+    const PendingEntry entry = PendingFrom(version.value);
+    if (entry.is_released()) {
+      names.push_back(names_.Released(entry.turn, place));
+    } else if (entry.consumer != but) {
+      names.push_back(names_.PendingOf(entry.consumer, place));
+    }
   }
-  for (const std::string& consumer : consumers) {
-    if (consumer != but) stream_.elements().Remove(names_.PendingOf(consumer, place));
-  }
+  for (const std::string& name : names) stream_.elements().Remove(name);
 }
 
 bool StreamGroup::IsGone(const StreamPlace& place, const Dot& dot) {
@@ -274,14 +280,66 @@ bool StreamGroup::IsGone(const StreamPlace& place, const Dot& dot) {
 
 // Always write both elements together, so that neither survives an XACK on another node alone.
 void StreamGroup::PutPending(const StreamPlace& place, const PendingEntry& entry) {
-  RemoveFromConsumers(place, entry.consumer);
+  RemoveFromConsumers(
+      place, entry.is_released() ? std::nullopt : std::optional<std::string_view>(entry.consumer));
   std::string value;
   PutBytes(&value, entry.consumer);
   PutVarint(&value, static_cast<uint64_t>(entry.delivered_ms));
   PutVarint(&value, entry.deliveries);
   PutDot(&value, entry.dot.counter != 0 ? entry.dot : stream_.DotOf(place));
+  if (entry.is_released()) PutVarint(&value, entry.turn);
   stream_.elements().Put(names_.Pending(place), value);
-  stream_.elements().Put(names_.PendingOf(entry.consumer, place));
+  stream_.elements().Put(entry.is_released() ? names_.Released(entry.turn, place)
+                                             : names_.PendingOf(entry.consumer, place));
+}
+
+void StreamGroup::Release(const StreamPlace& place, uint64_t deliveries, const Dot& dot) {
+  CHECK(exists_);
+  auto at = stream_.elements().AtIdentifier(EndOf(names_.Released()));
+  const uint64_t last_turn = at.Back() ? names_.TurnIn(at.name()) : 0;
+  PutPending(place, {{}, 0, deliveries, dot, std::min(last_turn, UINT64_MAX - 1) + 1});
+}
+
+std::vector<StreamPlace> StreamGroup::FindReleased(uint64_t most, uint64_t most_looks) {
+  std::vector<StreamPlace> places;
+  ForEachIn(&stream_, names_.Released(), [&](Stream::Cursor& at) {
+    const StreamPlace place = PlaceIn(at.name());
+    const uint64_t turn = names_.TurnIn(at.name());
+    // The other side of a network partition may have claimed or released it later.
+    const auto entry = Pending(place);
+    if (entry && entry->turn == turn && stream_.Has(place)) places.push_back(place);
+    return places.size() < most && --most_looks > 0;
+  });
+  return places;
+}
+
+bool StreamGroup::HasReleased() {
+  constexpr uint64_t kMostLooks = 32;
+  return !FindReleased(1, kMostLooks).empty();
+}
+
+StreamGroup::Claimable StreamGroup::FindClaimable(int64_t now_ms, int64_t least_idle_ms,
+                                                  uint64_t most) {
+  CHECK(most > 0 && least_idle_ms >= 0);
+  Claimable found{FindReleased(most, UINT64_MAX)};
+  const uint64_t left = most - found.places.size();
+  if (left == 0) return found;
+  std::set<std::pair<int64_t, StreamPlace>> oldest;
+  ForEachIn(&stream_, names_.Pending(), [&](Stream::Cursor& at) {
+    const PendingEntry entry = PendingFrom(at.value());
+    if (entry.is_released()) return true;
+    const int64_t idle_ms = std::max<int64_t>(now_ms - entry.delivered_ms, 0);
+    if (idle_ms < least_idle_ms) {
+      found.wait_ms = std::min(found.wait_ms, least_idle_ms - idle_ms);
+    } else if (oldest.size() < left || entry.delivered_ms < oldest.rbegin()->first) {
+      const StreamPlace place = PlaceIn(at.name());
+      if (stream_.Has(place)) oldest.emplace(entry.delivered_ms, place);
+      if (oldest.size() > left) oldest.erase(std::prev(oldest.end()));
+    }
+    return true;
+  });
+  for (const auto& [delivered_ms, place] : oldest) found.places.push_back(place);
+  return found;
 }
 
 bool StreamGroup::RemovePending(const StreamPlace& place) {
@@ -291,8 +349,9 @@ bool StreamGroup::RemovePending(const StreamPlace& place) {
 
 std::vector<StreamPlace> StreamGroup::PendingAt(StreamId id) {
   std::vector<StreamPlace> places;
-  ForEachPending(std::nullopt, {id, id}, [&](const StreamPlace& place, const PendingEntry&) {
-    places.push_back(place);
+  ptrdiff_t owned = 0;
+  ForEachPending(std::nullopt, {id, id}, [&](const StreamPlace& place, const PendingEntry& entry) {
+    places.insert(entry.is_released() ? places.end() : places.begin() + owned++, place);
     return true;
   });
   return places;

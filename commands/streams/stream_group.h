@@ -18,12 +18,20 @@
 
 namespace cartwheel {
 
-// An entry that a consumer has got and not acknowledged.
+// An entry that a consumer has got and not acknowledged. Stored as
+// consumer:bytes delivered_ms:varint deliveries:varint dot [turn:varint].
 struct PendingEntry {
   std::string consumer;
   int64_t delivered_ms = 0;
   uint64_t deliveries = 0;
   Dot dot = {};  // of the entry; 0 if it was deleted or copied
+  // Not 0: XNACK has released the entry, and this is its place in the order of releases. Then it
+  // has no consumer, and `delivered_ms` is 0. From level 3 on.
+  uint64_t turn = 0;
+
+  bool is_released() const { return turn != 0; }
+  // XNACK FATAL sets the highest count, which stays.
+  uint64_t OneMoreDelivery() const { return deliveries + (deliveries < INT64_MAX ? 1 : 0); }
 };
 
 // Stored as seen_ms:varint [active_ms + 1:varint]. The second number exists from level 1 on, and
@@ -57,6 +65,8 @@ class StreamGroup {
   bool HasDelivered(const StreamPlace& place);
   // Finds entries that arrived late, with ids that the group has passed. Call it before Advance.
   void CatchUp();
+  // The entries that CatchUp would mark, the last one first.
+  std::vector<std::pair<StreamPlace, Dot>> FindLate();
   // The group has got all entries up to that id.
   void Advance(StreamId last, std::optional<uint64_t> entries_read);
   // Takes up to `most` late entries: undelivered ones with ids that the group has passed.
@@ -91,7 +101,18 @@ class StreamGroup {
   bool IsGone(const StreamPlace& place, const Dot& dot);
   // False if it was not pending.
   bool RemovePending(const StreamPlace& place);
-  // The pending entries of this id.
+  // Takes the entry from its consumer, and puts it behind the other released ones.
+  void Release(const StreamPlace& place, uint64_t deliveries, const Dot& dot = {});
+  // Whether FindClaimable surely finds a released entry. It looks only at the first few.
+  bool HasReleased();
+  struct Claimable {
+    std::vector<StreamPlace> places;  // the released ones by turn, then the others, oldest first
+    int64_t wait_ms = INT64_MAX;      // if there is none: until the first one is idle
+  };
+  // Up to `most` pending entries that are here, and released or idle. Unless the released ones
+  // suffice, it reads all pending entries.
+  Claimable FindClaimable(int64_t now_ms, int64_t least_idle_ms, uint64_t most);
+  // The pending entries of this id, the released ones last.
   std::vector<StreamPlace> PendingAt(StreamId id);
   // Calls visit(place, entry) for the pending entries in the range, while it returns true. If
   // `consumer` is given, visits only that consumer's entries.
@@ -107,15 +128,15 @@ class StreamGroup {
       if (place.id > range.to) return;
       const auto entry = Pending(place);
       // Another side of a network partition may have given it to another consumer.
-      if (!entry || (consumer && entry->consumer != *consumer)) continue;
+      if (!entry || (consumer && (entry->is_released() || entry->consumer != *consumer))) continue;
       if (!visit(place, *entry)) return;
     }
   }
 
  private:
   void Save();
+  std::vector<StreamPlace> FindReleased(uint64_t most, uint64_t most_looks);
   void PutLate(const StreamPlace& place, const Dot& dot);
-  std::vector<std::pair<StreamPlace, Dot>> FindLate();
   void RemoveFromConsumers(const StreamPlace& place, std::optional<std::string_view> but = {});
 
   Stream stream_;

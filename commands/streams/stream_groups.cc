@@ -129,14 +129,10 @@ void DeleteConsumer(Execution& x) {
 void XAck(Execution& x) {
   StreamGroup group(OpenStream(x, x.Key(1)), x.word(2));
   if (!group.exists()) return x.reply().Integer(0);
-  std::vector<StreamId> ids;
-  for (const std::string_view word : x.words().subspan(3)) {
-    const auto id = ReadStreamId(x, word);
-    if (!id) return;
-    ids.push_back(*id);
-  }
+  const auto ids = ReadStreamIds(x, x.words().subspan(3));
+  if (!ids) return;
   int64_t acknowledged = 0;
-  for (const StreamId id : ids) {
+  for (const StreamId id : *ids) {
     const std::vector<StreamPlace> places = group.PendingAt(id);
     if (!places.empty() && group.RemovePending(places.front())) ++acknowledged;
   }
@@ -209,18 +205,18 @@ void ReplyPending(Execution& x, const PendingFilter& filter, StreamGroup* group)
   std::string entries;
   ReplyWriter out(&entries, x.reply().version());
   if (filter.count > 0) {
-    group->ForEachPending(filter.consumer, filter.range,
-                          [&](const StreamPlace& place, const PendingEntry& entry) {
-                            const int64_t idle_ms = x.now_ms() - entry.delivered_ms;
-                            if (filter.least_idle_ms != 0 && idle_ms < filter.least_idle_ms)
-                              return true;
-                            out.Array(4);
-                            out.Bulk(FormatStreamId(place.id));
-                            out.Bulk(entry.consumer);
-                            out.Integer(std::max<int64_t>(idle_ms, 0));
-                            out.Integer(static_cast<int64_t>(entry.deliveries));
-                            return ++count < filter.count;
-                          });
+    group->ForEachPending(
+        filter.consumer, filter.range, [&](const StreamPlace& place, const PendingEntry& entry) {
+          const int64_t idle_ms = x.now_ms() - entry.delivered_ms;
+          if (filter.least_idle_ms != 0 && idle_ms < filter.least_idle_ms && !entry.is_released())
+            return true;
+          out.Array(4);
+          out.Bulk(FormatStreamId(place.id));
+          out.Bulk(entry.consumer);
+          out.Integer(entry.is_released() ? -1 : std::max<int64_t>(idle_ms, 0));
+          out.Integer(static_cast<int64_t>(entry.deliveries));
+          return ++count < filter.count;
+        });
   }
   x.reply().Array(count);
   x.reply().out()->append(entries);

@@ -112,10 +112,13 @@ void ReplyProgress(Execution& x, StreamGroup* group) {
 void ReplyFullGroup(Execution& x, const Stream& stream, std::string_view name, uint64_t most) {
   StreamGroup group(stream, name);
   Facts facts(x);
-  x.reply().Map(7);
+  // Clients of Redis 7.4 may refuse a field that they do not know.
+  const uint64_t released = group.stream().CountOf(group.names().Released());
+  x.reply().Map(released > 0 ? 8 : 7);
   facts.Add("name", name);
   ReplyProgress(x, &group);
   facts.Add("pel-count", group.stream().CountOf(group.names().Pending()));
+  if (released > 0) facts.Add("nacked-count", released);
   facts.Of("pending");
   ReplyPendingOf(x, &group, std::nullopt, most);
   const std::vector<std::string> consumers = group.Consumers();

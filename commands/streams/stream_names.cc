@@ -107,6 +107,18 @@ std::string GroupNames::PendingOf(std::string_view consumer, const StreamPlace& 
 
 std::string GroupNames::Late(const StreamPlace& place) const { return WithPlace(Late(), place); }
 
+std::string GroupNames::Released(uint64_t turn, const StreamPlace& place) const {
+  std::string prefix = Released();
+  PutFixed64(&prefix, __builtin_bswap64(turn));
+  return WithPlace(std::move(prefix), place);
+}
+
+uint64_t GroupNames::TurnIn(std::string_view name) const {
+  const std::string prefix = Released();
+  if (!name.starts_with(prefix) || name.size() < prefix.size() + sizeof(uint64_t)) return 0;
+  return __builtin_bswap64(GetFixed64(name.data() + prefix.size()));
+}
+
 std::string GroupNames::GroupIn(std::string_view name) {
   return UnescapedAt(name, kStreamGroups.size());
 }

@@ -8,6 +8,8 @@
 //             | 2 place                        a pending entry
 //             | 3 text:consumer place          the same, by its consumer
 //             | 4 place                        an entry to deliver although later ones were
+//             | 5 turn:8 place                 a pending entry that XNACK has released; from level
+//             3 on
 //   entry    := 3 place
 //   place    := ms:8 sequence:8 who:4          big endian
 //   text     := bytes, with 0 255 for each 0, and 0 1 behind them
@@ -53,6 +55,7 @@ class GroupNames {
   std::string Pending(const StreamPlace& place) const;
   std::string PendingOf(std::string_view consumer, const StreamPlace& place) const;
   std::string Late(const StreamPlace& place) const;
+  std::string Released(uint64_t turn, const StreamPlace& place) const;
 
   // Prefixes.
   const std::string& All() const { return all_; }
@@ -60,11 +63,14 @@ class GroupNames {
   std::string Pending() const { return all_ + '\x02'; }
   std::string PendingOf(std::string_view consumer) const;
   std::string Late() const { return all_ + '\x04'; }
+  std::string Released() const { return all_ + '\x05'; }
 
   // The group that a name of kStreamGroups belongs to.
   static std::string GroupIn(std::string_view name);
   // The consumer in a name of Consumers().
   std::string ConsumerIn(std::string_view name) const;
+  // The turn in a name of Released(). 0 for any other name.
+  uint64_t TurnIn(std::string_view name) const;
 
  private:
   std::string all_;

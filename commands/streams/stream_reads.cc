@@ -23,9 +23,12 @@ struct ReadOptions {
   std::optional<int64_t> block_ms;  // 0: for ever
   std::string_view group;           // of XREADGROUP
   std::string_view consumer;
-  bool acknowledges = false;  // NOACK
-  size_t first = 0;           // where the keys begin
+  std::optional<int64_t> claim_ms;  // the least idle time
+  bool acknowledges = false;        // NOACK
+  size_t first = 0;                 // where the keys begin
   size_t streams = 0;
+
+  uint64_t Most() const { return count == 0 ? UINT64_MAX : count; }
 };
 
 class ReadOptionsParser {
@@ -80,14 +83,23 @@ class ReadOptionsParser {
       options_.consumer = x_.word((*index)++);
       return true;
     }
+    if (EqualsIgnoreCase(word, "CLAIM") && left > 0) return ParseClaim(x_.word((*index)++));
     if (!EqualsIgnoreCase(word, "NOACK")) return Fail("ERR syntax error");
     options_.acknowledges = true;
     return groups_ || Fail(kGroupsOnly[1]);
   }
 
+  bool ParseClaim(std::string_view word) {
+    if (!groups_) return Fail(kGroupsOnly[2]);
+    options_.claim_ms = ParseInteger(word);
+    if (!options_.claim_ms) return Fail("ERR min-idle-time is not an integer or out of range");
+    return *options_.claim_ms >= 0 || Fail("ERR min-idle-time must be a positive integer");
+  }
+
   static constexpr std::string_view kGroupsOnly[] = {
       "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
-      "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."};
+      "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.",
+      "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead."};
 
   Execution& x_;
   const bool groups_;
@@ -134,10 +146,13 @@ class StreamReplies {
 // Nothing is there to read: waits, if the client asked to and may. `ids` replace each "$" and "+"
 // with the stream's current last id.
 void WaitForEntries(Execution& x, const ReadOptions& options, KeyType type,
-                    std::vector<std::pair<size_t, std::string>> ids = {}) {
+                    std::vector<std::pair<size_t, std::string>> ids, uint32_t retry_ms = 0) {
   if (!options.block_ms || !x.may_wait()) return x.reply().NullArray();
-  Waiting waiting{
-      .type = type, .keys = {}, .timeout_ms = *options.block_ms, .words = std::move(ids)};
+  Waiting waiting{.type = type,
+                  .retry_ms = retry_ms,
+                  .keys = {},
+                  .timeout_ms = *options.block_ms,
+                  .words = std::move(ids)};
   for (size_t i = 0; i < options.streams; ++i) {
     waiting.keys.push_back(x.Key(options.first + i).Copy());
   }
@@ -221,30 +236,31 @@ class GroupRead {
     reply.out()->append(entries);
     for (auto& [place, entry] : repeated) {
       entry.delivered_ms = x_.now_ms();
-      ++entry.deliveries;
+      entry.deliveries = entry.OneMoreDelivery();
       group_.PutPending(place, entry);
     }
   }
 
-  // Delivers entries that no consumer has got: first the late ones, then those after the group's
-  // last id.
-  void Deliver(StreamReplies* replies) {
+  // Delivers the claimed entries, and then those that no consumer has got: first the late ones,
+  // then those after the group's last id.
+  void Deliver(std::span<const StreamPlace> claimed, StreamReplies* replies) {
     group_.CatchUp();
-    const uint64_t most = options_.count == 0 ? UINT64_MAX : options_.count;
+    const uint64_t most = options_.Most() - claimed.size();
     std::vector<StreamPlace> places = group_.TakeLate(most);
     const bool has_next = places.size() < most && group_.stream().LastId() > group_.last();
-    Greet(!options_.acknowledges && (has_next || !places.empty()));
+    Greet(!claimed.empty() || (!options_.acknowledges && (has_next || !places.empty())));
     std::string entries;
     const ReplyWriter out(&entries, x_.reply().version());
-    for (const StreamPlace& place : places) group_.stream().WriteOne(out, place);
+    for (const StreamPlace& place : claimed) Claim(out, place);
+    for (const StreamPlace& place : places) WriteDelivery(out, place);
     if (has_next) {
       const uint64_t left = options_.count == 0 ? 0 : most - places.size();
-      const auto next = group_.stream().Write(out, {*IdAfter(group_.last())}, left);
+      const auto next = WriteNext(out, left);
       if (!next.empty()) Advance(next);  // a peer may have sent malformed names
       places.insert(places.end(), next.begin(), next.end());
     }
     ReplyWriter reply = replies->Begin(x_.word(key_));
-    reply.Array(places.size());
+    reply.Array(claimed.size() + places.size());
     reply.out()->append(entries);
     if (options_.acknowledges) return;
     for (const StreamPlace& place : places) {
@@ -259,6 +275,30 @@ class GroupRead {
   }
 
  private:
+  // With CLAIM, each entry also shows its idle time and its earlier deliveries.
+  void WriteDelivery(ReplyWriter out, const StreamPlace& place, int64_t idle_ms = 0,
+                     uint64_t deliveries = 0) {
+    group_.stream().WriteOne(out, place, options_.claim_ms ? 2 : 0);
+    if (!options_.claim_ms) return;
+    out.Integer(std::max<int64_t>(idle_ms, 0));
+    out.Integer(static_cast<int64_t>(deliveries));
+  }
+
+  std::vector<StreamPlace> WriteNext(ReplyWriter out, uint64_t count) {
+    const StreamId from = *IdAfter(group_.last());
+    if (!options_.claim_ms) return group_.stream().Write(out, {from}, count);
+    std::vector<StreamPlace> places = group_.stream().PlacesFrom(from, count);
+    for (const StreamPlace& place : places) WriteDelivery(out, place);
+    return places;
+  }
+
+  // The entry stays pending even with NOACK.
+  void Claim(ReplyWriter out, const StreamPlace& place) {
+    const PendingEntry old = group_.Pending(place).value_or(PendingEntry());
+    WriteDelivery(out, place, x_.now_ms() - old.delivered_ms, old.deliveries);
+    group_.PutPending(place, {std::string(options_.consumer), x_.now_ms(), old.OneMoreDelivery()});
+  }
+
   void Advance(const std::vector<StreamPlace>& places) {
     const StreamLag lag(&group_.stream());
     std::optional<uint64_t> read = group_.entries_read();
@@ -320,17 +360,68 @@ bool GreetIdle(Execution& x, const ReadOptions& options) {
   return has_written;
 }
 
-void FinishGroupRead(Execution& x, const ReadOptions& options, StreamReplies* replies) {
+// Waiting::retry_ms, unless a pending entry becomes idle sooner. An entry that another consumer
+// gets meanwhile is idle after `claim_ms`. XCLAIM IDLE or a merge can make one idle at any time.
+uint32_t LongestRetryMs(const ReadOptions& options) {
+  constexpr int64_t kLeastMs = 100;
+  constexpr int64_t kMostMs = 1000;
+  return options.claim_ms ? static_cast<uint32_t>(std::clamp(*options.claim_ms, kLeastMs, kMostMs))
+                          : 0;
+}
+
+// Finds the entries for CLAIM, and may lower *retry_ms. After false, the command must return.
+bool FindClaims(Execution& x, const ReadOptions& options, const KeyName& key,
+                std::vector<StreamPlace>* places, uint32_t* retry_ms) {
+  StreamGroup group = ReadGroup(x, key, options.group);
+  if (!x.Affords(group.stream().CountOf(group.names().Pending()) * kReadElementWork)) return false;
+  auto found = group.FindClaimable(x.now_ms(), options.claim_ms.value_or(0), options.Most());
+  *places = std::move(found.places);
+  *retry_ms = static_cast<uint32_t>(std::min<int64_t>(*retry_ms, found.wait_ms));
+  return AffordsPending(x, key, places->size(), options.group.size() + options.consumer.size());
+}
+
+void FinishGroupRead(Execution& x, const ReadOptions& options, uint32_t retry_ms,
+                     StreamReplies* replies) {
   if (!replies->empty()) {
     if (options.streams > 1) GreetIdle(x, options);
     return replies->Finish();
   }
   // A run that writes cannot wait. With BLOCK, the coordinator sends the program again.
   if (!x.has_waited() && GreetIdle(x, options)) return x.reply().NullArray();
-  WaitForEntries(x, options, KeyType::kStream);
+  WaitForEntries(x, options, KeyType::kStream, {}, retry_ms);
 }
 
-// GROUP group consumer [COUNT count] [BLOCK ms] [NOACK] STREAMS key ... id ...
+// `wanted` has the id for each stream, with kLastStreamId for ">".
+void ServeGroupRead(Execution& x, const ReadOptions& options, std::span<const StreamId> wanted) {
+  uint32_t retry_ms = LongestRetryMs(options);
+  // A lack of room must show before the first stream is written.
+  for (size_t i = 1; options.claim_ms && i < wanted.size(); ++i) {
+    std::vector<StreamPlace> claimed;
+    if (wanted[i] == kLastStreamId &&
+        !FindClaims(x, options, x.Key(options.first + i), &claimed, &retry_ms))
+      return;
+  }
+  StreamReplies replies(x);
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    // A command on several streams can be taken back.
+    if (i > 0 && !replies.AffordsMore()) return;
+    const size_t key = options.first + i;
+    const bool is_new = wanted[i] == kLastStreamId;
+    std::vector<StreamPlace> claimed;
+    if (is_new && options.claim_ms && !FindClaims(x, options, x.Key(key), &claimed, &retry_ms))
+      return;
+    if (is_new && claimed.empty() && !ReadGroup(x, x.Key(key), options.group).HasNew()) continue;
+    GroupRead read(x, options, key, StreamGroup(OpenStream(x, x.Key(key)), options.group));
+    if (is_new) {
+      read.Deliver(claimed, &replies);
+    } else {
+      read.Repeat(wanted[i], &replies);
+    }
+  }
+  FinishGroupRead(x, options, retry_ms, &replies);
+}
+
+// GROUP group consumer [COUNT count] [BLOCK ms] [CLAIM ms] [NOACK] STREAMS key ... id ...
 void XReadGroup(Execution& x) {
   const auto options = ReadOptionsParser(x, true).Parse();
   if (!options) return;
@@ -360,21 +451,7 @@ void XReadGroup(Execution& x) {
     if (!x.Affords(count * (kWriteElementWork + name_bytes))) return;
     if (!AffordsPending(x, key, new_entries, name_bytes)) return;
   }
-  StreamReplies replies(x);
-  for (size_t i = 0; i < wanted.size(); ++i) {
-    // A command on several streams can be taken back.
-    if (i > 0 && !replies.AffordsMore()) return;
-    const size_t key = options->first + i;
-    const bool is_new = wanted[i] == kLastStreamId;
-    if (is_new && !ReadGroup(x, x.Key(key), options->group).HasNew()) continue;
-    GroupRead read(x, *options, key, StreamGroup(OpenStream(x, x.Key(key)), options->group));
-    if (is_new) {
-      read.Deliver(&replies);
-    } else {
-      read.Repeat(wanted[i], &replies);
-    }
-  }
-  FinishGroupRead(x, *options, &replies);
+  ServeGroupRead(x, *options, wanted);
 }
 
 constexpr CommandRow kStreamReadPrograms[] = {
@@ -384,8 +461,8 @@ constexpr CommandRow kStreamReadPrograms[] = {
     {"xreadgroup", -7, kWrite | kBlocking | kBarrier | kMovableKeys | kOneSlot,
      StreamKeys(4, kReadsKey), XReadGroup, "5.0.0",
      "Reads entries that no other consumer of the group has received.",
-     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] "
-     "STREAMS streams:(key:key#0 ... id ...)",
+     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer] "
+     "[NOACK] STREAMS streams:(key:key#0 ... id ...)",
      kDeliversAgain},
 };
 

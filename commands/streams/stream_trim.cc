@@ -44,16 +44,27 @@ class TrimParser {
   }
   bool Is(std::string_view option) const { return EqualsIgnoreCase(x_.word(index_), option); }
   bool HasValue() const { return index_ + 1 < x_.word_count(); }
+  // Only one such word is an option.
+  std::optional<References> NewReferences() const {
+    return has_references_ ? std::nullopt : ReferencesNamed(x_.word(index_));
+  }
   // The first word of XADD that is not an option is the id.
   bool IsId() const {
+    if (x_.word(index_) == "*") return true;
     const bool takes_value = Is("MAXLEN") || Is("MINID") || Is("LIMIT");
-    return !Is("NOMKSTREAM") && !(takes_value && HasValue());
+    return !Is("NOMKSTREAM") && !(takes_value && HasValue()) && !NewReferences();
   }
 
   bool ParseOption() {
     StreamTrim& trim = options_.trim;
     if (Is("NOMKSTREAM") && adds_) {
       options_.must_exist = true;
+      ++index_;
+      return true;
+    }
+    if (const auto references = NewReferences()) {
+      trim.references = *references;
+      has_references_ = true;
       ++index_;
       return true;
     }
@@ -118,6 +129,7 @@ class TrimParser {
   Execution& x_;
   const bool adds_;
   size_t index_ = 2;
+  bool has_references_ = false;
   StreamTrimOptions options_;
   std::optional<uint64_t> most_removed_;
 };
@@ -129,10 +141,38 @@ uint64_t CountTrimmed(const StreamTrim& trim, uint64_t node_entries, Stream* str
     auto first = stream->elements().AtIdentifier(StreamEntryName({trim.from, 0}));
     doomed = first.rank() - stream->At(kStreamEntries).rank();
   }
-  if (trim.roughly) {
-    doomed = WholeNodes(doomed, length, node_entries, trim.most_removed, stream);
+  if (!trim.roughly) return doomed;
+  if (trim.references == References::kKeep) {
+    return WholeNodes(doomed, length, node_entries, trim.most_removed, stream);
   }
-  return doomed;
+  return trim.most_removed == 0 ? doomed : std::min(doomed, trim.most_removed);
+}
+
+[[gnu::noinline]] uint64_t WorkWithReferences(const StreamTrim& trim, Stream* stream) {
+  StreamReferences references(*stream, trim.references);
+  const uint64_t deletable = stream->Length() - stream->CountAfter(references.last_deletable());
+  const uint64_t looks = CountTrimmed(trim, 0, stream) + references.MostSpared();
+  return std::min(deletable, looks) * references.WorkOfEach();
+}
+
+// Removes up to `most` entries. With MAXLEN, later entries go in the place of spared ones.
+[[gnu::noinline]] uint64_t TrimWithReferences(const StreamTrim& trim, uint64_t most,
+                                              Stream* stream) {
+  if (most == 0) return 0;
+  StreamReferences references(*stream, trim.references);
+  std::vector<StreamPlace> places;
+  ForEachIn(stream, kStreamEntries, [&](Stream::Cursor& at) {
+    const StreamPlace place = PlaceIn(at.name());
+    const bool may_stay = trim.by == StreamTrim::Limit::kId && place.id >= trim.from;
+    if (may_stay || place.id > references.last_deletable()) return false;
+    if (!references.Spares(place)) places.push_back(place);
+    return places.size() < most;
+  });
+  for (const StreamPlace& place : places) {
+    stream->Remove(place);
+    references.NoteDeleted(place.id);
+  }
+  return places.size();
 }
 
 }  // namespace
@@ -141,6 +181,7 @@ bool AffordsTrim(Execution& x, const StreamTrim& trim, Stream* stream) {
   constexpr uint64_t kFewEntries = 1000;
   if (trim.by == StreamTrim::Limit::kNone) return true;
   if (stream->elements().Count() <= trim.most + kFewEntries) return true;
+  if (trim.references != References::kKeep) return x.Affords(WorkWithReferences(trim, stream));
   return x.Affords(CountTrimmed(trim, x.settings().stream_node_max_entries, stream) *
                    kWriteElementWork);
 }
@@ -148,6 +189,7 @@ bool AffordsTrim(Execution& x, const StreamTrim& trim, Stream* stream) {
 uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream) {
   if (trim.by == StreamTrim::Limit::kNone) return 0;
   const uint64_t doomed = CountTrimmed(trim, node_entries, stream);
+  if (trim.references != References::kKeep) return TrimWithReferences(trim, doomed, stream);
   stream->RemoveFirst(doomed);
   return doomed;
 }

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "commands/streams/stream.h"
+#include "commands/streams/stream_references.h"
 
 namespace cartwheel {
 
@@ -18,6 +19,8 @@ struct StreamTrim {
   // entries removed. 0 means no limit.
   bool roughly = false;
   uint64_t most_removed = 0;
+  // Unless it is kKeep, "~" does not round to whole nodes.
+  References references = References::kKeep;
 };
 
 // Execution::Affords for the entries that may not stay.

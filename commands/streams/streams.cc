@@ -1,4 +1,4 @@
-// Commands on the entries of streams. XREAD is in stream_reads.cc.
+// Commands on the entries of streams. XREAD is in stream_reads.cc, and XDEL in stream_deletions.cc.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -105,53 +105,6 @@ void XTrim(Execution& x) {
   x.reply().Integer(static_cast<int64_t>(removed));
 }
 
-// How many deliveries and XACKs the entry still awaits, in all groups.
-size_t StepsLeft(Stream* stream, const StreamPlace& place) {
-  size_t steps = 0;
-  for (const std::string& name : GroupsOf(stream)) {
-    StreamGroup group(*stream, name);
-    steps += group.HasDelivered(place) ? size_t{group.Pending(place).has_value()} : 2;
-  }
-  return steps;
-}
-
-// Two homes may have given one id to two entries. A worker that deletes its finished job must spare
-// the other entry.
-size_t RemoveEntries(Stream* stream, StreamId id) {
-  std::vector<StreamPlace> places = stream->PlacesOf(id);
-  if (places.size() > 1) {
-    const auto steps = [stream](const StreamPlace& place) { return StepsLeft(stream, place); };
-    const size_t fewest = steps(std::ranges::min(places, {}, steps));
-    std::erase_if(places, [&](const StreamPlace& place) { return steps(place) > fewest; });
-  }
-  for (const StreamPlace& place : places) stream->Remove(place);
-  return places.size();
-}
-
-// key id ...
-void XDel(Execution& x) {
-  Stream stream = OpenStream(x, x.Key(1));
-  if (!stream.exists()) return x.reply().Integer(0);
-  std::vector<StreamId> ids;
-  for (const std::string_view word : x.words().subspan(2)) {
-    const auto id = ReadStreamId(x, word);
-    if (!id) return;
-    ids.push_back(*id);
-  }
-  StreamHead head = stream.ReadHead();
-  size_t removed = 0;
-  for (const StreamId id : ids) {
-    const size_t entries = RemoveEntries(&stream, id);
-    if (entries > 0) head.max_deleted = std::max(head.max_deleted, id);
-    removed += entries;
-  }
-  if (removed > 0) {
-    stream.PutHead(head);
-    x.Note(kNotifyStream, "xdel", x.Key(1));
-  }
-  x.reply().Integer(static_cast<int64_t>(removed));
-}
-
 void XLen(Execution& x) {
   x.reply().Integer(static_cast<int64_t>(OpenStream(x, x.Key(1)).Length()));
 }
@@ -242,11 +195,10 @@ constexpr uint32_t kThinsKey = kKeyReadWrite | kKeyDelete;
 constexpr CommandRow kStreamPrograms[] = {
     {"xadd", -5, kValueWrite | kFast, OneKey(kUpdatesKey), XAdd, "5.0.0",
      "Appends an entry to a stream.",
-     "key [NOMKSTREAM] "
+     "key [NOMKSTREAM] condition:[KEEPREF | DELREF | ACKED] "
      "trim:[strategy:(MAXLEN | MINID) operator:[equal='=' | approximately='~'] threshold "
      "[LIMIT count]] id_or_auto:(auto_id='*' | id) (field value) ...",
      kTwoWithOneId},
-    {"xdel", -3, kFastWrite, OneKey(kThinsKey), XDel, "5.0.0", "Removes entries.", "key id ..."},
     {"xlen", 2, kFastRead, OneKey(kKeyRead), XLen, "5.0.0", "How many entries a stream has.",
      "key"},
     {"xrange", -4, kReadonly, OneKey(kReadsKey), XRange, "5.0.0", "The entries between two ids.",
@@ -260,7 +212,7 @@ constexpr CommandRow kStreamPrograms[] = {
      "[MAXDELETEDID max_deleted_entry_id]"},
     {"xtrim", -4, kWrite, OneKey(kThinsKey), XTrim, "5.0.0", "Removes the first entries.",
      "key trim:(strategy:(MAXLEN | MINID) operator:[equal='=' | approximately='~'] threshold "
-     "[LIMIT count])"},
+     "[LIMIT count] condition:[KEEPREF | DELREF | ACKED])"},
 };
 
 }  // namespace

@@ -177,8 +177,14 @@ void SetBit(Execution& x) {
 }
 
 std::optional<Bitwise> ParseBitwise(std::string_view word) {
-  constexpr std::pair<std::string_view, Bitwise> kNames[] = {
-      {"AND", Bitwise::kAnd}, {"OR", Bitwise::kOr}, {"XOR", Bitwise::kXor}, {"NOT", Bitwise::kNot}};
+  constexpr std::pair<std::string_view, Bitwise> kNames[] = {{"AND", Bitwise::kAnd},
+                                                             {"OR", Bitwise::kOr},
+                                                             {"XOR", Bitwise::kXor},
+                                                             {"NOT", Bitwise::kNot},
+                                                             {"DIFF", Bitwise::kOnlyFirst},
+                                                             {"DIFF1", Bitwise::kOnlyOthers},
+                                                             {"ANDOR", Bitwise::kFirstAndOther},
+                                                             {"ONE", Bitwise::kExactlyOne}};
   for (const auto& [name, operation] : kNames) {
     if (EqualsIgnoreCase(word, name)) return operation;
   }
@@ -190,6 +196,11 @@ void BitOp(Execution& x) {
   if (!operation) return x.Error("ERR syntax error");
   if (*operation == Bitwise::kNot && x.word_count() != 4) {
     return x.Error("ERR BITOP NOT must be called with a single source key.");
+  }
+  const bool needs_others = *operation >= Bitwise::kOnlyFirst && *operation != Bitwise::kExactlyOne;
+  if (needs_others && x.word_count() == 4) {
+    return x.Error("ERR BITOP " + UpperCase(x.word(1)) +
+                   " must be called with at least two source keys.");
   }
   std::vector<std::string_view> sources;
   uint64_t bytes = 0;

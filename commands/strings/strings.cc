@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "commands/execution.h"
 #include "commands/key_options.h"
@@ -38,6 +39,34 @@ bool ShowsValue(Execution& x, const KeyName& key, std::string_view expected) {
   return value && value->bytes == expected;
 }
 
+constexpr size_t kDigestDigits = 16;
+
+std::string DigestOfValue(Execution& x, std::string_view value) {
+  x.meter()->Spend(value.size());
+  return fmt::format("{:016x}", Hash64(value));
+}
+
+// Whether the comparison among the flags holds. A missing key equals nothing. A malformed digest
+// refuses the command.
+[[gnu::noinline]] bool ComparisonHolds(Execution& x, const KeyName& key, uint32_t flags,
+                                       std::string_view expected) {
+  const bool wants_equal = (flags & (kIfEqual | kIfDigestEqual)) != 0;
+  if ((flags & (kIfEqual | kIfUnequal)) != 0) return ShowsValue(x, key, expected) == wants_equal;
+  const auto value = x.Get(key);
+  if (!value) return !wants_equal;
+  if (expected.size() != kDigestDigits) {
+    x.Refuse("ERR must be exactly 16 hexadecimal characters");
+    return false;
+  }
+  return EqualsIgnoreCase(DigestOfValue(x, value->bytes), expected) == wants_equal;
+}
+
+void ShowDigest(Execution& x) {
+  const auto value = x.Get(x.Key(1));
+  if (!value) return x.reply().Null();
+  x.reply().Bulk(DigestOfValue(x, value->bytes));
+}
+
 // The time of the options' expiry, or 0 without one.
 Result<int64_t> ExpiryIn(Execution& x, const StringOptions& options) {
   return options.expiry.given ? ExpiryTime(options.expiry, x.name(), x.now_ms()) : 0;
@@ -54,11 +83,12 @@ void Set(Execution& x) {
   if (!options) return x.Error(options.error().message);
   const auto expires_at_ms = ExpiryIn(x, *options);
   if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
-  const auto has = [&](ValueOption option) { return (options->flags & option) != 0; };
+  const auto has = [&](uint32_t option) { return (options->flags & option) != 0; };
   const KeyName key = x.Key(1);
   const bool exists = x.Exists(key);
-  const bool refused = (has(kIfAbsent) && exists) || (has(kIfPresent) && !exists) ||
-                       (has(kIfEqual) && !ShowsValue(x, key, options->expected));
+  const bool refused =
+      (has(kIfAbsent) && exists) || (has(kIfPresent) && !exists) ||
+      (has(kComparisons) && !ComparisonHolds(x, key, options->flags, options->expected));
   if (has(kReturnOld)) {
     ReplyValue(x, x.GetShown(key));
   } else if (refused) {
@@ -99,11 +129,27 @@ void GetDel(Execution& x) {
   x.Note(kNotifyGeneric, "del", x.Key(1));
 }
 
-void DelIfEq(Execution& x) {
-  if (!ShowsValue(x, x.Key(1), x.word(2))) return x.reply().Integer(0);
+void DeleteKeyIf(Execution& x, bool condition) {
+  if (!condition) return x.reply().Integer(0);
   x.Remove(x.Key(1));
   x.Note(kNotifyGeneric, "del", x.Key(1));
   x.reply().Integer(1);
+}
+
+void DelIfEq(Execution& x) { DeleteKeyIf(x, ShowsValue(x, x.Key(1), x.word(2))); }
+
+// key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]
+void DelEx(Execution& x) {
+  const KeyName key = x.Key(1);
+  if (x.word_count() == 2) return DeleteKeyIf(x, x.Exists(key));
+  if (x.word_count() != 4) return x.Error("ERR wrong number of arguments for 'delex' command");
+  if (x.Exists(key) && x.Peek(key) != KeyType::kString) {
+    return x.Error("ERR Key should be of string type if conditions are specified");
+  }
+  if (!x.GetShown(key)) return x.reply().Integer(0);
+  const uint32_t comparison = ComparisonNamed(x.word(2));
+  if (comparison == 0) return x.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  DeleteKeyIf(x, ComparisonHolds(x, key, comparison, x.word(3)));
 }
 
 // Keeps every version, like EXPIRE and PERSIST: a read must not lose one.
@@ -163,7 +209,7 @@ void MSetEx(Execution& x) {
   const size_t end = 2 + 2 * static_cast<size_t>(count);
   if (end > x.word_count()) return x.Error("ERR wrong number of key-value pairs");
   const auto options = ParseSetOptions(x.words().subspan(end));
-  if (!options || (options->flags & (kReturnOld | kIfEqual)) != 0) {
+  if (!options || (options->flags & (kReturnOld | kComparisons)) != 0) {
     return x.Error("ERR syntax error");
   }
   const auto expires_at_ms = ExpiryIn(x, *options);
@@ -191,12 +237,20 @@ void StrLen(Execution& x) {
   x.reply().Integer(string ? static_cast<int64_t>(string->size) : 0);
 }
 
+constexpr std::string_view kComparesNewest =
+    "compares the newest sibling; both sides of a network partition accept it";
+
 constexpr CommandRow kStringPrograms[] = {
     {"append", 3, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyInsert), Append, "2.0.0",
      "Adds bytes to the end of a value.", "key value", kConcurrentUpdates},
+    {"delex", -2, kFastWrite | kFromLevel3, OneKey(kKeyReadWrite | kKeyDelete | kKeyVariable),
+     DelEx, "8.4.0", "Deletes a key if a comparison of its value or digest holds.",
+     "key condition:[IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
+     kComparesNewest},
     {"delifeq", 3, kFastWrite | kFromLevel1, OneKey(kKeyRemove | kKeyDelete), DelIfEq, "9.0.0",
-     "Deletes a key if it has this value.", "key value",
-     "compares the newest sibling; both sides of a network partition accept it"},
+     "Deletes a key if it has this value.", "key value", kComparesNewest},
+    {"digest", 2, kFastRead | kFromLevel3, OneKey(kReadsKey), ShowDigest, "8.4.0",
+     "The XXH3 hash of a value, for IFDEQ and IFDNE.", "key", "hashes the newest sibling"},
     {"get", 2, kFastRead, OneKey(kReadsKey), Get, "1.0.0", "Reads the newest version of a key.",
      "key", "shows the newest sibling; DYN.GET shows all siblings"},
     {"getdel", 2, kFastWrite, OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete), GetDel, "6.2.0",
@@ -223,9 +277,10 @@ constexpr CommandRow kStringPrograms[] = {
      "Writes a value with a time to live in milliseconds.", "key milliseconds value"},
     {"set", -3, kValueWrite, OneKey(kChangesKey | kKeyVariable), Set, "1.0.0",
      "Writes a value over every version.",
-     "key value condition:[NX | XX | IFEQ ifeq-value] [GET] expiration:[EX seconds | PX "
+     "key value condition:[NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | "
+     "IFDNE ifdne-digest] [GET] expiration:[EX seconds | PX "
      "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-     "both sides of a network partition accept NX, XX, IFEQ, GET and KEEPTTL, so it is no lock "
+     "both sides of a network partition accept conditions, GET and KEEPTTL, so it is no lock "
      "there"},
     {"setex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), SetEx, "2.0.0",
      "Writes a value with a time to live in seconds.", "key seconds value"},

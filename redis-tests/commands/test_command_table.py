@@ -65,12 +65,25 @@ DIFFERENT_ARGUMENTS = {
     "replconf": ("option_value:block(option:string value:string){optional,multiple}",
                  "Redis documents none"),
     "set": ("key:key#0 value:string condition:oneof('NX' nx:pure-token 'XX' xx:pure-token "
-            "'IFEQ' ifeq-value:string){optional} 'GET' get:pure-token{optional} "
+            "'IFEQ' ifeq-value:string 'IFNE' ifne-value:string 'IFDEQ' ifdeq-digest:string "
+            "'IFDNE' ifdne-digest:string){optional} 'GET' get:pure-token{optional} "
             "expiration:oneof('EX' seconds:integer 'PX' milliseconds:integer "
             "'EXAT' unix-time-seconds:unix-time 'PXAT' unix-time-milliseconds:unix-time "
-            "'KEEPTTL' keepttl:pure-token){optional}", "IFEQ is of Redis 8 and Valkey"),
+            "'KEEPTTL' keepttl:pure-token){optional}", "as in Redis 8.4"),
     **dict.fromkeys(("zrank", "zrevrank"), (
         "key:key#0 member:string 'WITHSCORE' withscore:pure-token{optional}", AS_IN_7_2)),
+}
+
+REFERENCES = (" condition:oneof('KEEPREF' keepref:pure-token 'DELREF' delref:pure-token "
+              "'ACKED' acked:pure-token){optional}")
+# Options of Redis 8 and Valkey: the argument of Redis 7.0 that each follows, and the option.
+LATER_ARGUMENTS = {
+    "xadd": ("nomkstream:pure-token{optional}", REFERENCES),
+    "xreadgroup": ("milliseconds:integer{optional}", " 'CLAIM' min-idle-time:integer{optional}"),
+    "xtrim": ("count:integer{optional}", REFERENCES),
+    "zscan": ("count:integer{optional}", " 'NOSCORES' noscores:pure-token{optional}"),
+    **dict.fromkeys(("zinter", "zinterstore", "zunion", "zunionstore"),
+                    ("max:pure-token", " 'COUNT' count:pure-token")),
 }
 
 
@@ -182,6 +195,8 @@ class CommandTable(unittest.TestCase):
         expected = {name: value for name, (value, _) in DIFFERENT_ARGUMENTS.items()}
         self.maxDiff = None
         for ours, theirs in self.documents.values():
+            for name, (before, option) in LATER_ARGUMENTS.items():
+                expected[name] = theirs[name][2].replace(before, before + option)
             self.assertEqual(ours.keys(), self.ours.keys())
             shared = ours.keys() & theirs.keys()
             # HELP is as old as its container, which our rows do not say.
@@ -203,7 +218,9 @@ class CommandTable(unittest.TestCase):
         self.assertEqual(extra, {"client|no-touch", "client|setinfo", "cluster|myshardid",
                                  "delifeq", "msetex", "waitaof", "hexpire", "hexpireat",
                                  "hexpiretime", "hgetdel", "hgetex", "hpersist", "hpexpire",
-                                 "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl"})
+                                 "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
+                                 "client|capa", "delex", "digest", "script|show", "xackdel",
+                                 "xdelex", "xnack"})
 
 
 if __name__ == "__main__":

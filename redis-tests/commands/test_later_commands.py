@@ -1,5 +1,5 @@
 """What Cartwheel has of Redis 7.2 and of later servers. Debian's redis-server lacks it, so the
-replies stand in tables/later_commands.py.
+replies stand in tables/later_commands.py and tables/level_3_commands.py.
 
 LATER_SERVERS may list the programs of such servers, separated by colons. They then get the same
 tables."""
@@ -11,8 +11,9 @@ import unittest
 
 from cluster import Cluster, RedisServer, ReplyError, pairs, wait_until
 from same_bytes import words_of
-from tables.later_commands import TABLES
+from tables import later_commands, level_3_commands
 
+TABLES = later_commands.TABLES + level_3_commands.TABLES
 LATER_SERVERS = [path for path in os.environ.get("LATER_SERVERS", "").split(":") if path]
 
 

@@ -20,6 +20,24 @@ def source_server(*options, program="redis-server"):
     return RedisServer(*SOURCE_OPTIONS, *options, program=program)
 
 
+def later_writes(number, text, word):
+    """Of Redis 8.8 and Valkey 9.1. A source refuses those that it lacks."""
+    jobs = [3 * number + i for i in (1, 2, 3)]
+    return [
+        [("SET", text, number, "IFNE", word), ("SET", text, word, "IFDNE", "0" * 16, "KEEPTTL"),
+         ("BITOP", "ONE", "one", text, "text:0"), ("DELEX", text, "IFEQ", "w1"),
+         ("DELEX", "text:1"), ("HSETEX", word, "NX", "FIELDS", 1, number, 1),
+         ("ZUNIONSTORE", "counted", 2, "sorted:0", "sorted:1", "AGGREGATE", "COUNT")],
+        [("XGROUP", "CREATE", "jobs", "group", 0, "MKSTREAM"),
+         *[("XADD", "jobs", "ACKED", "MAXLEN", "~", 5, "LIMIT", 500, job, "n", 1) for job in jobs],
+         ("XREADGROUP", "GROUP", "group", word, "CLAIM", 50, "STREAMS", "jobs", ">"),
+         ("XACKDEL", "jobs", "group", "ACKED", "IDS", 1, jobs[0]),
+         ("XDELEX", "jobs", "DELREF", "IDS", 1, jobs[1]),
+         ("XNACK", "jobs", "group", "SILENT", "IDS", 1, jobs[2]),
+         ("XTRIM", "jobs", "DELREF", "MAXLEN", 9)],
+    ]
+
+
 def some_writes(chance, number, has_field_expiry):
     """A few commands. If one with an increment or a push runs twice or never, that stays."""
     def key(kind):
@@ -56,6 +74,7 @@ def some_writes(chance, number, has_field_expiry):
                         ("HPEXPIREAT", hashed, FAR, "FIELDS", 1, number)])
         choices.append([("HSETEX", fresh, "FIELDS", 1, "PX", 1, "PX", SHORT_MS),
                         ("HPERSIST", fresh, "FIELDS", 1, "PX")])
+        choices += later_writes(number, text, word)
     return [("SELECT", chance.choice((0, 0, 1))), *chance.choice(choices)]
 
 

@@ -14,14 +14,14 @@ DENIALS = "-sync -shutdown -cluster -config -replicaof -restore -get -set -del".
 class ForeignRules(Configured):
 
     def test_they_are_kept_and_grant_nothing(self):
-        rules = ("+delex +commandlog|get -client|capa +sentinel|failover +vadd|key +json.get "
+        rules = ("+increx +commandlog|get -hotkeys|get +sentinel|failover +vadd|key +json.get "
                  "+@search -@json +@array")
         (self.folder / "users.acl").write_text(
-            f"{DEFAULT}user app on nopass ~* +ping {rules.upper()} (~a +xackdel)\n")
+            f"{DEFAULT}user app on nopass ~* +ping {rules.upper()} (~a +xcfgset)\n")
         client = self.start("engine memory\naclfile users.acl\n")
         listed = client.call("ACL", "LIST")
         self.assertEqual(listed[0].decode(), "user app on nopass ~* resetchannels -@all +ping "
-                         f"{rules} (~a resetchannels -@all +xackdel)")
+                         f"{rules} (~a resetchannels -@all +xcfgset)")
         for command in (("DEL", "a"), ("CLIENT", "ID"), ("SENTINEL", "MASTERS")):
             self.assertIn(b"no permissions", client.call("ACL", "DRYRUN", "app", *command))
         client.call("ACL", "SAVE")

@@ -42,6 +42,10 @@ void ClientSetInfo(Call& call) {
   call.Reply().Ok();
 }
 
+// Valkey ignores capabilities that it does not know. Its only one, `redirect`, concerns a replica
+// that takes no writes, and here every node takes them.
+void ClientCapa(Call& call) { call.Reply().Ok(); }
+
 void ClientInfo(Call& call) {
   call.Reply().Verbatim("txt", DescribeClient(call.session(), call.now().mono_us) + "\n");
 }
@@ -102,6 +106,9 @@ constexpr uint32_t kOverClients = kAdmin | kAboutClients;
 constexpr CommandRow kClientTable[] = {
     {"client|caching", 3, kAboutClients, kNoKeys, ClientCachingCommand, "6.0.0",
      "Whether the keys of the next command are tracked.", "mode:(YES | NO)"},
+    {"client|capa", -3, kAboutClients | kAllowBusy, kNoKeys, ClientCapa, "8.0.0",
+     "Declares what this client can handle.", "capability:string ...",
+     "`redirect` changes nothing, because every node takes writes"},
     {"client|getname", 2, kAboutClients, kNoKeys, ClientGetName, "2.6.9",
      "The name of this connection."},
     {"client|getredir", 2, kAboutClients, kNoKeys, ClientGetRedirCommand, "6.0.0",

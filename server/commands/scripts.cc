@@ -227,6 +227,15 @@ void ScriptExists(Call& call) {
   }
 }
 
+void ScriptShow(Call& call) {
+  call.Start(SearchFor(call, call.arg(2)), [](Call& read, Answer& answer) {
+    if (read.Expect<ReadAnswer>(answer) == nullptr) return;
+    const Sibling* const text = FoundText(read, answer);
+    if (text == nullptr) return read.Error("NOSCRIPT No matching script.");
+    read.Reply().Bulk(text->bytes);
+  });
+}
+
 void ScriptFlush(Call& call) {
   const bool known =
       call.arg_count() == 2 || (call.arg_count() == 3 && (EqualsIgnoreCase(call.arg(2), "SYNC") ||
@@ -250,6 +259,8 @@ constexpr CommandRow kScriptTable[] = {
      "acts on all nodes; also ends a script that has written, and undoes its writes"},
     {"script|load", 3, kNoScript | kStale, kNoKeys, ScriptLoad, "2.6.0",
      "Stores a script in the ring.", "script"},
+    {"script|show", 3, kNoScript | kStale, kNoKeys, ScriptShow, "8.0.0",
+     "The text of a script that the ring knows.", "sha1"},
 };
 
 constexpr CommandRow kScriptCommands[] = {

@@ -33,7 +33,9 @@ std::string CommandNames::Rename(std::string_view from, std::string_view to) {
     return RealName(from) ? fmt::format("there is no command '{}'", Shown(from))
                           : fmt::format("an earlier line has renamed '{}'", Shown(from));
   }
-  if (!EqualsIgnoreCase(from, to) && Exists(to)) {
+  // An earlier release's file may give away the name of a command that Cartwheel has gained since.
+  const bool is_free = IsForeignName(LowerCase(to)) && !real_.contains(LowerCase(to));
+  if (!EqualsIgnoreCase(from, to) && Exists(to) && !is_free) {
     return fmt::format("another command has the new name of '{}'", Shown(from));
   }
   std::string real = LowerCase(RealName(from).value_or(from));

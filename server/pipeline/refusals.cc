@@ -123,7 +123,7 @@ std::string WhyRefused(const Server& server, const Session& session, const Comma
   if (session.transaction.open && (command.flags & kNoMulti) != 0) {
     return "ERR Command not allowed inside a transaction";
   }
-  if (server.node->serves() && !server.node->state().Has(Feature::kRedis74Commands)) [[unlikely]] {
+  if (server.node->serves() && !server.node->state().Has(Feature::kRedis8Commands)) [[unlikely]] {
     std::string line = WhyAboveLevel(command, words, server.node->state().level);
     if (!line.empty()) return line;
   }
@@ -154,13 +154,17 @@ Admission::Admission(const Server& server, const Session& session)
   const ClusterState& state = server.node->state();
   const bool may_move = server.options.moved && session.asked_for_map && state.members.size() > 1;
   checks_node_ = !server.users.are_settled() || may_move || server.loads || server.lingers ||
-                 server.pause.until_us != 0 || server.writers.are_held || !state.imports.empty() ||
-                 !state.Has(Feature::kRedis74Commands);
+                 server.pause.until_us != 0 || server.writers.are_held || !state.imports.empty();
+  if (!state.Has(Feature::kRedis8Commands)) [[unlikely]] {
+    checks_only_level_ = !checks_node_;
+    checks_node_ = true;
+  }
 }
 
 bool Admission::Passes(const Command& command, std::span<const std::string_view> words) const {
   if (checks_user_ && session_.user->Check(command, words)) return false;
   if (!checks_node_) return true;
+  if (checks_only_level_) return WhyAboveLevel(command, words, server_.node->state().level).empty();
   return (server_.users.are_settled() || session_.is_loader) &&
          WhyRefused(server_, session_, command, words).empty() &&
          ImportGate::Passes(server_, session_, command, words) &&

@@ -46,6 +46,7 @@ class Admission {
   // Without these, the checks would admit every such command.
   bool checks_user_;
   bool checks_node_;
+  bool checks_only_level_ = false;  // of all that `checks_node_` stands for
 };
 
 }  // namespace cartwheel

@@ -3,13 +3,14 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "commands/key_options.h"
 
 namespace cartwheel {
 namespace {
 
 using CommandWords = std::span<const std::string_view>;
 
-// The key flags of SET and BITFIELD depend on the arguments. Returns the flags for these words.
+// The key flags of SET, DELEX and BITFIELD depend on the arguments. Returns those for these words.
 uint32_t FlagsHere(const KeyRange& range, CommandWords words) {
   if ((range.flags & kKeyVariable) == 0) return range.flags;
   const auto has = [words](size_t first, std::string_view word) {
@@ -17,7 +18,15 @@ uint32_t FlagsHere(const KeyRange& range, CommandWords words) {
       return EqualsIgnoreCase(word, other);
     });
   };
-  if (EqualsIgnoreCase(words[0], "set")) return has(3, "GET") ? kChangesKey : kStoredKey;
+  const auto compares = [words](size_t first) {
+    return std::ranges::any_of(words.subspan(first), ComparisonNamed);
+  };
+  if (EqualsIgnoreCase(words[0], "set")) {
+    if (has(3, "GET")) return kChangesKey;
+    return compares(3) ? kKeyReadWrite | kKeyUpdate : kStoredKey;
+  }
+  if (EqualsIgnoreCase(words[0], "delex"))
+    return (compares(2) ? kKeyReadWrite : kKeyRemove) | kKeyDelete;
   return has(2, "SET") || has(2, "INCRBY") ? kChangesKey : kReadsKey;
 }
 

@@ -273,7 +273,7 @@ std::string Users::WhyAboveLevel(std::string_view name, std::string_view rules) 
   const std::string_view rule = FirstForeignRule(rules);
   if (rule.empty()) return {};
   return WithoutControls(
-      fmt::format("user '{}', rule '{}': a rule for a command or category that Cartwheel lacks "
+      fmt::format("user '{}', rule '{}': a rule for a command or category of a later server "
                   "needs level 2, and this ring is at level {}: remove the rule, or upgrade all "
                   "nodes and send DYN.UPGRADE",
                   Shown(name), Shown(rule), node_->state().level));

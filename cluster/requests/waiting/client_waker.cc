@@ -62,6 +62,8 @@ void ClientWaker::LetWait(const NodeStep& step, Round::Entry* entry) {
   const bool moves = entry->call.commands[0].row->keys[1].first != 0;
   Ticket ticket{entry->ticket, entry->since, waiting.type, waiting.keys, moves};
   if (waiting.type == KeyType::kStream) ticket.group = GroupNamedIn(entry->call.commands[0].words);
+  ticket.claims = waiting.retry_ms != 0;
+  if (ticket.claims) retries_.Set(ticket.id, step.now.mono_us + int64_t{waiting.retry_ms} * 1000);
   room_->Enter(std::move(ticket));
   ProgramResponse response{.request = entry->request,
                            .status = ProgramStatus::kWaits,
@@ -82,8 +84,8 @@ void ClientWaker::WakeFor(const NodeStep& step, const KeyName& key, KeyType type
   Wake(step, room_->Wake(key, type, count), type != KeyType::kNone, woken_by);
 }
 
-// Wakes one more consumer of each group that has new entries, and all consumers of a group that is
-// gone. `stream` is nullptr if the key holds no stream.
+// Wakes one more consumer of each group that has entries for it, and all consumers of a group that
+// is gone. `stream` is nullptr if the key holds no stream.
 void ClientWaker::WakeGroups(const NodeStep& step, const KeyName& key, Collection* stream) {
   for (const std::string& name : room_->WaitingGroups(key)) {
     std::optional<StreamGroup> group;
@@ -92,6 +94,8 @@ void ClientWaker::WakeGroups(const NodeStep& step, const KeyName& key, Collectio
       Wake(step, room_->WakeGroup(key, name, SIZE_MAX), false, 0);
     } else if (group->HasNew()) {
       Wake(step, room_->WakeGroup(key, name, 1), true, 0);
+    } else if (group->HasReleased()) {
+      Wake(step, room_->WakeClaimer(key, name), true, 0);
     }
   }
 }
@@ -148,6 +152,12 @@ void ClientWaker::TakeBack(const NodeStep& step, const TicketId& id, uint64_t wo
   const std::vector<Key> keys = room_->Find(id)->keys;
   room_->Leave(id);
   for (const Key& key : keys) Look(step, key, false, woken_by);
+}
+
+void ClientWaker::Tick(const NodeStep& step) {
+  while (const auto id = retries_.TakeDue(step.now.mono_us)) {
+    if (room_->Find(*id) != nullptr && !room_->IsWoken(*id)) Wake(step, {*id}, false, 0);
+  }
 }
 
 void ClientWaker::NoteFlushes() {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "cluster/context/alarms.h"
 #include "cluster/context/node_context.h"
 #include "cluster/requests/home/hand_over.h"
 #include "cluster/requests/operations/operation_table.h"
@@ -48,6 +49,9 @@ class ClientWaker {
   // Keys may have been flushed. Lists the keys for Look if clients wait for any change, or for a
   // stream.
   void NoteFlushes();
+  // Wakes the clients whose Waiting::retry_ms have passed.
+  void Tick(const NodeStep& step);
+  int64_t NextDeadline() const { return retries_.NextDeadline(); }
 
  private:
   bool IsAwaited(const KeyName& key) const;
@@ -65,6 +69,7 @@ class ClientWaker {
   WaitingRoom* room_;
   Gates* gates_;
   WaitTasks* tasks_;
+  Alarms<TicketId> retries_;
 };
 
 }  // namespace cartwheel

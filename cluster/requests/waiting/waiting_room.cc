@@ -118,6 +118,17 @@ std::vector<TicketId> WaitingRoom::WakeGroup(const KeyName& key, const std::stri
   return woken;
 }
 
+std::vector<TicketId> WaitingRoom::WakeClaimer(const KeyName& key, const std::string& group) {
+  const auto line = lines_.find(LineView{KeyType::kStream, key});
+  if (line == lines_.end()) return {};
+  const auto& waiting = line->second.waiting;
+  for (auto at = waiting.lower_bound({group, 0, {}}); at != waiting.end() && at->group == group;
+       ++at) {
+    if (Find(at->id)->claims) return {MarkWoken(at->id, key, &line->second)};
+  }
+  return {};
+}
+
 std::vector<TicketId> WaitingRoom::TicketsOf(NodeId node) const {
   std::vector<TicketId> ids;
   for (auto at = tickets_.lower_bound({node, 0}); at != tickets_.end(); ++at) {

@@ -33,6 +33,7 @@ struct Ticket {
   std::vector<Key> keys;
   bool moves = false;      // as BLMOVE: it pushes to a key that another client may wait for
   std::string group = {};  // of XREADGROUP, whose type is kStream
+  bool claims = false;     // of XREADGROUP with CLAIM
 };
 
 // A hash of the ticket's number. A coordinator and a home compare the sums of these hashes.
@@ -70,6 +71,8 @@ class WaitingRoom {
   std::vector<std::string> WaitingGroups(const KeyName& key) const;
   // Marks the tickets of up to `count` further consumers of the group as woken, and returns them.
   std::vector<TicketId> WakeGroup(const KeyName& key, const std::string& group, size_t count);
+  // The same for the first consumer that claims, if there is one.
+  std::vector<TicketId> WakeClaimer(const KeyName& key, const std::string& group);
 
   // The tickets of one node, in order.
   std::vector<TicketId> TicketsOf(NodeId node) const;

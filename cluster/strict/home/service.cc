@@ -6,6 +6,7 @@
 #include "cluster/requests/in_place/batch_coding.h"
 #include "cluster/requests/in_place/script_output.h"
 #include "commands/collections/put_back.h"
+#include "commands/key_options.h"
 #include "commands/streams/stream_group.h"
 #include "storage/shown.h"
 
@@ -68,6 +69,10 @@ void Service::BeginRound() {
   chores_.Work(progress_);
   if (!IsOccupied()) {
     if (std::exchange(has_skipped_tickets_, false)) tickets_.TouchAll();
+    if (retries_.NextDeadline() != INT64_MAX) {
+      while (const auto key = retries_.TakeDue(group_->now_us())) tickets_.Touch(*key);
+      group_->TickAt(retries_.NextDeadline());
+    }
     ServeTickets();
   }
 }
@@ -293,8 +298,18 @@ void Service::LetWait(Inlet* inlet, const LaneCall& call, const ProgramCall& pro
       .AppendTo(inlet->replies());
   const std::string_view group =
       waiting.type == KeyType::kStream ? GroupNamedIn(program.commands[0].words) : "";
-  tickets_.Enter({inlet->node(), call.first},
-                 {since, again, waiting.type, std::move(waiting.keys), std::string(group)});
+  const std::string_view claim =
+      waiting.retry_ms != 0 ? ClaimNamedIn(program.commands[0].words).value_or("") : "";
+  RetryLater(waiting);
+  tickets_.Enter({inlet->node(), call.first}, {since, again, waiting.type, std::move(waiting.keys),
+                                               std::string(group), std::string(claim)});
+}
+
+void Service::RetryLater(const Waiting& waiting) {
+  if (waiting.retry_ms == 0) return;
+  const int64_t due_us = group_->now_us() + int64_t{waiting.retry_ms} * 1000;
+  for (const Key& key : waiting.keys) retries_.Set(key.bytes, due_us);
+  group_->TickAt(due_us);
 }
 
 void Service::ReplyServed(Inlet* inlet, uint64_t ticket, std::string_view call) {
@@ -308,6 +323,7 @@ void Service::ServeTickets() {
   tickets_.Serve([this](const TicketId& id, const Bytes& call) {
     const bool has_run = executor_.RunNow(call, &outcome_) == Executor::Verdict::kRan;
     has_skipped_tickets_ = has_skipped_tickets_ || !has_run;
+    if (has_run && outcome_.waiting) RetryLater(*outcome_.waiting);
     if (!has_run || outcome_.waiting) return false;
     ReplyServed(&inlets_->at(id.node), id.number, call);
     return true;

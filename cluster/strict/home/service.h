@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/context/alarms.h"
 #include "cluster/strict/home/chores.h"
 #include "cluster/strict/home/inlet.h"
 #include "cluster/strict/home/long_calls.h"
@@ -64,6 +65,7 @@ class Service {
   void Reply(Inlet* inlet, ReplyKind kind, uint64_t number, ProgramOutcome* outcome);
   void ReplyServed(Inlet* inlet, uint64_t ticket, std::string_view call);
   void ServeTickets();
+  void RetryLater(const Waiting& waiting);
 
   const Group* const group_;
   Copy* const copy_;
@@ -74,6 +76,7 @@ class Service {
   Executor executor_{group_, copy_, &tickets_};
   Chores chores_{group_, copy_, &executor_, &tickets_};
   LongCalls long_calls_;
+  Alarms<std::string> retries_;       // keys, by Waiting::retry_ms
   bool has_skipped_tickets_ = false;  // their keys were damaged
   CallName sliced_;                   // valid while the executor has a sliced call
   int64_t sliced_us_ = 0;             // by Group::now_us: when its slices began

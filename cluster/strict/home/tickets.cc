@@ -5,7 +5,7 @@ namespace cartwheel::strict {
 void Tickets::Enter(const TicketId& id, Waiter waiter) {
   Leave(id);
   for (const Key& key : waiter.keys)
-    lines_[key.bytes][{waiter.type, waiter.group}].emplace(waiter.since, id);
+    lines_[key.bytes][{waiter.type, waiter.group, waiter.claim}].emplace(waiter.since, id);
   waiters_.emplace(id, std::move(waiter));
 }
 
@@ -13,7 +13,7 @@ void Tickets::Leave(const TicketId& id) {
   const auto found = waiters_.extract(id);
   if (!found) return;
   const Waiter& waiter = found.mapped();
-  const Kind kind(waiter.type, waiter.group);
+  const Kind kind(waiter.type, waiter.group, waiter.claim);
   for (const Key& key : waiter.keys) {
     std::map<Kind, Line>& lines = lines_[key.bytes];
     lines[kind].erase({waiter.since, found.key()});
@@ -67,7 +67,7 @@ void Tickets::Serve(absl::FunctionRef<bool(const TicketId&, const Bytes& call)> 
       }
       touched_.resize(touched);
       // Each client of XREAD waits for its own id.
-      if (waiter.type != KeyType::kNone) in_vain.emplace(waiter.type, waiter.group);
+      if (waiter.type != KeyType::kNone) in_vain.emplace(waiter.type, waiter.group, waiter.claim);
     }
   }
 }

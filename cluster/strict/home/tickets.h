@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -22,7 +23,8 @@ class Tickets {
     Bytes call;
     KeyType type = KeyType::kNone;
     std::vector<Key> keys;
-    std::string group;  // of XREADGROUP
+    std::string group;       // of XREADGROUP
+    std::string claim = {};  // the word after its CLAIM
   };
 
   bool empty() const { return waiters_.empty(); }
@@ -42,7 +44,7 @@ class Tickets {
 
  private:
   // Clients that wait for the same: if one finds nothing, so would those behind it.
-  using Kind = std::pair<KeyType, std::string>;
+  using Kind = std::tuple<KeyType, std::string, std::string>;
   using Line = std::set<std::pair<uint64_t, TicketId>>;
 
   // The first client behind `after`, apart from those of the given kinds.

@@ -18,17 +18,21 @@ constexpr std::string_view kAbsentNames =
 // All other names of Redis 8.8 and Valkey 9.1, as servers and as Sentinels.
 constexpr std::string_view kLaterNames =
     "@array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen "
-    "armget armset arnext arop arring arscan arseek arset client|capa client|import-source "
+    "armget armset arnext arop arring arscan arseek arset client|import-source "
     "clusterscan cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations "
     "cluster|migrateslots cluster|migration cluster|slot-stats cluster|syncslots commandlog "
-    "commandlog|get commandlog|help commandlog|len commandlog|reset delex digest hotkeys "
-    "hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop increx script|show "
+    "commandlog|get commandlog|help commandlog|len commandlog|reset hotkeys "
+    "hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop increx "
     "sentinel|config sentinel|debug sentinel|failover sentinel|flushconfig "
     "sentinel|get-primary-addr-by-name sentinel|info-cache sentinel|is-master-down-by-addr "
     "sentinel|is-primary-down-by-addr sentinel|monitor sentinel|pending-scripts "
     "sentinel|primaries sentinel|primary sentinel|remove sentinel|reset sentinel|set "
     "sentinel|simulate-failure trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks "
-    "vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord xnack";
+    "vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord";
+
+// Cartwheel has these, but its earlier releases do not.
+constexpr std::string_view kAddedNames =
+    "client|capa delex digest script|show xackdel xdelex xnack";
 
 // The modules that come with Redis 8.
 constexpr std::string_view kModuleNames =
@@ -65,6 +69,7 @@ bool ListsName(std::string_view names, std::string_view name) {
 bool IsAbsentName(std::string_view name) { return ListsName(kAbsentNames, name); }
 
 bool IsForeignName(std::string_view name) {
+  if (ListsName(kAddedNames, name)) return true;
   if (ListsName(kLaterNames, name) || ListsName(kModuleNames, name)) return true;
   const size_t bar = name.find('|');
   if (bar == std::string_view::npos || bar + 1 == name.size() || name.starts_with('@')) {

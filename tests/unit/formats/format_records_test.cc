@@ -271,6 +271,15 @@ TEST(FormatOfRecords, AForkedStreamStaysAsFrozen) {
   CheckRecord(&samples, "forked_stream", met.object);
 }
 
+TEST(FormatOfRecords, AReleasedEntryStaysAsFrozen) {
+  Samples samples(3, "released_entries");
+  const Copy stream = After({{"xadd", "k", "1-0", "f", "v"},
+                             {"xgroup|create", "create", "k", "group", "$"},
+                             {"xnack", "k", "group", "fatal", "ids", "1", "1-0", "force"}},
+                            {.level = 3});
+  CheckRecord(&samples, "stream", stream.object);
+}
+
 std::string BytesOfPosition(const Position& position) {
   std::string bytes(kPositionBytes, '\0');
   EncodePosition(position, bytes.data());

@@ -30,7 +30,7 @@ std::string PlanOf(std::string_view line, const std::vector<std::string>& keys =
 }
 
 TEST(ReplayPlanTest, DeadlinesAreHeldWhereverTheyStand) {
-  EXPECT_EQ(PlanOf("set k PXAT IFEQ PXAT PXAT 5"), "set k PXAT IFEQ PXAT PXAT +5;");
+  EXPECT_EQ(PlanOf("set k PXAT IFEQ PXAT PXAT 5"), "set k PXAT PXAT +5;");
   EXPECT_EQ(PlanOf("pexpireat k 5 GT"), "pexpireat k +5 GT;");
   EXPECT_EQ(PlanOf("hsetex k FIELDS 1 PXAT 7 PXAT 5"), "hsetex k FIELDS 1 PXAT 7 PXAT +5;");
   EXPECT_EQ(PlanOf("hsetex k PXAT 5 FIELDS 1 EX 7"), "hsetex k PXAT +5 FIELDS 1 EX 7;");
@@ -61,6 +61,12 @@ TEST(ReplayPlanTest, AnExactTrimLosesItsLimit) {
   EXPECT_EQ(PlanOf("xadd k KEEPREF MAXLEN = 9 LIMIT 5 1-1 LIMIT 7"),
             "xadd k MAXLEN = 9 1-1 LIMIT 7;");
   EXPECT_EQ(PlanOf("xtrim k MINID 9 LIMIT 5"), "xtrim k MINID 9;");
+  EXPECT_EQ(PlanOf("xtrim k ACKED MAXLEN = 9 LIMIT 5"), "xtrim k ACKED MAXLEN = 9;");
+}
+
+TEST(ReplayPlanTest, AComparisonThatHeldAtTheSourceIsDropped) {
+  EXPECT_EQ(PlanOf("set k IFNE KEEPTTL IFDNE a IFDNE b"), "set k IFNE KEEPTTL;");
+  EXPECT_EQ(PlanOf("delex k IFEQ a"), "del k;");
 }
 
 TEST(CommandStreamTest, ATransactionComesWholeOrNotAtAll) {

@@ -30,6 +30,13 @@ class Side {
   Ids Claim(std::string_view count) {
     return Values(Run({"xautoclaim", "s", "g", "c", "0", "0", "COUNT", count}));
   }
+  Ids ReadAndClaim(std::string_view least_idle_ms) {
+    return Values(
+        Run({"xreadgroup", "GROUP", "g", "c", "CLAIM", least_idle_ms, "STREAMS", "s", ">"}));
+  }
+  std::string Release(std::string_view id) {
+    return Run({"xnack", "s", "g", "FAIL", "IDS", "1", id});
+  }
   Ids Entries() { return Values(Run({"xrange", "s", "-", "+"})); }
   Ids Pending() {
     Ids ids;
@@ -85,6 +92,52 @@ TEST(StreamMerges, EntriesOfBothSidesStay) {
   EXPECT_NE(met.Run({"xinfo|stream", "stream", "s"}).find(Bulk("entries-added") + Number(7)),
             std::string::npos);
   EXPECT_EQ(met.Run({"xdel", "s", "3-0"}), Number(2));
+}
+
+TEST(StreamMerges, AckedSparesLateEntries) {
+  Side a(1, Before());
+  Side b(2, Before());
+  a.Add({"5-0"});
+  a.Read();
+  a.Run({"xack", "s", "g", "2-0", "5-0"});
+  b.Add({"3-0", "4-0"});
+  Side met(3, Meet(a, b));
+  EXPECT_EQ(met.Run({"xtrim", "s", "MAXLEN", "0", "ACKED"}), Number(3));
+  EXPECT_EQ(met.Read("1"), Ids({"3-0"}));
+  EXPECT_EQ(met.Run({"xdelex", "s", "ACKED", "IDS", "1", "4-0"}), "*1\r\n:2\r\n");
+  EXPECT_EQ(met.Read(), Ids({"4-0"}));
+}
+
+TEST(StreamMerges, AReleasedEntryOutlivesTheDeletionOfAnotherWithItsId) {
+  Side a(1, Before());
+  Side b(2, Before());
+  a.Run({"xadd", "s", "3-0", "f", "va"});
+  b.Run({"xadd", "s", "3-0", "f", "vb"});
+  Side met(3, Meet(a, b));
+  const Ids got = met.Read();
+  ASSERT_EQ(got.size(), 3U);
+  EXPECT_EQ(met.Release("3-0"), Number(1));
+  EXPECT_EQ(met.Run({"xackdel", "s", "g", "DELREF", "IDS", "1", "3-0"}), "*1\r\n:1\r\n");
+  EXPECT_EQ(met.ReadAndClaim("1000"), Ids({got[1]}));
+}
+
+TEST(StreamMerges, AReleasedEntryIsClaimedOnceWhateverTheOtherSideDid) {
+  Side home(1, Before());
+  home.Read();
+  for (const Words& other :
+       {Words{"xack", "s", "g", "2-0"}, Words{"xclaim", "s", "g", "d", "0", "2-0"},
+        Words{"xnack", "s", "g", "FAIL", "IDS", "2", "2-0", "2-0"}}) {
+    for (const uint64_t node : {2U, 4U}) {
+      Side a(3, home.object());
+      Side b(node, home.object());
+      a.Release("2-0");
+      b.Run(other);
+      Side met(5, Meet(a, b));
+      EXPECT_EQ(met.ReadAndClaim("0"), Ids({"2-0"})) << other[0];
+      EXPECT_EQ(met.ReadAndClaim("1000"), Ids());
+      EXPECT_EQ(met.Run({"xinfo|stream", "stream", "s", "full"}).find("nacked"), std::string::npos);
+    }
+  }
 }
 
 TEST(StreamMerges, ACopyStillDeliversTheLateEntries) {
