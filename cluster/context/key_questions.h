@@ -1,5 +1,6 @@
-// KeyQuestions: the scans and counts for which paused scripts of this node wait. The node runs them
-// like those of a client, and takes their answers out of the effects. The loop's thread.
+// KeyQuestions: the scans and counts for which paused scripts of this node wait, and the reads for
+// which its scans wait. The node runs them like those of a client, and takes their answers out of
+// the effects. The loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ namespace cartwheel {
 
 class KeyQuestions {
  public:
-  using Asked = std::variant<ScanOperation, CountOperation>;
+  using Asked = std::variant<ScanOperation, CountOperation, ReadOperation>;
   using Pending = std::shared_ptr<std::optional<Answer>>;
 
   Pending Ask(const Asked& operation) {
@@ -24,6 +25,7 @@ class KeyQuestions {
     return open_[last_id_] = std::make_shared<std::optional<Answer>>();
   }
   bool empty() const { return open_.empty(); }
+  bool has_unsent() const { return !unsent_.empty(); }
   // The new operations, each with its id.
   std::vector<std::pair<uint64_t, Asked>> TakeUnsent() { return std::exchange(unsent_, {}); }
   void TakeAnswers(std::vector<Answer>* answers) {
@@ -35,7 +37,7 @@ class KeyQuestions {
   }
 
  private:
-  uint64_t last_id_ = uint64_t{1} << 63;  // the ids of clients' operations are below
+  uint64_t last_id_ = uint64_t{3} << 62;  // the ids of clients' and guests' operations are below
   std::vector<std::pair<uint64_t, Asked>> unsent_;
   std::map<uint64_t, Pending> open_;
 };

@@ -173,7 +173,9 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
       return;
     }
     if constexpr (kIsRequest<Message> && !std::is_same_v<Message, Ping>) {
-      if (message.epoch > context.epoch() && context.state->layouts.closed && is_new) {
+      // A scan's replica judges which collections are alive, so it must know the sender's flushes.
+      constexpr bool kScans = std::is_same_v<Message, ScanRequest>;
+      if (message.epoch > context.epoch() && (kScans || context.state->layouts.closed) && is_new) {
         CODE_PROBE(&context, "node/early-request-kept");
         return early.Keep(step, from);
       }

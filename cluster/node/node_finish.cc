@@ -151,7 +151,11 @@ void Node::Parts::Finish(const NodeStep& step) {
     if (context.ring_clock.Jumped(step.now)) prober.AskClocks(step);
   }
   if (Serves()) coordinator.FinishWaits(step);
-  if (!context.key_questions.empty()) ranges.ServeScripts(step);
+  if (!context.key_questions.empty()) {
+    ranges.ServeQuestions(step, [&](uint64_t client, ReadOperation&& read) {
+      coordinator.Start(step, client, std::move(read));
+    });
+  }
   if (context.replica.is_cache()) {
     cache.Finish(step);
     if (cache.TakeTurnover()) coordinator.ForgetCompared();

@@ -26,6 +26,15 @@ bool IsWanted(const Replica& replica, const ScanRequest& request, uint32_t slot)
          (!request.lean || replica.sums().ValueCount(request.db, static_cast<uint16_t>(slot)) > 0);
 }
 
+void DescribeEvents(const Object& collection, Object* head) {
+  head->context = SeenIn(collection);
+  if (collection.context.Covers(head->context)) return;
+  head->elements = Elements();
+  head->elements->cover = head->context;
+  head->elements->cover.Subtract(collection.context);
+  head->elements->NoteTime(collection.elements->latest());
+}
+
 // Lists the records of one run of slots after another.
 class PageFiller {
  public:
@@ -70,7 +79,7 @@ class PageFiller {
     if (type != KeyType::kNone) ++alive_;
     const bool shows_string = !HasCollection(*object) || type == KeyType::kString;
     Object head = shows_string ? WithoutBytes(*object) : Object();
-    if (HasCollection(*object)) head.context = SeenIn(*object);
+    if (HasCollection(*object)) DescribeEvents(*object, &head);
     page_->entries.push_back({std::string(record->key), type, std::move(head)});
   }
 

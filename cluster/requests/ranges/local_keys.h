@@ -21,7 +21,9 @@ struct LocalPage {
   struct Entry {
     std::string key;
     KeyType type = KeyType::kNone;  // the type of the live value
-    Object object;                  // without bytes; for a collection, only its context
+    // Without bytes and elements. A collection's context has all events that the copy has heard
+    // of, and Elements::cover has those of them that it lacks. Release 0.3.0 sends no cover.
+    Object object;
   };
   bool failed = false;
   uint64_t next = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/requests/ranges/listed_key.h"
 #include "cluster/requests/ranges/local_keys.h"
 #include "cluster/requests/ranges/range_answers.h"
 
@@ -50,11 +51,19 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   scans_.emplace(request, std::move(scan));
 }
 
-void RangeCoordinator::ServeScripts(const NodeStep& step) {
-  for (const auto& question : context_->key_questions.TakeUnsent()) {
-    std::visit([&](const auto& asked) { Start(step, question.first, asked); }, question.second);
-  }
-  context_->key_questions.TakeAnswers(&step.effects->answers);
+void RangeCoordinator::ServeQuestions(const NodeStep& step, StartRead start_read) {
+  KeyQuestions& questions = context_->key_questions;
+  do {
+    for (auto& [id, asked] : questions.TakeUnsent()) {
+      if (const auto* scan = std::get_if<ScanOperation>(&asked)) Start(step, id, *scan);
+      if (const auto* count = std::get_if<CountOperation>(&asked)) Start(step, id, *count);
+      if (auto* read = std::get_if<ReadOperation>(&asked)) start_read(id, std::move(*read));
+    }
+    questions.TakeAnswers(&step.effects->answers);
+    for (auto it = disputes_.begin(); it != disputes_.end();)
+      it = it->Advance(context_, step) ? disputes_.erase(it) : std::next(it);
+  } while (questions.has_unsent());
+  questions.TakeAnswers(&step.effects->answers);  // a settled page may be a script's
 }
 
 // A cluster client asks every master. So each covers the slots that CLUSTER SLOTS gives it.
@@ -131,23 +140,17 @@ void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
 void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
   uint64_t next = kCursorEnd;
   for (const auto& [node, page] : scan->pages) next = std::min(next, page.next);
-  std::map<std::pair<uint64_t, std::string>, Replicas> found;
+  std::map<std::pair<uint64_t, std::string>, ListedKey> found;
   for (auto& [node, page] : scan->pages) {
     for (LocalPage::Entry& entry : page.entries) {
       const uint64_t at = ToCursor(context_->Locate(scan->db, entry.key).position);
       if (at >= next) continue;
-      Replicas& replicas = found[{at, std::move(entry.key)}];
-      ++replicas.pages;
-      if (entry.type == KeyType::kNone || entry.type == KeyType::kString) {
-        MergeInto(&replicas.others, std::move(entry.object));
-      } else {
-        replicas.collections.emplace_back(entry.type, std::move(entry.object.context));
-      }
+      found[{at, std::move(entry.key)}].Add(entry.type, std::move(entry.object));
     }
   }
   const View view = context_->ViewOf(scan->db, step.now);
   const auto is_in_doubt = [&](const auto& key) {
-    return key.second.pages < scan->pages.size() && key.second.Type(view) != KeyType::kNone;
+    return key.second.pages() < scan->pages.size() && key.second.Type(view) != KeyType::kNone;
   };
   const bool was_lean = scan->lean && !std::exchange(scan->probes, false);
   const auto doubt = was_lean ? std::ranges::find_if(found, is_in_doubt) : found.end();
@@ -156,21 +159,15 @@ void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
     scan->probe = scan->probe * kProbeGrowth + 1;
     scan->lean = scan->probes = scan->probe < std::min(scan->count, kLongestProbe);
   }
-  for (auto& [place, replicas] : found) {
+  for (const auto& [place, listed] : found) {
     if (place.first >= next) break;
-    const KeyType type = replicas.Type(view);
-    if (type != KeyType::kNone) scan->keys.push_back({place.second, type});
+    const std::optional<KeyType> type = listed.Type(view);
+    if (type == KeyType::kNone) continue;
+    if (!type) scan->disputed.push_back(scan->keys.size());
+    scan->keys.push_back({place.second, type ? *type : listed.LikelyType()});
   }
   scan->cursor = next;
   if (doubt == found.end() && next < CursorAfterSlot(scan->last_slot)) ++scan->full_pages;
-}
-
-// A collection is alive if the replicas without it have not seen all of its events.
-KeyType RangeCoordinator::Replicas::Type(const View& view) const {
-  for (const auto& [type, context] : collections) {
-    if (!others.context.Covers(context)) return type;
-  }
-  return others.Newest(view) != nullptr ? KeyType::kString : KeyType::kNone;
 }
 
 bool RangeCoordinator::Advance(const NodeStep& step, Scan* scan) {
@@ -181,8 +178,14 @@ bool RangeCoordinator::Advance(const NodeStep& step, Scan* scan) {
       scan->cursor > 0 && step.now.mono_us > scan->final_us - context_->timeouts.ReplicaUs();
   const bool enough = scan->keys.size() >= scan->count || scan->full_pages >= kMostFullPages;
   if (over || late || enough) {
-    step.effects->answers.push_back({scan->client, context_->replica.disk().sequences().applied,
-                                     ScanAnswer{over ? 0 : scan->cursor, std::move(scan->keys)}});
+    DisputedPage page{.client = scan->client,
+                      .db = scan->db,
+                      .r = scan->r,
+                      .late_us = scan->final_us - context_->timeouts.ReplicaUs(),
+                      .after = context_->replica.disk().sequences().applied,
+                      .page = {over ? 0 : scan->cursor, std::move(scan->keys)},
+                      .disputed = std::move(scan->disputed)};
+    if (!page.Advance(context_, step)) disputes_.push_back(std::move(page));
     return true;
   }
   AskRun(step, scan);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <absl/container/inlined_vector.h>
+#include <absl/functional/function_ref.h>
 
 #include <cstdint>
 #include <map>
@@ -12,6 +13,7 @@
 #include "cluster/api/client_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
+#include "cluster/requests/ranges/disputed_page.h"
 #include "cluster/requests/ranges/local_keys.h"
 
 namespace cartwheel {
@@ -23,8 +25,9 @@ class RangeCoordinator {
 
   void Start(const NodeStep& step, uint64_t client, const ScanOperation& operation);
   void Start(const NodeStep& step, uint64_t client, const CountOperation& operation);
+  using StartRead = absl::FunctionRef<void(uint64_t client, ReadOperation&& read)>;
   // Starts the new KeyQuestions, and hands them the answers of this step.
-  void ServeScripts(const NodeStep& step);
+  void ServeQuestions(const NodeStep& step, StartRead start_read);
 
   // This node's own page of a scan has waited for the disk.
   void OnOwnRequest(const NodeStep& step, const ScanRequest& request);
@@ -60,6 +63,7 @@ class RangeCoordinator {
     size_t asked = 0;
     std::vector<std::pair<NodeId, LocalPage>> pages;
     std::vector<ScanAnswer::Found> keys;
+    std::vector<size_t> disputed;  // DisputedPage::disputed
   };
   struct Count {
     uint64_t client = 0;
@@ -79,15 +83,6 @@ class RangeCoordinator {
     std::vector<bool> in_use;  // by database; empty unless the count only lists databases
   };
 
-  // The replicas' answers for one key.
-  struct Replicas {
-    Object others;  // the merge of the answers with a string, or without a live value
-    std::vector<std::pair<KeyType, CausalContext>> collections;
-    size_t pages = 0;  // that list the key
-
-    KeyType Type(const View& view) const;
-  };
-
   // After this many pages, a scan answers with its keys so far. This bounds a scan over many dead
   // keys, as after FLUSHDB. If this node's own copy is enough, it reads all of these pages in one
   // step.
@@ -103,7 +98,7 @@ class RangeCoordinator {
   void Begin(const NodeStep& step, Count count);
   // If every partition has a count, answers the client and returns true.
   bool Conclude(const NodeStep& step, Count* count);
-  // Returns true if it has answered the scan. The caller may then erase the scan.
+  // Returns true if the page is complete. The caller may then erase the scan.
   bool Advance(const NodeStep& step, Scan* scan);
   void AddPage(const NodeStep& step, uint64_t id, NodeId from, LocalPage&& page);
   void MergePages(const NodeStep& step, Scan* scan);
@@ -111,8 +106,9 @@ class RangeCoordinator {
   NodeContext* context_;
   // Starts at random, so that answers to an earlier run of this node match no request.
   uint64_t next_id_;
-  std::map<uint64_t, Scan> scans_;    // by request id
-  std::map<uint64_t, Count> counts_;  // by request id
+  std::map<uint64_t, Scan> scans_;      // by request id
+  std::map<uint64_t, Count> counts_;    // by request id
+  std::vector<DisputedPage> disputes_;  // each waits for one of the KeyQuestions
 };
 
 }  // namespace cartwheel

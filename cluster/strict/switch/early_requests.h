@@ -1,5 +1,6 @@
 // EarlyRequests keeps the requests of peers that know a later state, while a database is closed
 // here. That state may have another layout, so this node cannot tell the slots of their keys yet.
+// It keeps such a peer's scans at any time, because that state may have a flush.
 // To the sender, it is a delay of the link. See docs/internals/layouts.md.
 #pragma once
 
