@@ -58,6 +58,7 @@ enum class Feature : uint32_t {
   kLayouts = 3,             // DYN.LAYOUT changes `together`; pongs tell of -CROSSSLOT
   kSegments = 3,            // long transfers travel in segments
   kRedis8Commands = 3,      // the rows with kFromLevel3; JSON documents and Bloom filters
+  kDataInKeys = 3,          // a script's KEYS may have words that are too long for a key
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

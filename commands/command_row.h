@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/text.h"
+#include "storage/key.h"
 
 namespace cartwheel {
 
@@ -234,9 +235,14 @@ void ForEachKey(const KeyRange& range, std::span<const std::string_view> words, 
     visit(static_cast<size_t>(index));
   }
 }
+// The same for all ranges. A word in a script's KEYS that is too long for a key is only data.
 template <typename Visit>
 void ForEachKey(const CommandRow& row, std::span<const std::string_view> words, Visit visit) {
-  for (const KeyRange& range : row.keys) ForEachKey(range, words, visit);
+  for (const KeyRange& range : row.keys) {
+    ForEachKey(range, words, [&](size_t index) {
+      if (words[index].size() <= kMaxKeyBytes || (row.flags & kRunsScript) == 0) visit(index);
+    });
+  }
 }
 
 }  // namespace cartwheel

@@ -3,12 +3,14 @@
 #include "base/decimal.h"
 #include "base/text.h"
 #include "commands/argument_errors.h"
+#include "commands/scan_cursor.h"
 
 namespace cartwheel {
 
 // Redis reads a cursor with C's strtoul. So a sign is allowed, and an empty text is 0.
 std::optional<uint64_t> ParseCursor(std::string_view text) {
   if (text.empty()) return 0;
+  if (const auto printed = ParseLuaCursor(text)) return printed;
   const bool negative = text[0] == '-';
   if (negative || text[0] == '+') text.remove_prefix(1);
   // Leading zeros are not canonical, but a cursor may have them.

@@ -11,6 +11,7 @@
 #include "base/glob.h"
 #include "base/text.h"
 #include "commands/programs.h"
+#include "commands/scan_cursor.h"
 #include "commands/scan_options.h"
 
 namespace cartwheel {
@@ -151,8 +152,9 @@ void ReplyPage(Execution& x, ElementKind kind, ReplyValue reply_value) {
   auto at = elements.AtHash(starts_over ? 0 : *cursor << kHashBitsLeftOut);
   for (; !at.AtEnd(); at.Next(), ++looked_at) {
     const uint64_t next = at.hash() >> kHashBitsLeftOut;
-    // Elements of one cursor belong to one page.
-    if (next != place && is_full()) return ReplyFound(x, next, words, found);
+    // Elements of one round cursor belong to one page.
+    if (is_full() && RoundCursor(next) > place)
+      return ReplyFound(x, RoundCursor(next), words, found);
     place = next;
     if (!add(at)) return x.Error(GlobBudget::kSpentError);
   }

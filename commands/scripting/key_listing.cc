@@ -10,6 +10,7 @@
 #include "base/glob.h"
 #include "commands/execution.h"
 #include "commands/key_source.h"
+#include "commands/scan_cursor.h"
 #include "commands/scan_options.h"
 #include "storage/position.h"
 
@@ -113,10 +114,16 @@ void ListFromCursor(Execution& x) {
   const auto options = ParseScanOptions(x.words().subspan(2), Scanned::kKeys);
   if (!options) return x.Error(options.error().message);
   std::vector<Key> keys;
-  const std::optional<uint64_t> next = CollectKeys(x, *cursor, *options, &keys);
+  std::optional<uint64_t> next = CollectKeys(x, *cursor, *options, &keys);
+  while (next && !MayEndPage(*cursor, *next)) next = CollectPage(x, *next, *options, &keys);
   if (!next) return;
+  const uint64_t end = RoundCursor(*next);
+  if (end != *next) {
+    const KeySource* const source = x.workspace()->key_source();
+    std::erase_if(keys, [&](const Key& key) { return source->CursorOf(key) >= end; });
+  }
   x.reply().Array(2);
-  x.reply().Bulk(std::to_string(*next));
+  x.reply().Bulk(std::to_string(end));
   ReplyListed(x, keys);
 }
 

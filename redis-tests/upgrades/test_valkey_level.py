@@ -38,6 +38,14 @@ class AtLevel1(unittest.TestCase):
                 client.call(*command)
             self.assertEqual(client.call("FCALL", "f", 0), "PONG")
 
+    def test_data_in_keys_waits_for_level_3(self):
+        self.ring.start()
+        command = "EVAL", "return #KEYS[2]", 2, "k", "x" * 70000
+        with self.node.connect() as client:
+            self.assertRegex(str(client.ask(*command)), r"KEYS needs level 3\b.* send DYN.UPGRADE")
+            client.call("DYN.UPGRADE")
+            self.assertEqual(client.call(*command), 70000)
+
     def test_a_start_gives_the_ring_no_such_rule(self):
         self.users.write_text(USERS)
         self.node.options.update(aclfile=self.users, reset_users="yes")

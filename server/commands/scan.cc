@@ -10,6 +10,7 @@
 
 #include "base/glob.h"
 #include "base/text.h"
+#include "commands/scan_cursor.h"
 #include "commands/scan_options.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
@@ -33,6 +34,7 @@ struct ScanState : CallState {
   std::string pattern;
   bool matches_all = true;
   std::optional<std::string> type;  // the TYPE filter; nothing: all types
+  uint64_t first = 0;               // SCAN: the client's cursor
   ScanAnswer page;
   size_t looked_at = 0;            // keys of the page
   std::optional<GlobMatch> match;  // of the next one, if it was interrupted
@@ -83,10 +85,20 @@ void TakePage(Call& call, Answer& answer) {
 }
 
 void ReplyScanPage(Call& call) {
-  const ScanState& state = call.StateAs<ScanState>();
+  ScanState& state = call.StateAs<ScanState>();
+  if (!MayEndPage(state.first, state.page.cursor)) {
+    return call.Start(
+        ScanOperation{call.db(), state.page.cursor, 1, call.r(), call.session().lists_ring},
+        TakePage<ReplyScanPage>);
+  }
+  // The next page has the keys from the round cursor on.
+  const uint64_t end = RoundCursor(state.page.cursor);
+  while (end != state.page.cursor && !state.found.empty() &&
+         ToCursor(call.server().node->Place({call.db(), state.found.back()})) >= end)
+    state.found.pop_back();
   ReplyWriter reply = call.Reply();
   reply.Array(2);
-  reply.Bulk(std::to_string(state.page.cursor));
+  reply.Bulk(std::to_string(end));
   reply.Array(state.found.size());
   for (const std::string& key : state.found) reply.Bulk(key);
 }
@@ -100,6 +112,7 @@ void ScanCommand(Call& call) {
   state->pattern = options->pattern;
   state->matches_all = options->matches_all();
   state->type = options->type;
+  state->first = *cursor;
   call.state = std::move(state);
   const auto count = static_cast<uint32_t>(std::min(options->count, kMaxScanCount));
   call.Start(ScanOperation{call.db(), *cursor, count, call.r(), call.session().lists_ring},

@@ -22,7 +22,8 @@ bool HasLongKey(const Command& command, std::span<const std::string_view> args) 
   const auto is_long = [](std::string_view arg) { return arg.size() > kMaxKeyBytes; };
   if (std::none_of(args.begin(), args.end(), is_long)) return false;
   bool found = false;
-  ForEachKey(command, args, [&](size_t index) { found = found || is_long(args[index]); });
+  for (const KeyRange& range : command.keys)
+    ForEachKey(range, args, [&](size_t index) { found = found || is_long(args[index]); });
   return found;
 }
 
@@ -112,7 +113,12 @@ std::string WhyRefused(const Server& server, const Session& session, const Comma
     if (!server.node->ready()) return WaitsForRing(*server.node);
     return "LOADING Cartwheel is loading Redis's data";
   }
-  if (HasLongKey(command, words)) return std::string(kKeyTooLong);
+  if (HasLongKey(command, words)) [[unlikely]] {
+    if ((command.flags & kRunsScript) == 0) return std::string(kKeyTooLong);
+    if (!server.node->serves()) return WaitsForRing(*server.node);
+    if (const uint32_t level = server.node->state().level; !Has(level, Feature::kDataInKeys))
+      return NeedsFeature("a word of more than 65536 bytes in KEYS", Feature::kDataInKeys, level);
+  }
   const bool subscribed = session.resp == Resp::k2 && session.Subscriptions() > 0;
   if (subscribed && (command.flags & kWhileSubscribed) == 0) {
     return fmt::format(
