@@ -15,6 +15,7 @@
 #include "cluster/api/release.h"
 #include "ctl/frame/stop.h"
 #include "ctl/subcommands/table.h"
+#include "io/process/standard_files.h"
 
 namespace cartwheel::ctl {
 namespace {
@@ -139,4 +140,7 @@ int Main(std::span<char*> words) {
 }  // namespace
 }  // namespace cartwheel::ctl
 
-int main(int argc, char** argv) { return cartwheel::ctl::Main({argv, static_cast<size_t>(argc)}); }
+int main(int argc, char** argv) {
+  cartwheel::ReserveStandardFiles();
+  return cartwheel::ctl::Main({argv, static_cast<size_t>(argc)});
+}

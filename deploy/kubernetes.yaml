@@ -151,10 +151,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/cartwheel}
             - {name: pod, mountPath: /run/pod}
+            - {name: spool, mountPath: /var/tmp}
             - {name: config, mountPath: /run/config, readOnly: true}
             - {name: secrets, mountPath: /run/secrets/cartwheel, readOnly: true}
       volumes:
         - name: pod
+          emptyDir: {}
+        # For `cartwheelctl import` and `restore -`, which must not fill the volume of the data.
+        - name: spool
           emptyDir: {}
         - name: config
           configMap: {name: cartwheel}
