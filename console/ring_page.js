@@ -79,20 +79,25 @@ function showTotals(members, health) {
   );
 }
 
-// Partitions are a poor measure: a database that stays together lies in one of them.
-function shareOfKeys(member, members) {
-  const share = told(member, "keys") / sum(inSite(members, member.site), "keys");
+// The share of the keys of which the member has a copy. Partitions are a poor measure: a database
+// that stays together lies in one of them. cartwheelctl has the same rule.
+function shareOfKeys(member, members, health) {
+  const site = inSite(members, member.site);
+  const copies = health.sites.find(({ name }) => name === member.site)?.copies;
+  const counts = site.map((each) => told(each, "keys"));
+  if (site.length > copies && counts.includes(undefined)) return "–";
+  const share = told(member, "keys") / Math.max(Math.floor(sum(site, "keys") / copies), ...counts.filter(Boolean));
   return Number.isNaN(share) ? "–" : `${Math.round(100 * share)} %`;
 }
 
-function rowOf(member, members, namesSite) {
+function rowOf(member, share, namesSite) {
   const title = `id ${member.id}, zone ${member.zone}, version ${member.version}, clock ${member["clock-skew"]} ms`;
   const fetches = told(member, "to-fetch") ? `, ${member.vitals["to-fetch"]} to go` : "";
   return tableRow([
     html("span", { title }, dotOf(member), member.name),
     html("span", { class: member.tone }, member.state + fetches),
     ...(namesSite ? [member.site] : []),
-    shareOfKeys(member, members),
+    share,
     ...COLUMNS.map(([, field, format]) =>
       told(member, field) === undefined ? "–" : figure(format(member.vitals[field]), toneOfFigure(member, field))),
   ]);
@@ -108,7 +113,7 @@ function showRing(members, health, status, runs, history) {
   const titles = ["Node", "State", ...(hasSites ? ["Site"] : []), "Holds", ...COLUMNS.map(([title]) => title)];
   byId("nodes").replaceChildren(
     tableRow(titles, "th", { scope: "col" }),
-    ...members.map((member) => rowOf(member, members, hasSites)),
+    ...members.map((member) => rowOf(member, shareOfKeys(member, members, health), hasSites)),
   );
   drawWheel(byId("wheel"), inSite(members, ownSite(health)), runs ?? []);
   const below = health["partitions-below-quorum"];

@@ -36,13 +36,31 @@ bool TellsVitals(const MemberReport& member) {
   return member.is_alive() && !member.vitals.elements.empty();
 }
 
-// Partitions are a poor measure: a database that stays together lies in one of them.
+// 0 if the node's release does not tell it.
+uint64_t CopiesInSite(const RingReport& ring, std::string_view site) {
+  for (const Reply& row : ValueOf(ring.health, "sites").elements) {
+    if (ValueOf(row, "name").text != site) continue;
+    return static_cast<uint64_t>(ValueOf(row, "copies").integer);
+  }
+  return 0;
+}
+
+// The share of the keys of which the member has a copy. Partitions are a poor measure: a database
+// that stays together lies in one of them. console/ring_page.js has the same rule.
 std::string ShareOfKeys(const RingReport& ring, const MemberReport& member) {
-  uint64_t copies = 0;
-  for (const MemberReport& each : ring.MembersOf(member.site()))
-    copies += TellsVitals(each) ? each.Vital("keys") : 0;
+  const auto site = ring.MembersOf(member.site());
+  const uint64_t copies = CopiesInSite(ring, member.site());
   if (copies == 0 || !TellsVitals(member)) return "-";
-  return fmt::format("{} %", (100 * member.Vital("keys") + copies / 2) / copies);
+  if (site.size() > copies && !std::ranges::all_of(site, TellsVitals)) return "-";
+  uint64_t sum = 0;
+  uint64_t most = 0;
+  for (const MemberReport& each : site) {
+    const uint64_t held = TellsVitals(each) ? each.Vital("keys") : 0;
+    sum += held;
+    most = std::max(most, held);
+  }
+  const uint64_t keys = std::max(most, sum / copies);
+  return keys == 0 ? "-" : fmt::format("{} %", (100 * member.Vital("keys") + keys / 2) / keys);
 }
 
 std::vector<std::string> RowOf(const RingReport& ring, const MemberReport& member) {

@@ -107,7 +107,7 @@ class Console(BrowserTest):
             client.call("CONFIG", "SET", "tls-ca-cert-file", authority.path("old.crt"))
         self.await_text("#verdict", f"127.0.0.1:{self.ring.nodes[2].port}: certificate expired")
         self.client.call("SET", "key", "value")
-        wait_until(lambda: self.text("#nodes").count("33 %") == 3, lambda: self.text("#nodes"))
+        wait_until(lambda: self.text("#nodes").count("100 %") == 3, lambda: self.text("#nodes"))
 
     def test_siblings_merge_by_keyboard_alone(self):
         self.start(requirepass="right", login=("right",))

@@ -94,7 +94,7 @@ class TwoSites(unittest.TestCase):
         return {node["address"] for node in ctl_json(*self.at, *words)["nodes"]}
 
     def test_status_shows_the_sites_and_one_hands_all_over(self) -> None:
-        wait_until(lambda: run_ctl(*self.at, "status").stdout.count(" 33 % ") == 6, "the shares")
+        wait_until(lambda: run_ctl(*self.at, "status").stdout.count(" 100 % ") == 6, "the shares")
         said = run_ctl(*self.at, "status").stdout
         self.assertEqual(re.findall(r"^127\S+ +\D+? +([ab]) ", said, re.M), list("aaabbb"))
         self.assertRegex(said, r"a \(here\) +normal +3 .*\nb +normal +3 ")

@@ -31,7 +31,7 @@ class Uneven(unittest.TestCase):
             def shares():
                 title, *rows = run_ctl("-p", order[3].port, "status").stdout.splitlines()[:5]
                 return {row.split()[0]: row[title.index("HOLDS"):].split()[0] for row in rows}
-            wanted = {f"127.0.0.1:{node.port}": "33" if node in order[:3] else "0"
+            wanted = {f"127.0.0.1:{node.port}": "100" if node in order[:3] else "0"
                       for node in order}
             wait_until(lambda: shares() == wanted, shares)
 
