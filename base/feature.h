@@ -56,6 +56,7 @@ enum class Feature : uint32_t {
   kArcs = 3,                // `placement arcs`, and changes of the placement
   kFarReads = 3,            // a node that is no replica reads in batches, and asks for hashes
   kLayouts = 3,             // DYN.LAYOUT changes `together`; pongs tell of -CROSSSLOT
+  kTroubleByBus = 3,        // the console asks other members over the bus
   kSegments = 3,            // long transfers travel in segments
   kRedis8Commands = 3,      // the rows with kFromLevel3; JSON documents and Bloom filters
   kDataInKeys = 3,          // a script's KEYS may have words that are too long for a key

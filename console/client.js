@@ -59,8 +59,9 @@ async function post(commands, signal, path = "commands", moreHeaders = {}) {
   const body = joinBytes(commands.map(encoded));
   const headers = { "Content-Type": "application/x-resp", ...moreHeaders };
   const response = await fetch(path, { method: "POST", headers, body, signal });
-  if (!response.ok) throw new Error((await response.text()).trim());
-  return response.body.getReader();
+  if (response.ok) return response.body.getReader();
+  const isOfNode = response.headers.get("Content-Type")?.startsWith("text/plain");
+  throw new Error(isOfNode ? (await response.text()).trim() : `The proxy answers with status ${response.status}.`);
 }
 
 async function* repliesOf(reader, eagerly) {

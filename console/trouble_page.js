@@ -6,6 +6,8 @@ import { button, byId, counted, dataTable, duration, html, moment, shown, size, 
 
 const ROWS = 25;
 const MORE_ROWS = 200;
+// A browser opens six connections to a host. Silent nodes must leave some for the other pages.
+const MOST_AT_ONCE = 4;
 const STATES = { b: "blocked", P: "subscribed", x: "in MULTI", O: "monitors", t: "tracks keys" };
 
 // For each member: its `slow` commands and `clients`, or a `problem`.
@@ -126,7 +128,11 @@ export async function refreshTrouble() {
     if (reports !== own) return;
     own.push(...setMembers(nodes, health).map((member) => ({ member })));
     showTrouble();
-    await Promise.all(own.map((report) => fill(report, health.id)));
+    const waiting = [...own];
+    const work = async () => {
+      while (reports === own && waiting.length > 0) await fill(waiting.shift(), health.id);
+    };
+    await Promise.all(Array.from({ length: MOST_AT_ONCE }, work));
   } catch (problem) {
     if (reports !== own) return;
     showTrouble();

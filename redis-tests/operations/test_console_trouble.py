@@ -1,14 +1,17 @@
 """Finds trouble in the console: the slow logs and clients of all nodes, and the advice."""
 
 import base64
+import contextlib
 import pathlib
 import re
+import signal
 import tempfile
 import unittest
 
 from browser import AS_TEXT, DESKTOP, HOSTILE, PHONE, BrowserTest, resize
 from certificates import Authority
 from cluster import ROOT, encoded, free_ports, wait_until
+from upgrades import samples
 from web import get, http_port, ring_with_http
 
 NAME = "<img/src=x/onerror=document.title=1>"
@@ -102,9 +105,58 @@ def ask_for_trouble(node, member_id, password="right", **headers):
                {"Content-Type": "application/x-resp", "Login": login, **headers})
 
 
-class Relay(unittest.TestCase):
+class OverTheBus(unittest.TestCase):
+    def test_a_servers_certificate_is_enough_and_no_client_logs_in(self):
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        authority.issue("server", "serverAuth")
+        ring = ring_with_http(2, requirepass="right", login=("right",), tls_port=free_ports(2),
+                              **authority.options())
+        near, far = ring.nodes
+        words = [*far.command(), "--rename-command", "SLOWLOG", ""]
+        far.command = lambda: words
+        with ring:
+            far_id = far.id()
+            with far.connect() as client:
+                wait_until(lambda: f"laddr=127.0.0.1:{far.port} " in
+                           ask_for_trouble(near, far_id).text)
+                client.call("CONFIG", "RESETSTAT")
+                self.assertIn("-ERR unknown command 'slowlog'", ask_for_trouble(near, far_id).text)
+                self.assertEqual(ask_for_trouble(near, far_id, "wrong").status, 403)
+                self.assertIn(b"total_connections_received:0\r", client.call("INFO", "stats"))
+                name = "n" * 5_000_000
+                client.call("CLIENT", "SETNAME", name)
+                wait_until(lambda: name in ask_for_trouble(near, far_id).text, "a large reply")
+            self.assertRegex(ask_for_trouble(near, near.id()).text, r"^\+OK\r\n\*")
+
+    def test_a_node_of_another_site_answers_or_meets_a_deadline(self):
+        with ring_with_http(1, n=1, r=1, w=1) as ring:
+            near, far = ring.nodes[0], ring.add(site="far")
+            wait_until(far.serves)
+            far_id = far.id()
+            wait_until(lambda: "+OK" in ask_for_trouble(near, far_id).text)
+            far.process.send_signal(signal.SIGSTOP)
+            try:
+                self.assertEqual(ask_for_trouble(near, far_id)[:2],
+                                 (504, "It has not answered within 5 s.\n"))
+            finally:
+                far.process.send_signal(signal.SIGCONT)
+            wait_until(lambda: ask_for_trouble(near, far_id).status == 200)
+
+
+@contextlib.contextmanager
+def pair_at_level_2(tls_port=(0, 0), login=(), **options):
+    options.update(engine="memory", upgrade_delay=0)
+    ring = ring_with_http(1, tls_port=tls_port[0], login=login, **options)
+    samples.unpack(samples.FORMATS / "level2" / "memory-stopped.tar.xz", ring.nodes[0].directory)
+    with ring:
+        ring.add(tls_port=tls_port[1], **options).login = login
+        ring.wait_ready()
+        yield ring
+
+
+class BelowLevel3(unittest.TestCase):
     def test_it_needs_the_password_and_passes_on_no_command(self):
-        with ring_with_http(2, requirepass="right", login=("right",)) as ring:
+        with pair_at_level_2(requirepass="right", login=("right",)) as ring:
             near, far = ring.nodes
             far_id = far.id()
             self.assertIn(f"laddr=127.0.0.1:{far.port} ", ask_for_trouble(near, far_id).text)
@@ -124,7 +176,7 @@ class Relay(unittest.TestCase):
     def test_it_uses_tls_and_trusts_only_its_own_authority(self):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         own, other, ports = Authority(directory / "own"), Authority(directory / "x"), free_ports(2)
-        with ring_with_http(2, tls_port=ports, **own.options()) as ring:
+        with pair_at_level_2(tls_port=ports, **own.options()) as ring:
             near, far = ring.nodes
             self.assertIn(f"laddr=127.0.0.1:{ports[1]} ", ask_for_trouble(near, far.id()).text)
             with far.connect() as client:

@@ -100,7 +100,10 @@ class WithPassword(unittest.TestCase):
         for headers in ({"Host": "evil.example"}, {"Host": "localhost.evil.example"}, {"Host": ""},
                         {"Host": "203.0.113.9"}, {"Origin": "http://evil.example"},
                         {"Origin": "null"}, {"Origin": "http://127.0.0.1:1"},
-                        {"Origin": f"http://{own}.evil.example"}, {"Sec-Fetch-Site": "same-site"}):
+                        {"Origin": f"http://{own}.evil.example"}, {"Sec-Fetch-Site": "same-site"},
+                        {"Origin": "https://evil.example", "Sec-Fetch-Site": "same-origin"},
+                        {"Origin": "https://ring.example:2", "Sec-Fetch-Site": "same-site"},
+                        {"Origin": "http://ring.example:2", "Host": "ring.example:1"}):
             with self.subTest(headers):
                 self.assertEqual(get(self.node, "/", headers=headers).status, 403)
                 self.assertEqual(self.run_as_admin(["SET", "x", 1], headers=headers).status, 403)

@@ -1,4 +1,6 @@
 // SLOWLOG: the last commands that took long.
+#include "server/commands/slowlog.h"
+
 #include <algorithm>
 #include <string>
 
@@ -26,24 +28,8 @@ void SlowlogGet(Call& call) {
     }
     count = *number;
   }
-  const auto& commands = call.server().stats.slow_log.commands();
-  const size_t shown =
-      count < 0 ? commands.size() : std::min(commands.size(), static_cast<size_t>(count));
-  ReplyWriter reply = call.Reply();
-  reply.Array(shown);
-  for (size_t i = 0; i < shown; ++i) {
-    const SlowCommand& command = commands[i];
-    reply.Array(6);
-    reply.Integer(command.id);
-    reply.Integer(command.wall_s);
-    reply.Integer(command.duration_us);
-    std::vector<std::string> words = UnpackWords(command.words);
-    HideSecrets(*command.row, words);
-    reply.Array(words.size());
-    for (const std::string& word : words) reply.Bulk(word);
-    reply.Bulk(command.address);
-    reply.Bulk(command.name);
-  }
+  const size_t most = count < 0 ? SIZE_MAX : static_cast<size_t>(count);
+  WriteSlowLog(call.server().stats.slow_log, most, call.Reply());
 }
 
 void SlowlogLen(Call& call) {
@@ -74,6 +60,25 @@ constexpr CommandRow kSlowlogCommands[] = {
 };
 
 }  // namespace
+
+void WriteSlowLog(const SlowLog& log, size_t most, ReplyWriter reply) {
+  const auto& commands = log.commands();
+  const size_t shown = std::min(commands.size(), most);
+  reply.Array(shown);
+  for (size_t i = 0; i < shown; ++i) {
+    const SlowCommand& command = commands[i];
+    reply.Array(6);
+    reply.Integer(command.id);
+    reply.Integer(command.wall_s);
+    reply.Integer(command.duration_us);
+    std::vector<std::string> words = UnpackWords(command.words);
+    HideSecrets(*command.row, words);
+    reply.Array(words.size());
+    for (const std::string& word : words) reply.Bulk(word);
+    reply.Bulk(command.address);
+    reply.Bulk(command.name);
+  }
+}
 
 CommandFamily SlowlogCommands() { return {"server", kSlowlogCommands}; }
 

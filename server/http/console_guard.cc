@@ -20,22 +20,40 @@ std::string_view HostOfAuthority(std::string_view authority) {
   return has_brackets ? authority.substr(1, authority.size() - 2) : authority;
 }
 
+bool IsAmongHosts(std::string_view host, const std::vector<std::string>& hosts) {
+  const auto is_host = [host](std::string_view each) { return EqualsIgnoreCase(each, host); };
+  return !host.empty() && std::ranges::any_of(hosts, is_host);
+}
+
 // The port does not count: a tunnel or a proxy changes it.
-bool NamesThisNode(const HttpRequest& request, const ConsoleRules& rules) {
-  const std::string_view host = HostOfAuthority(request.Header("host"));
-  const auto is_host = [host](std::string_view own) { return EqualsIgnoreCase(own, host); };
-  return !host.empty() &&
-         (is_host("localhost") || is_host("127.0.0.1") || is_host("::1") ||
-          is_host(HostOfAuthority(request.local)) || std::ranges::any_of(rules.hosts, is_host));
+bool NamesThisNode(std::string_view authority, const HttpRequest& request,
+                   const ConsoleRules& rules) {
+  const std::string_view host = HostOfAuthority(authority);
+  const std::string local(HostOfAuthority(request.local));
+  return IsAmongHosts(host, {"localhost", "127.0.0.1", "::1", local}) ||
+         IsAmongHosts(host, rules.own_hosts) || IsAmongHosts(host, rules.listed_hosts);
+}
+
+// A proxy may end TLS, drop the port from Host, or replace Host by the node's address.
+bool HasOwnOrigin(const HttpRequest& request, const ConsoleRules& rules) {
+  if (!request.headers.contains("origin")) return true;
+  std::string_view origin = request.Header("origin");
+  if (!origin.starts_with("http://") && !origin.starts_with("https://")) return false;
+  origin.remove_prefix(origin.find("//") + 2);
+  const std::string_view host = request.Header("host");
+  if (EqualsIgnoreCase(origin, host)) return true;
+  // The name still counts, because a foreign one may resolve to the proxy.
+  if (request.Header("sec-fetch-site") == "same-origin")
+    return NamesThisNode(origin, request, rules);
+  // Over plain HTTP, browsers omit that header. If the proxy also hides the port, only kRespType
+  // keeps out a page at another port of a listed name.
+  const std::string_view name = HostOfAuthority(origin);
+  const bool has_port = host.find(':') != std::string_view::npos && !host.ends_with(']');
+  const bool is_other_port = has_port && EqualsIgnoreCase(name, HostOfAuthority(host));
+  return !is_other_port && IsAmongHosts(name, rules.listed_hosts);
 }
 
 bool ComesFromOtherPage(const HttpRequest& request) {
-  // A proxy may end TLS, so either scheme counts.
-  const auto is_origin = [&request](std::string_view scheme) {
-    return EqualsIgnoreCase(request.Header("origin"),
-                            fmt::format("{}://{}", scheme, request.Header("host")));
-  };
-  if (request.headers.contains("origin") && !is_origin("http") && !is_origin("https")) return true;
   const bool follows_link =
       request.method == "GET" && request.Header("sec-fetch-dest") == "document";
   const std::string_view site = request.Header("sec-fetch-site");
@@ -45,12 +63,19 @@ bool ComesFromOtherPage(const HttpRequest& request) {
 }  // namespace
 
 std::optional<HttpResponse> GuardConsole(const HttpRequest& request, const ConsoleRules& rules) {
-  if (!NamesThisNode(request, rules)) {
+  if (!NamesThisNode(request.Header("host"), request, rules)) {
     return HttpLine(403,
                     "the console does not answer under this Host: use the node's address, or add "
                     "the name to http-hosts");
   }
   if (ComesFromOtherPage(request)) return HttpLine(403, "the console answers only its own page");
+  // The modules hold no secret. Without them, the page would be blank and could not show this line.
+  const bool is_module = request.method == "GET" && request.path.ends_with(".js");
+  if (!is_module && !HasOwnOrigin(request, rules)) {
+    return HttpLine(403,
+                    "the console answers only its own page: behind a proxy, add the page's name to "
+                    "http-hosts, and pass Host on unchanged");
+  }
   if (!rules.has_password && !request.is_loopback) {
     return HttpLine(403,
                     "without a password the console serves only its own machine: set requirepass, "

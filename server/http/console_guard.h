@@ -16,7 +16,8 @@ namespace cartwheel {
 inline constexpr std::string_view kRespType = "application/x-resp";
 
 struct ConsoleRules {
-  std::vector<std::string> hosts;  // besides loopback and the connection's own address
+  std::vector<std::string> listed_hosts;  // http-hosts
+  std::vector<std::string> own_hosts;     // besides loopback and the connection's own address
   bool has_password = false;
   bool needs_certificate = false;
 };

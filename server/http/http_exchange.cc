@@ -121,12 +121,29 @@ void HttpExchange::Answer() {
     return Respond(std::move(*response));
   }
   relay_ = std::move(*std::get_if<HttpRelay>(&answer));
-  deadline_ms_ = uv_now(loop_) + kWholeMs;
+  deadline_ms_ = uv_now(loop_) + kUpstreamMs;
+  if (relay_.responder) return AwaitResponse();
   inner_.emplace(this, true, !relay_.dial);
   if (relay_.dial) return Dial();
-  phase_ = Phase::kRelay;
   CHECK(uv_pipe_open(reinterpret_cast<uv_pipe_t*>(inner_->stream.handle()), relay_.socket) == 0);
-  browser_.Write(HttpHead({.body = {}, .type = relay_.type}, std::nullopt));
+  BeginRelay();
+}
+
+void HttpExchange::AwaitResponse() {
+  phase_ = Phase::kWait;
+  *relay_.responder = [this](HttpResponse response) {
+    if (phase_ != Phase::kWait || closing()) return;
+    Respond(std::move(response));
+    GoOn();
+  };
+}
+
+void HttpExchange::BeginRelay() {
+  // Without it, nginx holds back the messages of SUBSCRIBE and MONITOR.
+  constexpr std::string_view kUnbuffered = "X-Accel-Buffering: no\r\n";
+  phase_ = Phase::kRelay;
+  deadline_ms_ = uv_now(loop_) + kWholeMs;
+  browser_.Write(HttpHead({200, {}, relay_.type, kUnbuffered}, std::nullopt));
 }
 
 void HttpExchange::Dial() {
@@ -142,10 +159,7 @@ void HttpExchange::Dial() {
 }
 
 void HttpExchange::OnInnerBytes(std::string_view bytes) {
-  if (phase_ == Phase::kDial) {
-    phase_ = Phase::kRelay;
-    browser_.Write(HttpHead({.body = {}, .type = relay_.type}, std::nullopt));
-  }
+  if (phase_ == Phase::kDial) BeginRelay();
   browser_.Write(fmt::format("{:x}\r\n{}\r\n", bytes.size(), bytes));
 }
 
@@ -183,6 +197,11 @@ void HttpExchange::GoOn() {
 
 void HttpExchange::CloseIfLate() {
   if (closing() || uv_now(loop_) < deadline_ms_) return;
+  if (phase_ == Phase::kDial || phase_ == Phase::kWait) {
+    Respond(HttpLine(504, fmt::format("It has not answered within {} s.", kUpstreamMs / 1000)));
+    if (inner_ && !inner_->stream.closing()) inner_->stream.Close();
+    return GoOn();
+  }
   if (phase_ != Phase::kHead || browser_.stream.securing()) return Close();
   body_left_ = UINT64_MAX;
   Respond(HttpLine(408, fmt::format("the request's head took over {} s", kHeadMs / 1000)));

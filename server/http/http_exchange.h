@@ -27,11 +27,15 @@ struct HttpDial {
   TlsContext tls;  // null: plain text
   std::string bytes;
 };
-// It has a socket, which the exchange then owns, or a dial.
+// Takes a response that comes in a later turn. The exchange sets this function and owns it, so the
+// handler keeps only a weak pointer.
+using HttpResponder = std::function<void(HttpResponse)>;
+// It has a socket, which the exchange then owns, or a dial, or a responder.
 struct HttpRelay {
   int socket = -1;
   std::string_view type;
   std::optional<HttpDial> dial = std::nullopt;
+  std::shared_ptr<HttpResponder> responder = nullptr;
 };
 using HttpAnswer = std::variant<HttpResponse, HttpRelay>;
 using HttpHandler = std::function<HttpAnswer(const HttpRequest&)>;
@@ -39,6 +43,8 @@ using HttpHandler = std::function<HttpAnswer(const HttpRequest&)>;
 class HttpExchange {
  public:
   static constexpr uint64_t kHeadMs = 5'000;
+  // For a responder, or the first byte after a dial. Then the response is a 504.
+  static constexpr uint64_t kUpstreamMs = 5'000;
   static constexpr uint64_t kWholeMs = 60'000;
 
   // The handler outlives this. After `closed`, the owner may destroy the exchange.
@@ -52,7 +58,7 @@ class HttpExchange {
   void CloseIfLate();
   void Close();
   bool closing() const { return browser_.stream.closing(); }
-  bool relays() const { return inner_.has_value(); }
+  bool relays() const { return inner_.has_value() || relay_.responder != nullptr; }
 
  private:
   // One of the two sockets.
@@ -82,11 +88,13 @@ class HttpExchange {
     bool is_broken_ = false;
     std::array<char, 8 << 10> room_;
   };
-  enum class Phase : uint8_t { kHead, kDial, kRelay, kAnswered };
+  enum class Phase : uint8_t { kHead, kDial, kWait, kRelay, kAnswered };
 
   void OnBrowserBytes(std::string_view bytes);
   void Answer();
   void Respond(HttpResponse response);
+  void AwaitResponse();
+  void BeginRelay();
   void Dial();
   void OnInnerBytes(std::string_view bytes);
   void OnInnerEnd(int error);

@@ -40,6 +40,7 @@
 #include "server/process/seed_watch.h"
 #include "server/process/service.h"
 #include "server/process/stop_request.h"
+#include "server/process/trouble_requests.h"
 #include "storage/engine.h"
 #include "storage/memory/memory_engine.h"
 
@@ -139,6 +140,7 @@ class Driver {
   std::unique_ptr<Bus> bus_;
   std::unique_ptr<Clients> clients_;
   std::optional<HttpClients> http_clients_;
+  std::optional<TroubleRequests> trouble_requests_;
   Conversations conversations_{&loop_};
   std::optional<Saver> saver_;
   std::unique_ptr<FirstLoad> first_load_;

@@ -240,7 +240,9 @@ void Driver::Listen() {
   events.hello = [this] { return MakeHello(); };
   events.opening = [this] { return node_->Opening(server_.now); };
   events.address_of = [this](NodeId id) { return node_->AddressOf(id); };
-  events.frame = [this](const FrameReceived& frame) { Step(frame); };
+  events.frame = [this](const FrameReceived& frame) {
+    if (!trouble_requests_->Take(frame)) Step(frame);
+  };
   events.coming = [this](std::span<const FrameFields> frames) { node_->LookAhead(frames); };
   events.link_up = [this](NodeId peer) { Step(LinkUp{peer}); };
   events.link_lost = [this](NodeId peer) { Step(LinkLost{peer}); };
@@ -265,13 +267,15 @@ void Driver::Listen() {
   if (const auto before = OtherAddress()) bus_->AskFirst(*before);
   server_.list_links = [this] { return bus_->Links(); };
   server_.sessions.set_closer([this](uint64_t id) { clients_->CloseNow(id); });
+  trouble_requests_.emplace(&server_, bus_.get());
   frame_sender_.emplace(bus_.get(), engine_.get(), &server_.bus);
   chores_.emplace(&server_, bus_.get(), clients_.get(), &*frame_sender_);
   ports_.Listen(&loop_, clients_.get(), bus_.get());
   NoteUsage(&server_);
   http_clients_.emplace(&loop_, &server_, [this](const HttpRequest& request) {
     RefreshTime();
-    return RouteHttp(request, &server_, clients_.get(), &stop_request_, &*resolver_);
+    return RouteHttp(request, &server_, clients_.get(), &stop_request_, &*resolver_,
+                     &*trouble_requests_);
   });
   ports_.ListenToHttp(&loop_, &*http_clients_);
 }

@@ -78,11 +78,12 @@ HttpResponse FileOfConsole(std::string_view path) {
 
 ConsoleRules RulesOfConsole(const Server& server) {
   const Options& options = server.options;
-  ConsoleRules rules{options.http_hosts, server.users.AskForPassword(),
+  ConsoleRules rules{options.http_hosts,
+                     {options.announce_host},
+                     server.users.AskForPassword(),
                      options.NeedsCertificates()};
-  rules.hosts.push_back(options.announce_host);
   for (const std::string& host : options.bind) {
-    if (host != "0.0.0.0" && host != "::") rules.hosts.push_back(host);
+    if (host != "0.0.0.0" && host != "::") rules.own_hosts.push_back(host);
   }
   return rules;
 }
@@ -99,7 +100,7 @@ HttpAnswer RelayCommands(const HttpRequest& request, Clients* clients) {
 }  // namespace
 
 HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* clients,
-                     StopRequest* stop, Resolver* resolver) {
+                     StopRequest* stop, Resolver* resolver, TroubleRequests* trouble) {
   if (!request.path.starts_with('/')) return HttpLine(400, "the target must be a path");
   const bool asks_member = request.path.starts_with(kTroublePath);
   const bool runs_commands = asks_member || request.path == "/commands";
@@ -120,7 +121,8 @@ HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* client
   }
   if (auto refusal = GuardConsole(request, RulesOfConsole(*server))) return *std::move(refusal);
   if (asks_member) {
-    return AskMemberForTrouble(request.path.substr(kTroublePath.size()), request, server, resolver);
+    return AskMemberForTrouble(request.path.substr(kTroublePath.size()), request, server, resolver,
+                               trouble);
   }
   return runs_commands ? RelayCommands(request, clients) : FileOfConsole(request.path);
 }

@@ -8,10 +8,11 @@
 #include "server/execution/server.h"
 #include "server/http/http_exchange.h"
 #include "server/process/stop_request.h"
+#include "server/process/trouble_requests.h"
 
 namespace cartwheel {
 
 HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* clients,
-                     StopRequest* stop, Resolver* resolver);
+                     StopRequest* stop, Resolver* resolver, TroubleRequests* trouble);
 
 }  // namespace cartwheel

@@ -32,7 +32,7 @@ std::optional<BrowserLogin> LoginOfBrowser(const HttpRequest& request) {
   return login;
 }
 
-// The member sees this node's address. So wrong passwords must count here, against the browser's.
+// The member trusts this check. Wrong passwords count against the browser's address.
 std::optional<HttpResponse> RefuseLogin(const BrowserLogin& login, std::string_view browser,
                                         Server* server) {
   const std::string hash = HashOfPassword(login.password);
@@ -66,7 +66,8 @@ Result<HttpDial> DialOfMember(const Member& member, const std::string& ip, const
     const Result<TlsContext> tls = ContextForServers(options.tls);
     if (tls) return HttpDial{ip, tls_port, *tls, {}};
     return Error(ErrorCode::kInvalid,
-                 "The console's node cannot verify it: check tls-ca-cert-file and tls-cert-file.");
+                 "The console's node cannot verify it: check tls-ca-cert-file and tls-cert-file, "
+                 "or raise the ring to level 3 with DYN.UPGRADE.");
   }
   if (options.http_tls && !IsLoopback(ip)) {
     return Error(ErrorCode::kInvalid,
@@ -78,7 +79,7 @@ Result<HttpDial> DialOfMember(const Member& member, const std::string& ip, const
 }  // namespace
 
 HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, Server* server,
-                               Resolver* resolver) {
+                               Resolver* resolver, TroubleRequests* trouble) {
   const std::optional<BrowserLogin> login = LoginOfBrowser(request);
   if (!login) return HttpLine(400, "The header Login needs USER:PASSWORD, each in Base64.");
   if (!server->node->ready() || !server->users.are_settled()) {
@@ -87,6 +88,9 @@ HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, 
   if (auto refusal = RefuseLogin(*login, request.peer, server)) return *std::move(refusal);
   const Member* const member = server->node->whole_state().Find(ParseNodeId(id));
   if (member == nullptr) return HttpLine(404, "It is no member of the ring.");
+  if (server->node->state().Has(Feature::kTroubleByBus)) {
+    return trouble->Ask(member->id, login->user, request.peer);
+  }
   const std::vector<std::string> ips = IsNumericHost(member->host)
                                            ? std::vector{member->host}
                                            : resolver->Find(member->host, server->now.mono_us);

@@ -8,6 +8,7 @@
 
 #include "cluster/membership/control_messages.h"
 #include "cluster/messages/messages.h"
+#include "cluster/messages/trouble_messages.h"
 #include "commands/notification.h"
 #include "tests/unit/formats/frames.h"
 #include "tests/unit/formats/frozen_values.h"
@@ -455,6 +456,8 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   level3.Check("LongTurnHeard", LongTurnHeard{kRequest});
   level3.Check("FrameSegment", FrameSegment{kRequest, kEpoch, kStamp, 1, 2, 9, 4, 5, "h", "bytes"});
   level3.Check("SegmentHeard", SegmentHeard{kRequest, 9, 5, true});
+  level3.CheckOfDriver("TroubleRequest", TroubleRequest{kRequest, "user", "browser"});
+  level3.CheckOfDriver("TroubleResponse", TroubleResponse{kRequest, "replies"});
 
   std::set<uint8_t> types = TypesOf(DataMessage());
   types.merge(TypesOf(ControlMessage()));

@@ -34,6 +34,19 @@ class Frames {
     });
   }
 
+  // For a message that the driver handles. The core must not use its type.
+  template <typename Message>
+  void CheckOfDriver(const std::string& name, const Message& message) {
+    std::string written;
+    Encode(message, &written);
+    CheckFrame(name, written, [](Fields fields) {
+      std::string again;
+      if (DecodeData(fields, [](const auto&) {}) != Decoding::kUnknownType) return again;
+      if (Message read; Decode(fields, &read)) Encode(read, &again);
+      return again;
+    });
+  }
+
  private:
   // Messages have no operator==. Two of them are equal if they encode alike.
   void CheckFrame(const std::string& name, const std::string& written,

@@ -1,0 +1,21 @@
+#include "cluster/messages/trouble_messages.h"
+
+#include "cluster/messages/message_coding.h"
+
+namespace cartwheel {
+namespace coding {
+
+bool Layout(auto& frame, Is<TroubleRequest> auto& m) {
+  return frame.Number(m.request).End(m.user, m.browser);
+}
+
+bool Layout(auto& frame, Is<TroubleResponse> auto& m) {
+  return frame.Number(m.request).End(m.replies);
+}
+
+}  // namespace coding
+
+template struct Codec<TroubleRequest>;
+template struct Codec<TroubleResponse>;
+
+}  // namespace cartwheel

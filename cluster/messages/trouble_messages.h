@@ -1,0 +1,26 @@
+// The messages of the console's page Trouble, from level 3 on. They concern a process's clients,
+// which the core does not know. So the driver handles them (server/process/trouble_requests.h).
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "cluster/messages/frame.h"
+
+namespace cartwheel {
+
+// "This user has logged in at my console. Send the slow log and the clients, if it may see them."
+struct TroubleRequest {
+  static constexpr uint8_t kType = 230;
+  uint64_t request = 0;
+  std::string_view user;
+  std::string_view browser;  // its address, for ACL LOG
+};
+struct TroubleResponse {
+  static constexpr uint8_t kType = 231;
+  uint64_t request = 0;
+  // In RESP3: one error, or +OK and the replies to SLOWLOG GET and CLIENT LIST.
+  std::string_view replies;
+};
+
+}  // namespace cartwheel

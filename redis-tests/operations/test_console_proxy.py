@@ -1,0 +1,73 @@
+"""Uses the console behind nginx. The browser resolves all names in .test to loopback."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+
+from selenium.webdriver.common.keys import Keys
+
+from browser import BrowserTest
+from certificates import Authority
+from cluster import ROOT, free_ports, wait_until
+from web import http_port, ring_with_http
+
+
+def location_of_manual():
+    page = pathlib.Path(ROOT, "docs/reference/console.md").read_text(encoding="utf-8")
+    return re.search(r"location /cartwheel/ \{.*?\}", page, re.S)[0]
+
+
+class BehindNginx(BrowserTest):
+    @classmethod
+    def setUpClass(cls):
+        nginx = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
+        if nginx is None:
+            raise unittest.SkipTest("nginx is missing: see scripts/install-deps")
+        super().setUpClass()
+        cls.browser.execute_cdp_cmd("Security.setIgnoreCertificateErrors", {"ignore": True})
+        cls.ring = cls.enterClassContext(ring_with_http(2, http_hosts="console.test"))
+        folder = Authority(pathlib.Path(cls.ring.directory, "nginx")).directory
+        cls.plain, cls.tls = free_ports(2)
+        node = f"127.0.0.1:{http_port(cls.ring.nodes[0])}"
+        paths = "".join(f"{kind}_temp_path temp;"
+                        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (folder / "conf").write_text(f"""
+            daemon off; master_process off; pid pid; events {{}}
+            http {{ access_log off; {paths} server {{
+                listen 127.0.0.1:{cls.plain}; listen 127.0.0.1:{cls.tls} ssl;
+                ssl_certificate server.crt; ssl_certificate_key server.key;
+                {location_of_manual().replace("127.0.0.1:8001", node)}
+                location / {{ proxy_pass http://{node}; }}
+                location /host/ {{ proxy_pass http://{node}/; proxy_set_header Host $host; }}
+            }} }}""")
+        proxy = cls.enterClassContext(
+            subprocess.Popen([nginx, "-p", folder, "-c", "conf", "-e", "stderr"]))
+        cls.addClassCleanup(proxy.kill)
+        wait_until((folder / "pid").exists)
+
+    def test_each_usual_setup_works(self):
+        for origin in (f"http://console.test:{self.plain}", f"https://console.test:{self.tls}"):
+            for path in ("/cartwheel", "/", "/host/"):
+                self.browser.get(f"{origin}{path}#trouble")
+                wait_until(lambda: self.text("#trouble-nodes").count("slow command") == 2,
+                           lambda: origin + path + self.text("body"))
+
+    def test_the_proxy_holds_back_no_reply(self):
+        self.browser.get(f"http://console.test:{self.plain}/#command")
+        self.all("#line")[0].send_keys("SUBSCRIBE news", Keys.ENTER)
+        with self.ring.nodes[0].connect() as client:
+            wait_until(lambda: client.call("PUBLISH", "news", "at once") == 1)
+            self.await_text("#transcript", "at once")
+            self.assertEqual(client.call("PUBLISH", "news", "still open"), 1)
+
+    def test_an_unknown_name_is_told_what_to_change(self):
+        for origin in (f"http://other.test:{self.plain}", f"https://other.test:{self.tls}"):
+            self.browser.get(origin)
+            self.await_text("#ring-error", "http-hosts")
+
+
+if __name__ == "__main__":
+    unittest.main()
