@@ -1,8 +1,9 @@
 // Sends one change of a key. A change states what the page has shown, and the key's home compares
 // and writes in one step. So a change never lands on another value. The console sends it once.
 import { call, good, LoginError, ReplyError } from "./client.js";
+import { typeName } from "./key_types.js";
 import { sentenceOf } from "./problems.js";
-import { joinBytes, toBytes } from "./text.js";
+import { areEqual, joinBytes, toBytes } from "./text.js";
 
 // The node takes requests of 16 MiB.
 const MOST_CHANGE_BYTES = 15 << 20;
@@ -54,8 +55,27 @@ async function whatHasChanged({ key, db, type }) {
   const [now] = await call([["TYPE", key]], { db }).catch(() => []);
   if (now === "none") return "The key has expired, or was deleted.";
   return typeof now === "string" && now !== type
-    ? `The key is now a ${now}.`
+    ? `The key is now a ${typeName(now)}.`
     : "The key has changed since it was shown.";
+}
+
+const unchanged = (Kind, reason) => new Kind(`${reason} Nothing was changed.`);
+const refuse = (problem) => Promise.reject(unchanged(Error, sentenceOf(problem)));
+
+// A name that is taken needs its own sentence, so the console looks first. The change looks again.
+export async function requireFreeName(key, db) {
+  const [count] = await call([["EXISTS", key]], { db }).catch(refuse);
+  if (count === 1) throw new Error("A key of this name exists already.");
+}
+
+// IFEQ and scripts see only the newest sibling, but their write replaces all. So an older sibling,
+// which a repair has brought, needs its own check. DYN.PUT leaves unseen siblings alone.
+async function checkBefore({ key, db, siblings }, [name]) {
+  const [reply] = await call(siblings && name !== "DYN.PUT" ? [["DYN.GET", key]] : [], { db }).catch(refuse);
+  if (reply instanceof ReplyError && /^NOQUORUM/.test(reply.message)) return refuse(reply);
+  const values = Array.isArray(reply) ? reply[1] : [];
+  if (values.length > 1 && !values.every((value) => siblings.some((seen) => areEqual(seen, value))))
+    throw unchanged(FinalError, "The key has got a sibling since it was shown.");
 }
 
 // The command answers 0 or null if its condition does not hold.
@@ -63,15 +83,18 @@ export async function change(opened, command) {
   const { db } = opened;
   if (weightOf(command) > MOST_CHANGE_BYTES) throw new Error("This is too large for the console. Use redis-cli.");
   // Up to here, a failure has certainly changed nothing.
-  await call([], { db }).catch((problem) => Promise.reject(new Error(`${sentenceOf(problem)} Nothing was changed.`)));
+  await checkBefore(opened, command);
   try {
     if (good((await call([command], { db }))[0])) return;
   } catch (problem) {
     const isRefusal =
       problem instanceof LoginError || (problem instanceof ReplyError && !/^NOQUORUM/.test(problem.message));
-    if (!isRefusal)
-      throw new FinalError(`${sentenceOf(problem)} The change was made whole or not at all: look at the key.`);
-    if (!/^WRONGTYPE/.test(problem.message)) throw new Error(`${sentenceOf(problem)} Nothing was changed.`);
+    const outcome =
+      command[0] === "RENAMENX"
+        ? "The key has the old name, the new one, or both: look at them."
+        : "The change was made whole or not at all: look at the key.";
+    if (!isRefusal) throw new FinalError(`${sentenceOf(problem)} ${outcome}`);
+    if (!/^WRONGTYPE/.test(problem.message)) return refuse(problem);
   }
-  throw new FinalError(`${await whatHasChanged(opened)} Nothing was changed.`);
+  throw unchanged(FinalError, await whatHasChanged(opened));
 }

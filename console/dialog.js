@@ -7,12 +7,23 @@ import { button, byId, html, shown } from "./text.js";
 let draft = null;
 
 // `opened` is the key (key_view.js). `command` gets what the editors have read, and returns the change.
-export function ask(opened, { question, about = null, verb = "Save", editors = [], command }) {
+// After a success, `done` gets the same values.
+export function ask(opened, options) {
+  const {
+    question,
+    about = null,
+    subject = `${shown(opened.key, { most: 300 })}${about === null ? "" : ` › ${shown(about, { most: 300 })}`}`,
+    verb = "Save",
+    editors = [],
+    command,
+    done = () => opened.reload(),
+  } = options;
   const dialog = byId("dialog");
-  const subject = `${shown(opened.key, { most: 300 })}${about === null ? "" : ` › ${shown(about, { most: 300 })}`}`;
   const topic = [opened.db, subject, question].join();
   const error = html("p", { class: "error", role: "alert" });
   const confirm = html("button", { id: "confirm", class: editors.length > 0 ? "" : "danger" }, verb);
+  // A double click must not confirm the warning that its first click has caused.
+  confirm.onclick = (event) => event.detail < 2;
   const cancel = button("Cancel", () => dialog.close());
 
   async function submit(event) {
@@ -20,11 +31,12 @@ export function ask(opened, { question, about = null, verb = "Save", editors = [
     confirm.disabled = cancel.disabled = true;
     error.textContent = "";
     try {
-      await change(opened, await command(...editors.map((editor) => editor.read())));
+      const values = editors.map((editor) => editor.read());
+      await change(opened, await command(...values));
       draft = null;
       if (!form.isConnected) return;
       dialog.close();
-      opened.reload();
+      done(...values);
     } catch (problem) {
       if (!form.isConnected) return;
       draft = { topic, texts: editors.map((editor) => editor.draft()) };

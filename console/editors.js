@@ -1,6 +1,6 @@
 // Shows stored bytes, and makes the dialog's inputs. An editor has a `label` to show, its `input`,
 // and `read`, which returns what was typed or throws a sentence. `draft` returns what `restore` takes.
-import { compact, indented, isJson, jsonNodes } from "./json.js";
+import { compact, faultOfJson, indented, isJson, jsonNodes } from "./json.js";
 import { button, escaped, html, isPlain, parseTimeSpan, shown, toBytes, unescaped } from "./text.js";
 
 const NO_BYTES = new Uint8Array();
@@ -34,12 +34,17 @@ function strictlyUnescaped(text) {
   throw new Error("A backslash must begin a byte such as \\x0a. Write \\\\ for the backslash itself.");
 }
 
-// JSON that was stored without blanks is indented for the edit, and stored without blanks again.
-function jsonReader(isCompact) {
+// If the new value replaces JSON and is none, the user must save it twice.
+function warningOfBrokenJson(replaced, read) {
+  const decode = (bytes) => new TextDecoder().decode(bytes);
+  const texts = replaced.map(decode);
+  // A single number is seldom meant as JSON. But a merge must not join two numbers unasked.
+  if (!texts.some(isJson) && (texts.length === 1 || texts.some(faultOfJson))) return read;
   let warnedOf = null;
-  return (typed) => {
-    if (isJson(typed)) return toBytes(isCompact ? compact(typed) : typed);
-    if (typed === warnedOf) return toBytes(typed);
+  return () => {
+    const bytes = read();
+    const typed = decode(bytes);
+    if (typed === warnedOf || (texts.every(isJson) ? isJson(typed) : !faultOfJson(typed))) return bytes;
     warnedOf = typed;
     throw new Error("This is no longer JSON. Correct it, or save again to store it as it is.");
   };
@@ -69,21 +74,24 @@ function withBytes(title, plain) {
   };
 }
 
-export function bytesEditor(title, bytes = NO_BYTES) {
-  const area = (text) => html("textarea", { rows: Math.min(14, text.split("\n").length + 1 + (text.length >> 8)) });
-  const make = (note, text, read) => editor(title + note, area(text), text, read);
+const areaFor = (text) => html("textarea", { rows: Math.min(14, text.split("\n").length + 1 + (text.length >> 8)) });
+
+// JSON that was stored without blanks is indented for the edit, and stored without blanks again.
+export function bytesEditor(title, bytes = NO_BYTES, replaced = [bytes]) {
   const text = textOf(bytes) ?? "";
   const isCompact = isJson(text) && compact(text) === text;
-  const made = withBytes(
-    title,
-    isJson(text) ? make(" (JSON)", isCompact ? indented(text) : text, jsonReader(isCompact)) : make("", text, toBytes),
-  );
+  const first = isCompact ? indented(text) : text;
+  const read = (typed) => toBytes(isCompact && isJson(typed) ? compact(typed) : typed);
+  const made = withBytes(title, editor(isJson(text) ? `${title} (JSON)` : title, areaFor(first), first, read));
   if (textOf(bytes) === null) {
     made.restore({ wasBytes: true, typed: escaped(bytes, true) });
-    made.input.rows = area(made.input.value).rows;
+    made.input.rows = areaFor(made.input.value).rows;
   }
-  return made;
+  return { ...made, read: warningOfBrokenJson(replaced, made.read) };
 }
+
+export const nameEditor = (title, name = NO_BYTES) =>
+  editor(title + BYTES_NOTE, html("input", { required: "" }), escaped(name), strictlyUnescaped);
 
 export const scoreEditor = (score = "") =>
   editor("Score", html("input"), score, (typed) => {
@@ -99,3 +107,37 @@ export const expiryEditor = (text) =>
     if (ms >= 1000 && ms <= LONGEST_EXPIRY_MS) return ms;
     throw new Error("Write a time between a second and 1000 years, such as 90s, 15m or 1 day 12 hours.");
   });
+
+// The node checks the range.
+export const numberEditor = (title, text) =>
+  editor(title, html("input", { required: "" }), text, (typed) => typed.trim());
+
+export function documentEditor(json) {
+  const text = indented(json);
+  return editor("Value (JSON)", areaFor(text), text, (typed) => {
+    const fault = faultOfJson(typed);
+    if (fault) throw new Error(`This is not JSON: ${fault}.`);
+    return compact(typed);
+  });
+}
+
+// A choice, and below it the editors for the chosen option. It reads the option, and their values.
+export function choiceEditor(title, options, editorsOf) {
+  const below = html("div", { class: "editors" });
+  const made = {};
+  const chosen = () => (made[input.value] ??= editorsOf(input.value));
+  const change = () => below.replaceChildren(...chosen().map(({ label }) => label));
+  const input = html("select", { change }, options);
+  change();
+  return {
+    label: html("div", { class: "editors" }, html("label", {}, title, input), below),
+    input,
+    read: () => [input.value, ...chosen().map((each) => each.read())],
+    draft: () => [input.value, ...chosen().map((each) => each.draft())],
+    restore([option, ...drafts]) {
+      input.value = option;
+      change();
+      chosen().forEach((each, index) => each.restore(drafts[index]));
+    },
+  };
+}

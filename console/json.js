@@ -6,14 +6,18 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s"{}[\],:]+/g;
 const MOST_DEPTH = 20;
 const MOST_COLOURED = 50_000;
 
-// Only objects and arrays count.
-export function isJson(text) {
+// The parser's complaint, or null.
+export function faultOfJson(text) {
   try {
-    return /^\s*[{[]/.test(text) && Boolean(JSON.parse(text));
-  } catch {
-    return false;
+    JSON.parse(text);
+    return null;
+  } catch (problem) {
+    return problem.message;
   }
 }
+
+// Only objects and arrays count.
+export const isJson = (text) => /^\s*[{[]/.test(text) && !faultOfJson(text);
 
 const tokensOf = (json) => json.match(TOKEN).map((token) => (/^[{[]/.test(token) ? token.replace(/\s/g, "") : token));
 export const compact = (json) => tokensOf(json).join("");

@@ -1,15 +1,19 @@
 // Shows one key: its facts, its replicas side by side, and its value.
-import { guarded } from "./changes.js";
+import { guarded, requireFreeName } from "./changes.js";
 import { call, good, plain, ReplyError } from "./client.js";
 import { collectionView } from "./collection_view.js";
 import { ask } from "./dialog.js";
-import { expiryEditor } from "./editors.js";
+import { documentView } from "./document_view.js";
+import { expiryEditor, nameEditor } from "./editors.js";
+import { filterView } from "./filter_view.js";
+import { DOCUMENT, FILTER, typeName } from "./key_types.js";
 import { withNames } from "./members.js";
 import { sentenceOf } from "./problems.js";
 import { stringView } from "./string_view.js";
 import { button, byId, counted, duration, html, moment, shown, size, timeSpan } from "./text.js";
 
 const RANKS = ["first", "second", "third", "fourth", "fifth", "sixth", "seventh"];
+const VIEWS = { string: stringView, [DOCUMENT]: documentView, [FILTER]: filterView };
 const NO_KEY = [...byId("key").children];
 
 // It tells a late reply that the user has moved on.
@@ -66,14 +70,22 @@ function keyButtons(opened, ttl, expiresAt) {
           ms === null ? ["PERSIST", key] : ["PEXPIRE", key, ms],
         ),
     });
+  const rename = () =>
+    ask(opened, {
+      question: "Rename this key?",
+      verb: "Rename",
+      editors: [nameEditor("New name", key)],
+      command: (name) => requireFreeName(name, opened.db).then(() => ["RENAMENX", key, name]),
+      done: (name) => opened.reload().then(() => opened.openOther(name)),
+    });
   const remove = () =>
     ask(opened, {
-      question: `Delete this ${opened.type}?`,
+      question: `Delete this ${typeName(opened.type)}?`,
       verb: "Delete",
       // If the value did not load, the page has shown only its type.
       command: () => opened.deletion ?? guarded(opened, [], ["DEL", key]),
     });
-  return [button("Set expiry", expire), button("Delete", remove, "quiet bad")];
+  return [button("Rename", rename), button("Set expiry", expire), button("Delete", remove, "quiet bad")];
 }
 
 // `earlier` is the same key as it was shown before. Its page stays, unless the type has changed.
@@ -112,9 +124,10 @@ async function load(opened, earlier) {
     }
     const expiry = ttl >= 0 ? `, expires in ${timeSpan(ttl)}` : ttl === -1 ? ", never expires" : "";
     const wasOther = earlier?.type && ![type, "none"].includes(earlier.type);
-    facts.textContent = `${type} in database ${db}${expiry}${wasOther ? `. Until now it was a ${earlier.type}.` : ""}`;
+    const before = wasOther ? `. Until now it was a ${typeName(earlier.type)}.` : "";
+    facts.textContent = `${typeName(type)} in database ${db}${expiry}${before}`;
     buttons.append(...keyButtons(opened, ttl, expiresAt));
-    parts.push(await (type === "string" ? stringView : collectionView)(opened));
+    parts.push(await (VIEWS[type] ?? collectionView)(opened));
   } catch (problem) {
     opened.problem = problem;
     parts.push(html("p", { class: "error", role: "alert" }, sentenceOf(problem)));
@@ -124,9 +137,11 @@ async function load(opened, earlier) {
 
 // Returns the opened key: its `key`, `db`, `type` and `ttl`, the `deletion` for what shows, and
 // `reload`. `onRead` hears of each reading. With `ifThere`, a missing key leaves the page alone.
-export async function openKey(key, db, { onRead, ifThere = false, earlier } = {}) {
-  const opened = { key, db };
-  opened.reload = (pages = opened.pages) => openKey(key, db, { onRead, earlier: { type: opened.type, pages } });
+// `openOther` shows a key that the list may lack. A string has the `siblings` that show.
+export async function openKey(key, db, { onRead, openOther, ifThere = false, earlier } = {}) {
+  const opened = { key, db, openOther };
+  opened.reload = (pages = opened.pages) =>
+    openKey(key, db, { onRead, openOther, earlier: { type: opened.type, pages } });
   newest = opened;
   const parts = await load(opened, earlier);
   if (newest !== opened || (ifThere && opened.type === "none")) return opened;

@@ -1,6 +1,8 @@
 // The page of keys: the search, which fills the tree.
 import { call, good } from "./client.js";
+import { typeOptions } from "./key_types.js";
 import { forgetKey } from "./key_view.js";
+import { askForNewKey } from "./new_key.js";
 import { sentenceOf } from "./problems.js";
 import { byId, counted, escaped, fromBinary, joinBytes, shown, toBinary, toBytes, unescaped } from "./text.js";
 import { TreeView } from "./tree_view.js";
@@ -30,7 +32,8 @@ function draw(own) {
 }
 
 async function scanOnce(own) {
-  const scan = ["SCAN", own.cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT];
+  const { type } = own.view;
+  const scan = ["SCAN", own.cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT, ...(type ? ["TYPE", type] : [])];
   const [, reply, total] = await call([["DYN.SCOPE", "RING"], scan, ...(own.cursor === 0 ? [["DBSIZE"]] : [])], {
     db: own.view.db,
   });
@@ -79,7 +82,7 @@ async function beginSearch() {
   const name = text.includes("*") ? null : unescaped(text);
   const pattern = name ? fromBinary(`${toBinary(name).replace(/[*?[\]\\]/g, "\\$&")}*`) : patternBytes(text);
   const own = (search = { pattern, cursor: 0, runs: true });
-  own.view = new TreeView(Number(byId("database").value), narrow, () => draw(own));
+  own.view = new TreeView(Number(byId("database").value), byId("type").value, narrow, () => draw(own));
   draw(own);
   if (name) await own.view.open(name, true);
   await scanOn(own, true);
@@ -95,5 +98,15 @@ export function forgetKeys() {
   forgetKey();
 }
 
+function makeKey() {
+  if (!byId("search").reportValidity()) return;
+  if (Number(byId("database").value) !== search.view.db) beginSearch();
+  const { view } = search;
+  askForNewKey(view.db, (key) => view.open(key, true));
+}
+
+byId("type").append(...typeOptions());
+byId("type").addEventListener("change", () => byId("search").requestSubmit());
+byId("new-key").addEventListener("click", makeKey);
 byId("search").addEventListener("submit", (event) => (event.preventDefault(), beginSearch()));
 byId("more-keys").addEventListener("click", () => (search.runs ? (search.stops = true) : scanOn(search, false)));

@@ -1,15 +1,14 @@
 // Shows a string, or its siblings and their merge.
 import { FinalError, guarded } from "./changes.js";
-import { call, good, plain, ReplyError } from "./client.js";
+import { call, good, plain } from "./client.js";
 import { ask } from "./dialog.js";
 import { bytesEditor, bytesView } from "./editors.js";
 import { withNames } from "./members.js";
-import { button, html, joinBytes, moment, size, toBytes } from "./text.js";
+import { areEqual, button, html, joinBytes, moment, size, toBytes } from "./text.js";
 
 const MOST_STRING_BYTES = 1 << 20;
 const BEGINNING_BYTES = 20_000;
 
-const areEqual = (a, b) => a.length === b.length && a.every((byte, index) => byte === b[index]);
 const view = (title, action, ...parts) =>
   html("div", { id: "value" }, html("div", { class: "bar" }, title, action), ...parts);
 const valueBox = (bytes) => Object.assign(bytesView(bytes, MOST_STRING_BYTES), { tabIndex: 0 });
@@ -43,7 +42,13 @@ function siblingsView(opened, context, siblings) {
   const merge = () =>
     ask(opened, {
       question: "Replace all siblings by this?",
-      editors: [bytesEditor("Value", joinBytes(siblings.flatMap(({ value }) => [toBytes("\n"), value]).slice(1)))],
+      editors: [
+        bytesEditor(
+          "Value",
+          joinBytes(siblings.flatMap(({ value }) => [toBytes("\n"), value]).slice(1)),
+          opened.siblings,
+        ),
+      ],
       command: (value) => put(value, ttls.includes(-1) ? -1 : Math.max(...ttls)),
     });
   return view(
@@ -97,7 +102,8 @@ export async function stringView(opened) {
   );
   if (good(value) === null) throw new Error("The key has expired, or was deleted.");
   opened.deletion = ["DELIFEQ", key, value];
-  if (!(versions instanceof ReplyError) && versions[1].length > 1) {
+  opened.siblings = Array.isArray(versions) && versions[1].length > 1 ? versions[1] : [value];
+  if (opened.siblings.length > 1) {
     return siblingsView(
       opened,
       versions[0],

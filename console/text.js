@@ -9,6 +9,8 @@ const UNSEEN = /(?!\u200d)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 export const byId = (id) => document.getElementById(id);
 export const toBytes = (word) => (word instanceof Uint8Array ? word : encoder.encode(String(word)));
 
+export const areEqual = (a, b) => a.length === b.length && a.every((byte, index) => byte === b[index]);
+
 export function joinBytes(parts) {
   const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   parts.reduce((at, part) => (all.set(part, at), at + part.length), 0);
@@ -40,6 +42,12 @@ export function escaped(bytes, lines) {
     at += isSeen ? character.length : 1;
   }
   return text;
+}
+
+// Compact JSON has unseen characters only in its strings, where \uNNNN means the same.
+export function visibleJson(bytes) {
+  const escape = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return strict.decode(bytes).replace(new RegExp(UNSEEN, "gu"), (character) => character.split("").map(escape).join(""));
 }
 
 export function unescaped(text) {

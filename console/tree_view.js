@@ -1,6 +1,7 @@
 // Shows a KeyTree. It asks for the type and the expiry of only those keys that show.
 import { call } from "./client.js";
 import { entriesOf, KeyTree } from "./key_tree.js";
+import { shortTypeName } from "./key_types.js";
 import { openKey } from "./key_view.js";
 import { button, byId, counted, fromBinary, html, shown, timeSpan, toBinary } from "./text.js";
 
@@ -16,8 +17,9 @@ export class TreeView {
   #unasked = [];
 
   // `narrow` searches for one prefix. `onChange` hears that a key has come or gone.
-  constructor(db, narrow, onChange) {
-    Object.assign(this, { db, narrow, onChange });
+  // Unless `type` is empty, the tree has only keys of that type.
+  constructor(db, type, narrow, onChange) {
+    Object.assign(this, { db, type, narrow, onChange });
   }
 
   draw() {
@@ -32,14 +34,14 @@ export class TreeView {
     const onRead = ({ type, ttl }) => {
       const count = this.tree.root.count;
       if (type === "none") this.tree.remove(name);
-      else if (ifThere) this.tree.add(name);
+      else if (ifThere && ["", type].includes(this.type)) this.tree.add(name);
       if (count !== this.tree.root.count) this.onChange();
       this.#showFacts(name, type, ttl);
       byId("found").querySelector("[aria-current]")?.removeAttribute("aria-current");
       this.#rows.get(name)?.firstChild.setAttribute("aria-current", "true");
       this.current = name;
     };
-    return openKey(key, this.db, { onRead, ifThere });
+    return openKey(key, this.db, { onRead, ifThere, openOther: (other) => this.open(other, true) });
   }
 
   #rowsOf(folder) {
@@ -106,7 +108,8 @@ export class TreeView {
     const [, expiry, kind] = this.#rows.get(name)?.firstChild.children ?? [];
     if (!kind) return;
     expiry.textContent = ttl >= 0 ? timeSpan(ttl, true) : "";
-    kind.textContent = kind.dataset.type = type === "none" ? "gone" : typeof type === "string" ? type : "";
+    kind.textContent = kind.dataset.type =
+      type === "none" ? "gone" : typeof type === "string" ? shortTypeName(type) : "";
   }
 
   async #askForFacts(names) {

@@ -109,7 +109,7 @@ set_tests_properties(process_examples process_node process_secure_clients proces
   RESOURCE_LOCK node_packages)
 # These run dozens of nodes, or a browser.
 set_tests_properties(process_alerts process_console process_console_keys process_console_trouble
-  PROPERTIES PROCESSORS 2)
+  process_console_proxy process_console_types PROPERTIES PROCESSORS 2)
 # The longest tests begin first.
 foreach(name redis_suite ring_changes chaos unusual_clients ring_errors cache power_loss
     dynamo bank one_cut_link links alerts console console_keys)

@@ -45,7 +45,7 @@ class LosesReplies(socketserver.BaseRequestHandler):
         self.request.sendall(reply)
 
 
-class Keys:
+class KeysPage:
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -102,6 +102,8 @@ class Keys:
         self.await_text("dialog .error", sentence)
         self.click("Cancel", "dialog")
 
+
+class Keys(KeysPage):
     def test_bytes_can_be_typed_into_a_text(self):
         self.show("SET", "a\\b")
         self.begin("Edit")
