@@ -6,6 +6,7 @@
 #include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/string_parts.h"
+#include "storage/collection/merge.h"
 
 namespace cartwheel {
 namespace {
@@ -13,6 +14,17 @@ namespace {
 [[gnu::noinline]] void FreeOutcome(ProgramOutcome* outcome) {
   std::string().swap(outcome->reply);
   *outcome = {};
+}
+
+// While events are missing, some elements may belong to a root that is on its way. Then a deletion
+// leaves them to the sweep. Returns whether that is the case.
+[[gnu::noinline]] bool RemoveOnlyRoot(Workspace* workspace, Workspace::Entry* entry) {
+  const auto kind = static_cast<ElementKind>(entry->type());
+  if (!IsRooted(kind) || LacksNothing(entry->object, entry->object)) return false;
+  workspace->Change(entry, kind).Remove(kRootName);
+  entry->collection.reset();
+  DeleteEmpty(&entry->object, &*entry->events);
+  return true;
 }
 
 }  // namespace
@@ -197,7 +209,12 @@ void Execution::SetExpiry(const KeyName& key, int64_t expires_at_ms) {
   Note(kNotifyGeneric, expires_at_ms != 0 ? "expire" : "persist", key);
 }
 
-void Execution::Remove(const KeyName& key) { PutVersions(key, {}); }
+void Execution::Remove(const KeyName& key) {
+  Workspace::Entry* const entry = FindLazily(key);
+  if (entry == nullptr) return;
+  if (!entry->object.elements || !RemoveOnlyRoot(workspace_, entry)) return PutVersions(key, {});
+  outcome_->changed = true;
+}
 
 size_t Execution::StoredBytes(const KeyName& key) {
   const Workspace::Entry* entry = Find(key);

@@ -45,7 +45,7 @@ class LocalWrites {
 
   Result<VersionHead> Merge(KeyRef key, Object&& object, const Now& now,
                             std::string_view encoded = {}) {
-    if (auto room = Admit(&key, HoldsValue(object)); !room) return tl::unexpected(room.error());
+    if (auto room = Admit(&key, AddsData(object)); !room) return tl::unexpected(room.error());
     return replica_->Merge(key, std::move(object), known_->ViewOf(key.db, now), encoded);
   }
   // The cell must be checked.

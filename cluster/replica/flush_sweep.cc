@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "cluster/replica/sweeps.h"
+#include "storage/collection/roots.h"
 
 namespace cartwheel {
 namespace {
@@ -46,7 +47,7 @@ void FlushSweep::SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before,
 }
 
 void FlushSweep::Tick(const Now& now) {
-  if (now.mono_us < NextDeadline()) return;
+  if (sweeps_.empty() || now.mono_us < next_us_) return;
   const Sweep& sweep = sweeps_.back();
   const bool is_read = ticket_.IsReady(replica_->disk_reads(), [&sweep] {
     return std::vector<Stretch>{{sweep.from, sweep.last, kSliceRecords, kSliceBytes}};
@@ -64,9 +65,14 @@ void FlushSweep::Slice() {
     // A strict database wipes its own slot, but not those of an earlier layout.
     return keys_.SlotOfAll(met.LeafShare().db).value_or(position.slot) != position.slot;
   };
+  const auto on_kept = [&](const Position& position, ScannedRecord& met) {
+    if (!IsHint(position) && HasFlushedRoot(*met.Outline(), sweep.flushed_before) &&
+        !replica_->IsStrict(met))
+      roots_.push_back({position, sweep.flushed_before});
+  };
   if (SweepFlushed(replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
                    sweep.last, SliceTimer(stopwatch_), before_drop,
-                   sweep.had_other_layout ? &keys_ : nullptr)) {
+                   sweep.had_other_layout ? &keys_ : nullptr, on_kept)) {
     return;
   }
   replica_->since_flush()->End(sweep.db);
@@ -77,7 +83,37 @@ void FlushSweep::Slice() {
     return;
   }
   sweeps_.pop_back();
-  if (sweeps_.empty()) replica_->engine_->NoteSweptFlushes(HashOfFlushes(known_));
+  NoteIfDone();
+}
+
+void FlushSweep::NoteIfDone() {
+  if (sweeps_.empty() && roots_.empty()) replica_->engine_->NoteSweptFlushes(HashOfFlushes(known_));
+}
+
+std::vector<Key> FlushSweep::FlushedRoots(const Now& now) {
+  constexpr size_t kMostRoots = 256;
+  constexpr int64_t kRootsPauseUs = 500'000;
+  if (roots_.empty() || now.mono_us < roots_us_) return {};
+  const size_t count = std::min(roots_.size(), kMostRoots);
+  const bool is_read = roots_ticket_.IsReady(replica_->disk_reads(), [&] {
+    std::vector<Stretch> stretches;
+    for (size_t i = 0; i < count; ++i)
+      stretches.push_back({roots_[i].position, roots_[i].position});
+    return stretches;
+  });
+  roots_us_ = now.mono_us + (is_read ? kRootsPauseUs : ReadTicket::kPollUs);
+  std::vector<Key> keys;
+  for (size_t i = 0; is_read && i < count; ++i) {
+    const FlushedRoot root = roots_.front();
+    roots_.pop_front();
+    auto record = replica_->RecordAt(root.position);
+    if (!record || replica_->IsStrict(record->key.db)) continue;
+    if (!HasFlushedRoot(record->object, root.flushed_before)) continue;
+    keys.push_back(std::move(record->key));
+    roots_.push_back(root);
+  }
+  NoteIfDone();
+  return keys;
 }
 
 }  // namespace cartwheel

@@ -19,7 +19,7 @@ bool Replica::WritesInPlace(const KeyRef& key) const {
 bool Replica::MayLend(const KeyRef& key, const Object& object) const {
   if (!snapshots_.empty() || !WritesInPlace(key)) return false;
   // A borrower unites the siblings, and the journal could not undo that.
-  if (!IsUnited(object) || !IsPlain(object) || !object.elements->HasEntries()) return false;
+  if (!IsUnited(object) || !IsPlain(object) || !object.elements->HasValue()) return false;
   const PageFile* const file = object.elements->file();
   return file == nullptr || (!file->has_lost_page() && !file->MayBeCold());
 }
@@ -67,7 +67,7 @@ bool Replica::MayLend(const KeyRef& key, const Object& object) const {
 }
 
 uint64_t Replica::StoreEdited(const KeyRef& key, TakenKey* taken, Object* object, uint64_t hash) {
-  if (taken->is_lent() && object->elements->HasEntries()) {
+  if (taken->is_lent() && object->elements->HasValue()) {
     Object& own = taken->loan.record->object;
     own = std::move(*object);
     const auto sequence = engine_->Commit(key.position, taken->loan,

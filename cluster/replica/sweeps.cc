@@ -11,7 +11,7 @@ namespace cartwheel {
 
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
                   Position* from, const Position& last, const SliceTimer& timer,
-                  const BeforeDrop& before_drop, const KeyPlacement* keys) {
+                  const BeforeDrop& before_drop, const KeyPlacement* keys, const OnKept& on_kept) {
   if (engine->TakesNothing() || engine->HoldsBulkWork()) return true;
   constexpr uint32_t kDropCost = 10;
   std::vector<Position> dead;
@@ -34,6 +34,8 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
       if (before_drop && !before_drop(position, met)) return true;
       dead.push_back(position);
       budget -= std::min(budget, kDropCost - 1);
+    } else if (on_kept) {
+      on_kept(position, met);
     }
     return true;
   });

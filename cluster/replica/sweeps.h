@@ -12,6 +12,8 @@ namespace cartwheel {
 
 // Returns false if the record must stay.
 using BeforeDrop = std::function<bool(const Position& position, const ScannedRecord& record)>;
+// Sees each record of the database that has a later write. Its outline is intact.
+using OnKept = std::function<void(const Position&, ScannedRecord&)>;
 
 // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`. Looks at
 // up to `budget` records from `*from` to `last`. A dropped record counts as ten, because it takes
@@ -20,7 +22,7 @@ using BeforeDrop = std::function<bool(const Position& position, const ScannedRec
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
                   Position* from, const Position& last = kLastPosition,
                   const SliceTimer& timer = SliceTimer(), const BeforeDrop& before_drop = nullptr,
-                  const KeyPlacement* keys = nullptr);
+                  const KeyPlacement* keys = nullptr, const OnKept& on_kept = {});
 
 struct StoredRecord {
   ScannedRecord record;

@@ -153,7 +153,7 @@ bool ReplicaService::Decode(const NodeStep& step, Write* write, std::vector<Stre
     if (replica.MayBeCold()) object = patch->Changed();
   } else {
     if (!context_->pulls.Decode(step, write->encoded, &object)) return false;
-    write->has_value = HoldsValue(object);
+    write->has_value = AddsData(object);
   }
   // A pull has read the pages in which an offer differs.
   if (object.elements && !IsOffer(write->encoded))

@@ -19,6 +19,7 @@
 #include "server/execution/key_by_key.h"
 #include "server/execution/key_transfer.h"
 #include "server/execution/observers.h"
+#include "storage/collection/roots.h"
 
 namespace cartwheel {
 namespace {
@@ -150,7 +151,7 @@ void WriteKeys(Call& call, Workspace* workspace) {
       continue;
     }
     // Deletes the versions that the command has read, and nothing newer.
-    CausalContext read = entry.object.context;
+    CausalContext read = SparingContextOf(entry.object).value_or(entry.object.context);
     if (entry.events && entry.events->next.counter > 1) {
       CausalContext made_here;
       made_here.AddRun({Workspace::kNobody, 1, entry.events->next.counter - 1});
@@ -326,8 +327,8 @@ void FinishWithoutKeys(Call& call, Workspace* workspace, ProgramOutcome* outcome
 }  // namespace
 
 KeyNeed NeedOf(const Command& command) {
-  constexpr std::string_view kGroups[] = {"hash",   "set", "sorted-set", "list",
-                                          "stream", "geo", "bitmap"};
+  constexpr std::string_view kGroups[] = {"hash", "set",    "sorted-set", "list", "stream",
+                                          "geo",  "bitmap", "json",       "bf"};
   if (ReadsAPart(command)) return KeyNeed::kPart;
   return std::ranges::count(kGroups, command.group) > 0 ? KeyNeed::kElements : KeyNeed::kValue;
 }

@@ -14,6 +14,7 @@
 #include "storage/collection/liveness.h"
 #include "storage/collection/merge.h"
 #include "storage/collection/removal.h"
+#include "storage/collection/roots.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
@@ -189,7 +190,7 @@ void Collection::Write(const Elements::Located& old, std::optional<Entry> entry)
   CHECK(begun_ && (!entry || IsEntryOf(kind_, *entry)));
   Work(kWriteElementWork + old.key.rest.size());
   found_.reset();
-  if (entry) entry->expires_at_ms = expires_at_ms();
+  if (entry && !HangsOnRoot(kind_, old.key)) entry->expires_at_ms = expires_at_ms();
   const bool counts = expired_ > 0 || (entry && entry->deadline_ms > 0);
   if (expired_ > 0 && HasExpired(old.element, view_.wall_ms)) {
     // The new field must not take the expired one's place in the order.
@@ -461,18 +462,14 @@ Collection::Cursor Collection::Find(std::string_view name, Order order) {
 // --- the key
 
 int64_t Collection::expires_at_ms() const {
-  if (!object_->elements || has_ended_ || !object_->elements->MayExpire()) return 0;
-  const Elements& elements = *object_->elements;
-  // A new value must not take the expiry that the elements of a deleted root have noted.
-  if (elements.Count(ElementKind::kExpiry) == 0 && !elements.HasValue()) return 0;
-  return KeyExpiryOf(elements);
+  return object_->elements && !has_ended_ ? KeyExpiryOf(*object_->elements) : 0;
 }
 
 void Collection::DeleteIfOver() {
   if (has_ended_) return Purge();
   if (LacksTombstone(*object_)) return DeleteEmpty(object_, events_);
   const int64_t end_ms = RemnantsEndOf(*object_);
-  if (end_ms != 0 && end_ms <= view_.wall_ms) Purge();
+  if (end_ms != 0 && end_ms <= view_.wall_ms && (!AddsData(*object_) || LacksNothing())) Purge();
 }
 
 void Collection::SetExpiry(int64_t expires_at_ms) {

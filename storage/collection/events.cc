@@ -7,6 +7,7 @@
 #include "storage/collection/edit.h"
 #include "storage/collection/merge.h"
 #include "storage/collection/removal.h"
+#include "storage/collection/roots.h"
 #include "storage/collection/value_start.h"
 #include "storage/successor.h"
 
@@ -219,7 +220,7 @@ void EndOtherKinds(ElementKind kind, Object* object, Events* events) {
   const auto names =
       elements.NamesOf([&](ElementKind other, const ElementKey& key, const Element& e) {
         // The element may belong to a root that is on its way.
-        if (IsRooted(other) && key != ElementKey() && !lacks_nothing) return false;
+        if (HangsOnRoot(other, key) && !lacks_nothing) return false;
         return other != kind && other != ElementKind::kExpiry && !e.IsBare();
       });
   for (const ElementName& name : names) {

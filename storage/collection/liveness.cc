@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/collection/deadlines.h"
+#include "storage/collection/roots.h"
 #include "storage/collection/value_start.h"
 
 namespace cartwheel {
@@ -82,11 +83,6 @@ class Endings {
   const bool alone_;
   const bool any_;
 };
-
-// Such an element is nothing without its root. It gives the key neither a type nor an age.
-bool HangsOnRoot(ElementKind kind, const ElementKey& key) {
-  return IsRooted(kind) && key != ElementKey();
-}
 
 }  // namespace
 

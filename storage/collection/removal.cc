@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "storage/collection/deadlines.h"
 #include "storage/collection/liveness.h"
-#include "storage/collection/merge.h"
 #include "storage/collection/page_cache.h"
 #include "storage/collection/page_reader.h"
 
@@ -158,7 +157,6 @@ int64_t RemnantsEndOf(const Object& object) {
   if (!object.elements || HoldsValue(object)) return 0;
   const Elements& elements = *object.elements;
   if (!elements.CoversNothing() || KeyExpiryOf(elements) != 0) return 0;
-  if (elements.HasEntries() && !LacksNothing(object, object)) return 0;
   // Without covers, the other elements are tombstones, or have lost their root.
   const bool has_others = elements.size() > elements.Count(ElementKind::kExpiry);
   const auto has_start = [](const Entry& entry) { return !entry.value.empty(); };

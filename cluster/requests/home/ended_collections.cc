@@ -23,11 +23,14 @@ std::optional<ProgramOperation> DeletionOf(const NodeContext& context, const End
     return node == context.self() || context.liveness.IsAlive(node);
   };
   if (asks_all && !std::ranges::all_of(replicas, is_alive)) return std::nullopt;
+  return DeletionIfOver(key, asks_all ? context.ring->n() : 0);
+}
+
+ProgramOperation DeletionIfOver(const Key& key, uint8_t r) {
   ProgramCall call;
   call.commands.push_back({key.db, &kExpireKey, {kExpireKey.name, key.bytes}});
   std::string bytes;
   EncodeCall(call, &bytes);
-  const uint8_t r = asks_all ? context.ring->n() : 0;
   return ProgramOperation{.key = key, .call = std::move(bytes), .r = r};
 }
 

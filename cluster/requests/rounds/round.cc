@@ -64,7 +64,7 @@ bool Round::SendsAll(bool is_lacked, const Object& delta, const Object& collecti
   // New elements may rest on events that only this node has. Those must not be lost with it.
   // Confirmation::RepairIfLarge repairs larger collections beside the write.
   constexpr size_t kMostRepairedBytes = 1 << 20;
-  return is_lacked && HoldsValue(delta) && ByteSize(collection) <= kMostRepairedBytes;
+  return is_lacked && AddsData(delta) && ByteSize(collection) <= kMostRepairedBytes;
 }
 
 bool Round::Entry::OnlyInserts() const {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/requests/operations/client_answers.h"
+#include "storage/collection/roots.h"
 
 namespace cartwheel {
 
@@ -72,11 +73,16 @@ void Writes::AfterRead(const NodeStep& step, Operation* op, ReadProgress progres
     AnswerClient(context_, step, op, op->after, DeleteAnswer{false});
     return operations_->Free(op);
   }
-  op->version.plain = true;
+  auto sparing = op->cache ? std::nullopt : SparingContextOf(op->read.merged());
+  op->version.plain = !sparing;
   op->version.kind = Kind::kTombstone;
   op->version.replaces = ReplacedWith(op->read.merged());
   op->version.cuts = context_->replica.CutsOver(op->read.merged());
   op->version.context = op->read.TakeMerged().context;
+  if (sparing) {
+    CODE_PROBE(context_, "requests/deletion-spares-elements");
+    op->version.context = *std::move(sparing);
+  }
   minting_->Begin(step, op);
 }
 

@@ -72,8 +72,7 @@ bool SwitchSteps::IsReadyForOff(const NodeStep& step, const OfStrict& strict, Ta
 }
 
 bool SwitchSteps::HasHandedOver(const Task& task) const {
-  if (context_->replica.hints().AnyIn(task.slot) || uses_.flushes->NextDeadline() != INT64_MAX)
-    return false;
+  if (context_->replica.hints().AnyIn(task.slot) || uses_.flushes->IsSweeping()) return false;
   return context_->Holds(task.slot, context_->self()) || context_->SumOfSlot(task.slot) == 0;
 }
 

@@ -1,0 +1,106 @@
+#include "storage/collection/roots.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "storage/collection/collection.h"
+#include "storage/collection/liveness.h"
+#include "storage/due.h"
+
+namespace cartwheel {
+namespace {
+
+class Roots : public testing::Test {
+ protected:
+  static constexpr std::string_view kPatch = "12345678m";
+
+  // Runs one program of that node on its copy, a second later. Returns the delta.
+  Object Write(uint64_t node, Object* copy, absl::FunctionRef<void(Collection&)> program) {
+    view_.wall_ms += 1000;
+    const Actor actor{node, 1};
+    Events events{.next = {actor, copy->context.HighestCounter(actor) + 1},
+                  .time = static_cast<uint64_t>(view_.wall_ms) << 16,
+                  .operation = static_cast<uint64_t>(view_.wall_ms),
+                  .level = 3,
+                  .notes_removals = true};
+    Collection elements(ElementKind::kJson, view_, copy, &events);
+    program(elements);
+    return events.delta;
+  }
+  Object Put(uint64_t node, Object* copy, std::string_view name, std::string_view value = "1") {
+    return Write(node, copy, [&](Collection& elements) { elements.Put(name, value); });
+  }
+  void SweepLater(Object* copy) {
+    view_.wall_ms += 60'000;
+    Write(3, copy, &Collection::DeleteIfOver);
+  }
+  Collection Read(Object* copy) const { return {ElementKind::kJson, view_, copy}; }
+
+  View view_{1'000'000, 0};
+  Object a_;
+  Object b_;
+};
+
+TEST_F(Roots, APatchThatOutlivesADeletionIsNoKeyAndIsSwept) {
+  b_ = Put(1, &a_, kRootName);
+  Write(1, &a_, [](Collection& elements) { elements.Remove(kRootName); });
+  MergeInto(&a_, Put(2, &b_, kPatch));
+  EXPECT_EQ(TypeOf(a_, view_), KeyType::kNone);
+  EXPECT_FALSE(HoldsValue(a_));
+  EXPECT_NE(DueOf(a_)[DueKind::kExpiry], kNotDue);
+  SweepLater(&a_);
+  EXPECT_FALSE(a_.elements);
+}
+
+TEST_F(Roots, APatchWaitsForItsRoot) {
+  Object root = Put(1, &a_, kRootName);
+  b_ = Put(1, &a_, kPatch);
+  EXPECT_TRUE(AddsData(b_));
+  SweepLater(&b_);
+  SweepLater(&b_);
+  MergeInto(&b_, std::move(root));
+  EXPECT_EQ(TypeOf(b_, view_), KeyType::kJson);
+  EXPECT_TRUE(Read(&b_).Has(kPatch));
+}
+
+TEST_F(Roots, ATombstoneSparesThePatchesOfAMissingRoot) {
+  b_ = Put(1, &a_, kRootName, "old");
+  Put(1, &a_, kRootName, "new");
+  MergeInto(&b_, Put(1, &a_, kPatch));
+  EXPECT_FALSE(SparingContextOf(a_));
+  PutInto(&b_, SparingContextOf(b_).value(), {.dot = {{2, 1}, 1}, .kind = Kind::kTombstone});
+  EXPECT_EQ(TypeOf(b_, view_), KeyType::kNone);
+  MergeInto(&a_, std::move(b_));
+  EXPECT_EQ(Read(&a_).Count(), 2);
+}
+
+TEST_F(Roots, ALatePatchOutlivesNeitherAnExpiryNorAFlush) {
+  b_ = Put(1, &a_, kRootName);
+  const int64_t end_ms = view_.wall_ms + 1500;
+  Write(1, &a_, [&](Collection& elements) { elements.SetExpiry(end_ms); });
+  MergeInto(&a_, Put(2, &b_, kPatch));
+  EXPECT_EQ(KeyExpiryOf(a_), end_ms);
+  EXPECT_FALSE(HasFlushedRoot(b_, 1));
+  EXPECT_TRUE(HasFlushedRoot(b_, static_cast<uint64_t>(end_ms) << 16));
+}
+
+TEST_F(Roots, AMergedSumOfFloatsStaysAFloat) {
+  b_ = Put(1, &a_, kRootName);
+  const auto add = [](Collection& elements) { elements.PutSum(kPatch, "2.5", kAmountOfOne / 2); };
+  Write(1, &a_, add);
+  MergeInto(&a_, Write(2, &b_, add));
+  EXPECT_EQ(Read(&a_).Get(kPatch), "3.0");
+}
+
+TEST_F(Roots, NewNeighboursDoNotCopyALargeRoot) {
+  Put(1, &a_, kRootName, std::string(1 << 20, '1'));
+  Object before = a_;
+  for (int name = 999; name > 500; --name) Put(1, &a_, std::to_string(name) + "45678");
+  EXPECT_TRUE(Read(&a_).Get(kRootName)->data() == Read(&before).Get(kRootName)->data());
+  for (int name = 999; name > 500; --name)
+    EXPECT_TRUE(Read(&a_).Has(std::to_string(name) + "45678"));
+}
+
+}  // namespace
+}  // namespace cartwheel
