@@ -39,7 +39,7 @@ GROUPS = {
 
 EQUAL = "nodes are equal, there are no masters and replicas"
 SLOTS = "which nodes hold a slot follows from the members"
-MODULES = "no modules"
+MODULES = "loads no modules"
 
 # The reason for each missing command, by its name, its container's name, or its group.
 REASONS = {

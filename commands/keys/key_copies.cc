@@ -5,8 +5,10 @@
 
 #include "base/decimal.h"
 #include "base/text.h"
+#include "commands/bloom/whole.h"
 #include "commands/collections/listed_order.h"
 #include "commands/execution.h"
+#include "commands/json/whole.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
 #include "commands/streams/stream_copy.h"
@@ -17,15 +19,24 @@ namespace {
 
 constexpr std::string_view kSameObject = "ERR source and destination objects are the same";
 
-// A hash must keep its order, and a stream's groups must not name events of the source.
+// A hash must keep its order, and a stream's groups must not name events of the source. A document
+// becomes one text, and a filter joins the bits of all sides.
 void CopyContents(Execution& x, const KeyName& from, const KeyName& to) {
   const KeyType type = x.Peek(from);
-  if (type != KeyType::kHash && type != KeyType::kStream) return x.CopyKey(from, to);
-  Collection& source = x.Read(from, static_cast<ElementKind>(type));
+  const auto kind = static_cast<ElementKind>(type);
+  if (type != KeyType::kHash && type != KeyType::kStream && !IsRooted(kind))
+    return x.CopyKey(from, to);
+  Collection& source = x.Read(from, kind);
   if (!x.Affords(source.Count() * kWriteElementWork)) return;
+  std::string text;
+  if (type == KeyType::kJson) AppendWholeJson(&source, x.meter(), &text);
   Collection& copy = x.Renew(to, source.kind());
   if (type == KeyType::kStream) {
     CopyStream(&source, &copy);
+  } else if (type == KeyType::kBloom) {
+    CopyBloom(&source, &copy);
+  } else if (type == KeyType::kJson) {
+    PutWholeJson(text, &copy);
   } else {
     VisitListed(x, source, [&](Collection::Cursor& at) {
       copy.Put(at.name(), at.value(), x.KeptExpiry(to, at.deadline_ms()));

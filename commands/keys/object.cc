@@ -54,6 +54,7 @@ bool HasOnlyShort(Collection* elements, uint64_t most_bytes) {
 std::string_view EncodingOf(Collection* elements, const ProgramSettings& settings) {
   if (elements->kind() == ElementKind::kList) return "quicklist";
   if (elements->kind() == ElementKind::kStream) return "stream";
+  if (IsRooted(elements->kind())) return "raw";
   const size_t count = elements->Count();
   if (elements->kind() == ElementKind::kSet) {
     const bool is_small = count <= settings.set_max_intset_entries;

@@ -45,6 +45,11 @@ class Compared(unittest.TestCase):
             for protocol in (2, 3):
                 self.compare(lines, protocol)
 
+    def test_the_categories_are_those_of_redis_and_its_modules(self):
+        with self.cluster.nodes[0].connect() as ours, self.redis.connect() as theirs:
+            self.assertEqual(ours.call("ACL", "CAT"),
+                             theirs.call("ACL", "CAT") + [b"json", b"bloom"])
+
     def test_help_has_redis_form(self):
         with self.cluster.nodes[0].connect() as ours, self.redis.connect() as theirs:
             for container in ("acl", "command", "config", "function", "latency", "memory", "module",

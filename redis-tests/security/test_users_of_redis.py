@@ -15,7 +15,7 @@ class ForeignRules(Configured):
 
     def test_they_are_kept_and_grant_nothing(self):
         rules = ("+increx +commandlog|get -hotkeys|get +sentinel|failover +vadd|key +json.get "
-                 "+@search -@json +@array")
+                 "+@search -@cuckoo +@array")
         (self.folder / "users.acl").write_text(
             f"{DEFAULT}user app on nopass ~* +ping {rules.upper()} (~a +xcfgset)\n")
         client = self.start("engine memory\naclfile users.acl\n")

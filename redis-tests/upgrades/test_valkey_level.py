@@ -33,6 +33,7 @@ class AtLevel1(unittest.TestCase):
                 self.assertRegex(str(client.ask(*command)), NEEDS_LEVEL)
             self.assertIsNone(client.call("EVAL", "return redis.SERVER_NAME", 0))
             client.call("ACL", "SETUSER", "old", "+@all", "-replicaof", "~+delex")
+            self.assertEqual(client.call("MODULE", "LIST"), [])
             client.call("DYN.UPGRADE")
             for command in commands:
                 client.call(*command)

@@ -13,6 +13,7 @@
 #include "server/commands/families.h"
 #include "server/table/command_categories.h"
 #include "server/table/command_keys.h"
+#include "server/table/modules.h"
 
 namespace cartwheel {
 namespace {
@@ -317,7 +318,13 @@ void CommandList(Call& call) {
   }
   const std::string_view by = call.arg(3);
   const std::string_view value = call.arg(4);
-  if (EqualsIgnoreCase(by, "MODULE")) return call.Reply().Array(0);  // there are none
+  if (EqualsIgnoreCase(by, "MODULE")) {
+    const auto modules = ModulesAt(call.server().node->state().level);
+    const auto found = std::ranges::find(modules, value, &BuiltInModule::name);
+    return ReplyNames(call, NamesOfCommands(call, [&](const Command& command) {
+                        return found != modules.end() && command.group == found->group;
+                      }));
+  }
   if (EqualsIgnoreCase(by, "ACLCAT")) {
     const uint32_t category = FindCategory(value).value_or(0);
     return ReplyNames(call, NamesOfCommands(call, [category](const Command& command) {

@@ -20,6 +20,7 @@
 #include "server/sentinel/sentinel_port.h"
 #include "server/statistics/info.h"
 #include "server/statistics/readings.h"
+#include "server/table/modules.h"
 
 namespace cartwheel {
 namespace {
@@ -188,11 +189,26 @@ void LolwutCommand(Call& call) {
                                            kRedisVersion, VersionText(kThisRelease)));
 }
 
-void ModuleList(Call& call) { call.Reply().Array(0); }
+void ModuleList(Call& call) {
+  const auto modules = ModulesAt(call.server().node->state().level);
+  ReplyWriter reply = call.Reply();
+  reply.Array(modules.size());
+  for (const BuiltInModule& one : modules) {
+    reply.Map(4);
+    reply.Bulk("name");
+    reply.Bulk(one.name);
+    reply.Bulk("ver");
+    reply.Integer(kModuleVersion);
+    reply.Bulk("path");
+    reply.Bulk("");
+    reply.Bulk("args");
+    reply.Array(0);
+  }
+}
 
 constexpr CommandRow kModuleTable[] = {
     {"module|list", 2, kAdmin | kNoScript, kNoKeys, ModuleList, "4.0.0",
-     "Lists the modules. The list is always empty.", "", "always empty"},
+     "Lists the modules whose commands are built in.", "", "names the built-in modules"},
 };
 
 void DbSizeCommand(Call& call) {
@@ -224,8 +240,8 @@ constexpr CommandRow kServerCommands[] = {
      "Cartwheel lacks have neutral values"},
     {"lolwut", -1, kReadonly | kFast, kNoKeys, LolwutCommand, "5.0.0", "Draws something.",
      "[VERSION version]", "draws a wheel"},
-    {"module", -2, 0, kNoKeys, nullptr, "4.0.0", "Lists the modules. Cartwheel has none.", "",
-     "there are no modules: LOAD, LOADEX and UNLOAD are unknown subcommands", kModuleTable},
+    {"module", -2, 0, kNoKeys, nullptr, "4.0.0", "Lists the built-in modules.", "",
+     "loads no modules: LOAD, LOADEX and UNLOAD are unknown subcommands", kModuleTable},
     {"monitor", 1, kAdmin | kNoScript | kAnytime | kBarrier, kNoKeys, MonitorCommand, "1.0.0",
      "Shows the commands of all clients of this node.", "",
      "shows the commands of this node's clients, but not the work of other nodes"},

@@ -15,6 +15,7 @@
 #include "io/process/machine_memory.h"
 #include "server/memory/process_memory.h"
 #include "server/statistics/metric_table.h"
+#include "server/table/modules.h"
 
 namespace cartwheel {
 namespace {
@@ -190,6 +191,13 @@ void CommandStatsSection(const Server& server, std::string* out) {
   });
 }
 
+void ModulesSection(const Server& server, std::string* out) {
+  for (const BuiltInModule& one : ModulesAt(server.node->state().level)) {
+    *out += fmt::format("module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]\r\n",
+                        one.name, kModuleVersion);
+  }
+}
+
 void ErrorStatsSection(const Server& server, std::string* out) {
   for (const auto& [code, count] : server.stats.errors) {
     *out += fmt::format("errorstat_{}:count={}\r\n", code, count);
@@ -240,7 +248,7 @@ constexpr Section kSections[] = {
     {"stats", "Stats", StatsSection},
     {"replication", "Replication", ReplicationSection},
     {"cpu", "CPU", CpuSection},
-    {"modules", "Modules", TitleOnly},
+    {"modules", "Modules", ModulesSection},
     {"commandstats", "Commandstats", CommandStatsSection, false},
     {"errorstats", "Errorstats", ErrorStatsSection},
     {"latencystats", "Latencystats", LatencyStatsSection, false},

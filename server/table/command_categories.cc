@@ -30,13 +30,15 @@ enum Category : uint32_t {
   kConnection = 1 << 18,
   kTransaction = 1 << 19,
   kScripting = 1 << 20,
+  kJsonCategory = 1 << 21,
+  kBloomCategory = 1 << 22,
 };
 
 // By bit.
-constexpr std::array<std::string_view, 21> kNames = {
-    "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
-    "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
-    "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
+constexpr std::array<std::string_view, 23> kNames = {
+    "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash",  "string",
+    "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast",  "slow",
+    "blocking", "dangerous",   "connection", "transaction", "scripting", "json",  "bloom",
 };
 
 constexpr std::pair<std::string_view, uint32_t> kOfGroup[] = {
@@ -54,6 +56,8 @@ constexpr std::pair<std::string_view, uint32_t> kOfGroup[] = {
     {"hash", kHash},
     {"geo", kGeo},
     {"stream", kStream},
+    {"json", kJsonCategory},
+    {"bf", kBloomCategory},
 };
 
 // Commands whose categories are not those of their group.

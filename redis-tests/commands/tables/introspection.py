@@ -139,7 +139,6 @@ REST = """
     memory nosuch
     role
     role x
-    acl cat
     acl cat nosuch
     acl cat a b
     acl getuser x
@@ -166,7 +165,6 @@ REST = """
     acl deluser foo default
     acl nosuch
     acl whoami x
-    module list
     module nosuch
     function flush x
     function flush
@@ -182,5 +180,4 @@ REST = """
     lolwut version x
     info nosuch
     info nosuch nosuch2
-    info modules
 """
