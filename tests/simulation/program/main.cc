@@ -14,6 +14,7 @@
 
 #include "base/decimal.h"
 #include "tests/simulation/cache/cache_simulation.h"
+#include "tests/simulation/documents/document_simulation.h"
 #include "tests/simulation/field_simulation.h"
 #include "tests/simulation/forced_simulation.h"
 #include "tests/simulation/layout_simulation.h"
@@ -32,10 +33,10 @@ struct Mode {
   std::string_view flag;
   SimulationResult (*simulate)(const SimulationOptions&);
 };
-constexpr Mode kModes[] = {{"--cache", SimulateCache},    {"--fields", SimulateFields},
-                           {"--forced", SimulateForced},  {"--pipelines", SimulatePipelines},
-                           {"--sites", SimulateSites},    {"--strict", SimulateStrict},
-                           {"--layouts", SimulateLayouts}};
+constexpr Mode kModes[] = {{"--cache", SimulateCache},     {"--fields", SimulateFields},
+                           {"--forced", SimulateForced},   {"--pipelines", SimulatePipelines},
+                           {"--sites", SimulateSites},     {"--strict", SimulateStrict},
+                           {"--layouts", SimulateLayouts}, {"--documents", SimulateDocuments}};
 
 struct Arguments {
   SimulationOptions one;
@@ -54,7 +55,7 @@ constexpr std::string_view kUsage =
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
     "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
-    "              [--no-runs]\n"
+    "              [--documents] [--no-runs]\n"
     "              [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {
