@@ -144,6 +144,10 @@ void Elements::VisitBlock(ElementKind kind, ElementBlock block, Visitor visit) c
   }
 }
 
+void Elements::ForEachWhileReadable(Visitor visit) const {
+  (void)RunInterruptible([&] { ForEach(visit); });
+}
+
 void Elements::ForEachCovered(Visitor visit) const {
   for (const Group& group : groups_) {
     group.table.blocks().ForEachCovered(

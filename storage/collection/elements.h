@@ -127,9 +127,7 @@ class Elements {
   void ForEach(Visitor visit) const;
   // The same, but an interruption only ends the walk. It is for questions that anybody may ask, and
   // whose answer no write rests on. A program learns of it from its PageReader.
-  void ForEachWhileReadable(Visitor visit) const {
-    (void)RunInterruptible([&] { ForEach(visit); });
-  }
+  void ForEachWhileReadable(Visitor visit) const;
   // Visits at least the elements with covers.
   void ForEachCovered(Visitor visit) const;
   // The numbers that the bytes of these elements use.
