@@ -87,7 +87,7 @@ void Encoding(Execution& x) {
   x.reply().Bulk(EncodingOf(*start));
 }
 
-void References(Execution& x) {
+void ObjectRefcount(Execution& x) {
   if (HoldsElements(x.Peek(x.Key(2)))) return x.reply().Integer(1);
   const auto start = StartOfString(x);
   if (!start) return x.reply().Null();
@@ -125,7 +125,7 @@ constexpr CommandRow kObjectTable[] = {
      "How often a key is used, under an LFU policy.", "key"},
     {"object|idletime", 3, kReadonly | kPeeks, kSecondArgument, IdleTime, "2.2.3",
      "Seconds since a key was used.", "key", "with the lmdb engine, the time since the last write"},
-    {"object|refcount", 3, kReadonly | kPeeks, kSecondArgument, References, "2.2.3",
+    {"object|refcount", 3, kReadonly | kPeeks, kSecondArgument, ObjectRefcount, "2.2.3",
      "The reference count as in Redis: 1, or 2147483647 for small numbers.", "key"},
 };
 
