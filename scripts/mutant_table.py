@@ -2,6 +2,7 @@
 
 import pathlib
 
+from document_mutants import DOCUMENT_MUTANTS
 from input_mutants import INPUT_MUTANTS
 from origin_mutants import ORIGIN_MUTANTS
 from run_mutants import RUN_MUTANTS
@@ -494,5 +495,5 @@ MUTANTS = [
     ("a batch of SETs needs no W copies", "cluster/requests/writes/write_batches.cc",
      " && batch.write.Enough(batch.replicas))", ")", SIMULATION),
     *STRICT_MUTANTS, *INPUT_MUTANTS, *ORIGIN_MUTANTS, *RUN_MUTANTS, *SITE_MUTANTS, *STORAGE_MUTANTS,
-    *SCALE_MUTANTS,
+    *SCALE_MUTANTS, *DOCUMENT_MUTANTS,
 ]

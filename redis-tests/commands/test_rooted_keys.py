@@ -3,6 +3,7 @@
 import json
 import pathlib
 import random
+import re
 import unittest
 
 from cluster import Cluster, pairs, wait_until
@@ -158,9 +159,10 @@ class OnOneNode(unittest.TestCase):
 
     def test_a_small_change_of_a_large_document_writes_little(self):
         def written():
+            """To files, and to sockets. The kernel counts the latter when a node reads them."""
             texts = (pathlib.Path(f"/proc/{node.process.pid}/io").read_text()
                      for node in self.ring.nodes)
-            return sum(int(text.split("wchar:")[1].split()[0]) for text in texts)
+            return sum(map(int, re.findall(r"[rw]char: (\d+)", "".join(texts))))
 
         self.call("JSON.SET", "large", "$",
                   json.dumps({"n": 0, "text": random.randbytes(1 << 19).hex()}))
@@ -169,6 +171,7 @@ class OnOneNode(unittest.TestCase):
             before = written()
             self.call("JSON.SET", "large", "$.n", number)
             costs.append(written() - before)
+        self.assertGreater(sum(costs), 0)
         # Gossip and checkpoints write, too.
         self.assertLess(sorted(costs)[15], 1000 * self.NODES, costs)
 

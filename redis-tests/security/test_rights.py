@@ -128,7 +128,8 @@ class RightsTest(unittest.TestCase):
         self.assertRegex(str(user.ask("CLUSTER", "FORGET", "0" * 40)), "^NOPERM")
 
     def test_no_command_on_data_escapes_the_categories_of_data(self):
-        kinds = "keyspace string bitmap hyperloglog list set sortedset hash geo stream scripting"
+        kinds = ("keyspace string bitmap hyperloglog list set sortedset hash geo stream scripting "
+                 "json bloom")
         user = self.user("~*", "+@all", *("-@" + kind for kind in kinds.split()))
         for name, arity, flags, _, specifications in self.rows:
             if specifications and {"write", "readonly"} & set(flags) and name != "memory|usage":

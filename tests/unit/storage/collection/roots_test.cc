@@ -69,7 +69,10 @@ TEST_F(Roots, ATombstoneSparesThePatchesOfAMissingRoot) {
   Put(1, &a_, kRootName, "new");
   MergeInto(&b_, Put(1, &a_, kPatch));
   EXPECT_FALSE(SparingContextOf(a_));
-  PutInto(&b_, SparingContextOf(b_).value(), {.dot = {{2, 1}, 1}, .kind = Kind::kTombstone});
+  Sibling tombstone;
+  tombstone.dot = {{2, 1}, 1};
+  tombstone.kind = Kind::kTombstone;
+  PutInto(&b_, SparingContextOf(b_).value(), tombstone);
   EXPECT_EQ(TypeOf(b_, view_), KeyType::kNone);
   MergeInto(&a_, std::move(b_));
   EXPECT_EQ(Read(&a_).Count(), 2);
@@ -95,6 +98,7 @@ TEST_F(Roots, AMergedSumOfFloatsStaysAFloat) {
 
 TEST_F(Roots, NewNeighboursDoNotCopyALargeRoot) {
   Put(1, &a_, kRootName, std::string(1 << 20, '1'));
+  Put(1, &a_, "99999999");  // the table gets its first shelf
   Object before = a_;
   for (int name = 999; name > 500; --name) Put(1, &a_, std::to_string(name) + "45678");
   EXPECT_TRUE(Read(&a_).Get(kRootName)->data() == Read(&before).Get(kRootName)->data());
