@@ -297,7 +297,8 @@ Collection& Execution::ReadAny(const KeyName& key, std::initializer_list<Element
   if ((row_.flags & kWrite) == 0) return Read(key, kind);
   Workspace::Entry* entry = FindOfKind(key, kind);
   if (entry == nullptr) return OpenNothing(kind);
-  if ((row_.flags & kDenyOom) != 0) {
+  // A JSON command checks its planned size itself, because it may replace most of the key.
+  if ((row_.flags & kDenyOom) != 0 && kind != ElementKind::kJson) {
     // Each word may become an element, with its order, dot and time.
     constexpr size_t kElementOverheadBytes = 40;
     size_t bytes = ByteSize(entry->object) + words_.size() * kElementOverheadBytes;

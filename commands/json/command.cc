@@ -18,7 +18,7 @@ JsonCommand::JsonCommand(Execution& execution, size_t key_index, size_t path_ind
       key(x.Key(key_index)),
       path_text(path_index < x.word_count() ? x.word(path_index) : "."),
       is_legacy(IsLegacyPath(path_text)),
-      budget(x.meter()),
+      budget(x.meter(), x.settings().max_write_bytes),
       document(&x.Open(key, ElementKind::kJson), &budget),
       changes(&document),
       root(document.Root()),
@@ -33,7 +33,7 @@ bool JsonCommand::Run(void (*function)(JsonCommand&)) {
     return false;
   }
   if (changes.empty()) return true;
-  if (changes.bytes() > 0 && !x.HasRoomFor(stored_bytes + changes.bytes())) return false;
+  if (changes.bytes() > 0 && !x.HasRoomFor(changes.SizeAfter(stored_bytes))) return false;
   changes.Apply(x.meter());
   x.Note(kNotifyModule, x.name() == "json.forget" ? "json.del" : x.name(), key);
   return true;

@@ -5,6 +5,7 @@
 // spend it only before the first write.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -18,8 +19,9 @@ namespace cartwheel {
 
 class JsonBudget {
  public:
-  // The meter may be nullptr.
-  explicit JsonBudget(WorkMeter* meter) : meter_(meter) {}
+  // The meter may be nullptr. `share_bytes` is the memory that `maxmemory` leaves to one command.
+  explicit JsonBudget(WorkMeter* meter, uint64_t share_bytes = UINT64_MAX)
+      : meter_(meter), share_bytes_(share_bytes) {}
 
   // Returns false if the work has failed. Other interruptions go on to the caller.
   [[nodiscard]] bool Run(absl::FunctionRef<void()> work) {
@@ -41,19 +43,21 @@ class JsonBudget {
   void Spend(uint64_t work) {
     spent_ += work;
     if (spent_ > kBaseWork + kWorkPerByte * input_bytes_)
-      Fail("ERR the path needs too much work: use fewer wildcards, descents or filters");
+      Fail("ERR the path needs too much work: use fewer paths, wildcards, descents or filters");
     if (meter_ == nullptr) return;
     meter_->Spend(work);
     if (!meter_->Affords(0)) Interrupt();
   }
   // For a reply, or for the values that a command writes.
   void CheckBytes(uint64_t bytes) {
-    if (bytes > kMostJsonBytes + 4 * input_bytes_)
+    if (bytes > std::min<uint64_t>(kMostJsonBytes, share_bytes_) + 4 * input_bytes_)
       Fail("ERR the result is too large: select fewer values, or use shorter arguments");
   }
   // For a list of values in memory.
   void CheckMatches(size_t count) {
     if (count > kMostMatches) Fail("ERR the path has more than 500000 matches: select fewer");
+    if (count * kMatchBytes > share_bytes_)
+      Fail("OOM the path has too many matches for this 'maxmemory': select fewer");
   }
   void Append(std::string_view bytes, std::string* out) {
     CheckBytes(out->size() + bytes.size());
@@ -65,8 +69,10 @@ class JsonBudget {
   static constexpr uint64_t kBaseWork = 200'000'000;
   static constexpr uint64_t kWorkPerByte = 512;
   static constexpr size_t kMostMatches = 500'000;
+  static constexpr uint64_t kMatchBytes = 256;  // its node, and its planned write
 
   WorkMeter* const meter_;
+  const uint64_t share_bytes_;
   uint64_t input_bytes_ = 0;
   uint64_t spent_ = 0;
   std::string error_;

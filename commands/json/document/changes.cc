@@ -57,7 +57,10 @@ bool JsonChanges::DropBelow(const JsonNode& node, std::string_view name) {
   // A hidden version of an element may have patches, too.
   const auto add_versions = [&](std::string_view element) {
     const auto versions = elements.VersionsOf(element);
-    for (const Entry& version : versions) parts.push_back(DecodeJsonValue(version.value));
+    for (const Entry& version : versions) {
+      parts.push_back(DecodeJsonValue(version.value));
+      freed_bytes_ += version.value.size();
+    }
     return !versions.empty();
   };
   const bool has_element = (node.depth == 0 || !node.parent.is_plain) && add_versions(name);
@@ -87,6 +90,7 @@ void JsonChanges::Set(const JsonNode& node, CompactText text) {
   CheckDepth(node.depth + text.depth);
   Collection& elements = *document_->elements();
   std::string name = node.ElementName();
+  replaces_all_ = replaces_all_ || node.depth == 0;
   const size_t roots = node.part.json.empty() ? 0 : 1;
   if (node.depth > 0 || (elements.Count() > roots && !elements.LacksNothing())) {
     DropBelow(node, name);
@@ -184,6 +188,30 @@ void JsonChanges::Insert(JsonItems* items, size_t index, std::span<const Compact
   }
 }
 
+// The new mark takes in its neighbours, so that a drained array has only one.
+void JsonChanges::PutMark(Mark mark) {
+  Collection& elements = *document_->elements();
+  const std::string prefix = JsonName(mark.container.first, mark.container.second, JsonTag::kMark);
+  std::vector<std::string> taken;
+  const auto take = [&](std::string_view name) {
+    if (!name.starts_with(prefix)) return false;
+    const uint32_t first = DecodeJsonIndex(name, prefix.size());
+    const uint32_t end = DecodeJsonIndex(name, prefix.size() + sizeof(first));
+    if (first > mark.end || end < mark.first) return false;
+    mark = {mark.container, std::min(mark.first, first), std::max(mark.end, end)};
+    taken.emplace_back(name);
+    return true;
+  };
+  auto at = elements.AtIdentifier(prefix + EncodeJsonIndex(mark.first));
+  if (auto before = at; before.Back()) take(before.name());
+  while (!at.AtEnd() && take(at.name())) at.Next();
+  const std::string whole = prefix + EncodeJsonIndex(mark.first) + EncodeJsonIndex(mark.end);
+  elements.Put(whole);
+  for (const std::string& name : taken) {
+    if (name != whole) elements.Remove(name);
+  }
+}
+
 void JsonChanges::Apply(WorkMeter* meter) {
   Collection& elements = *document_->elements();
   std::string place;
@@ -204,10 +232,8 @@ void JsonChanges::Apply(WorkMeter* meter) {
         PutJsonText(JsonName(id, offset, JsonTag::kNewItem, place), write.json, &elements, meter);
     }
   }
-  for (const auto& [container, first, end] : marks_) {
-    if (IsDropped(container)) continue;
-    const std::string range = EncodeJsonIndex(first) + EncodeJsonIndex(end);
-    elements.Put(JsonName(container.first, container.second, JsonTag::kMark, range));
+  for (const Mark& mark : marks_) {
+    if (!IsDropped(mark.container)) PutMark(mark);
   }
   for (const std::string& name : below_) elements.Remove(name);
 }

@@ -6,6 +6,7 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -44,8 +45,12 @@ class JsonChanges {
     return node.depth > 0 && IsDropped({node.parent.id, node.parent.offset});
   }
   bool empty() const { return writes_.empty() && marks_.empty(); }
-  // About the bytes that the key gains.
+  // About the bytes that the plan writes.
   size_t bytes() const { return bytes_; }
+  // About the size of a key that has `stored_bytes` now.
+  size_t SizeAfter(size_t stored_bytes) const {
+    return bytes_ + (replaces_all_ ? 0 : stored_bytes - std::min(stored_bytes, freed_bytes_));
+  }
   // The document and its nodes are invalid afterwards.
   void Apply(WorkMeter* meter);
 
@@ -69,6 +74,7 @@ class JsonChanges {
   void Plan(Write write);
   void CheckDepth(size_t depth) const;
   void MarkOwn(const JsonNode& node);
+  void PutMark(Mark mark);
   bool IsDropped(const Address& address) const;
   // Returns whether the node has an element.
   bool DropBelow(const JsonNode& node, std::string_view name);
@@ -80,6 +86,8 @@ class JsonChanges {
   std::map<Address, uint32_t> dropped_;  // ranges of texts with their ends; none overlap
   std::vector<std::string> below_;       // the elements in those ranges
   size_t bytes_ = 0;
+  size_t freed_bytes_ = 0;
+  bool replaces_all_ = false;
 };
 
 }  // namespace cartwheel

@@ -3,9 +3,11 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/text.h"
@@ -13,6 +15,16 @@
 
 namespace cartwheel {
 namespace {
+
+// At worst a byte runs the whole program. A class such as \pL has a long one, of which a byte runs
+// little. So without a count such as {9}, the pattern's length gives a closer bound.
+uint64_t StepsForEachByte(const RE2& regex) {
+  constexpr uint64_t kStepsOfALetter = 16;
+  const std::string& pattern = regex.pattern();
+  const auto counts = [](char a, char b) { return a == '{' && IsJsonDigit(b); };
+  if (std::ranges::adjacent_find(pattern, counts) != pattern.end()) return regex.ProgramSize();
+  return std::min<uint64_t>(regex.ProgramSize(), kStepsOfALetter * pattern.size());
+}
 
 class JsonMatcher {
  public:
@@ -80,9 +92,17 @@ class JsonMatcher {
       *last = {{operand.literal}};
       return 1;
     }
+    if (operand.kind == Kind::kFromCurrent) return Count(operand.segments, current, last);
+    const auto [known, is_new] = from_root_.try_emplace(&operand);
+    auto& [count, node] = known->second;
+    if (is_new) count = Count(operand.segments, root_, &node);
+    *last = node;
+    return count;
+  }
+
+  size_t Count(std::span<const JsonSegment> path, const JsonNode& start, JsonNode* last) {
     size_t count = 0;
-    const JsonNode& start = operand.kind == Kind::kFromRoot ? root_ : current;
-    Match(operand.segments, start, [&](const JsonNode& match) {
+    Match(path, start, [&](const JsonNode& match) {
       *last = match;
       ++count;
     });
@@ -154,10 +174,10 @@ class JsonMatcher {
       if (!is_literal) return false;
       budget_->Fail(std::string("ERR invalid regular expression: ").append(Shown(regex.error())));
     }
-    // At worst each byte runs the whole program, and RE2 cannot pause.
+    // RE2 cannot pause.
     constexpr uint64_t kMostSteps = 50'000'000;
     const std::string_view text = StringOf(subject, &left_);
-    const uint64_t steps = text.size() * regex.ProgramSize();
+    const uint64_t steps = text.size() * StepsForEachByte(regex);
     if (steps > kMostSteps) budget_->Fail("ERR a string is too long for this regular expression");
     budget_->Spend(kReadElementWork + steps);
     return RE2::PartialMatch({text.data(), text.size()}, regex);
@@ -166,6 +186,7 @@ class JsonMatcher {
   JsonDocument* const document_;
   JsonBudget* const budget_;
   const JsonNode& root_;
+  std::map<const JsonFilter*, std::pair<size_t, JsonNode>> from_root_;  // alike for all children
   std::vector<std::unique_ptr<RE2>> regexes_;
   size_t reversed_ = 0;  // the items that slices with a negative step hold just now
   std::string left_;     // room for the operands of a comparison

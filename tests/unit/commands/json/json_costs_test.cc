@@ -42,6 +42,37 @@ TEST(JsonCosts, RepeatedChangesLeaveTheSizeFlat) {
   EXPECT_LT(ByteSize(side.object), early_bytes + 20);
 }
 
+TEST(JsonCosts, ADrainedArrayHasOneMarkForEachEnd) {
+  JsonSide side;
+  side.Run({"json.set", "k", "$", JsonZeros(101)});
+  for (int i = 0; i < 100; ++i) side.Run({"json.arrpop", "k", "$", i % 2 == 0 ? "0" : "-1"});
+  EXPECT_EQ(side.Get(), "[0]");
+  EXPECT_EQ(side.object.elements->Count(ElementKind::kJson), 3U);
+}
+
+TEST(JsonCosts, AReplacedValueMakesRoomForTheNewOne) {
+  JsonSide side;
+  side.settings.max_key_bytes = 3000;
+  side.Run({"json.set", "k", "$", "{}"});
+  for (const char* path : {"$.a", "$.a", "$", "$"})
+    EXPECT_EQ(side.Run({"json.set", "k", path, JsonZeros(1000)}), "+OK\r\n") << path;
+}
+
+TEST(JsonCosts, MatchesStayWithinTheShareOfMaxmemory) {
+  JsonSide side;
+  side.settings.max_write_bytes = 1 << 20;
+  side.Run({"json.set", "k", "$", JsonZeros(5000)});
+  EXPECT_TRUE(side.Run({"json.numincrby", "k", "$.*", "1"}).starts_with("-OOM the path"));
+}
+
+TEST(JsonCosts, UsualFiltersStayWithinTheBudget) {
+  JsonSide side;
+  const std::string text = '"' + std::string(100'000, 'a') + '"';
+  side.Run({"json.set", "k", "$", "[" + text + "," + JsonZeros(5000) + ",3]"});
+  EXPECT_EQ(side.Get("$[1][?@>$[2]]"), "[]");
+  EXPECT_EQ(side.Get(R"($[?@=~"\\pL+x"])"), "[]");
+}
+
 TEST(JsonCosts, ACommandPastABoundChangesNothing) {
   JsonSide side;
   const std::string deep = std::string(100, '[') + std::string(100, ']');
