@@ -13,6 +13,8 @@ constexpr size_t kMostSliceBytes = 512 << 10;
 // Whether the object can be written in one go, without a page from the disk.
 bool IsWrittenAtOnce(const Object& object) {
   constexpr size_t kMostBytes = 16 << 10;
+  // A filter's dump also has the blocks that are not stored.
+  if (object.elements && object.elements->Count(ElementKind::kBloom) != 0) return false;
   return ByteSize(object) <= kMostBytes && !(object.elements && object.elements->file() != nullptr);
 }
 

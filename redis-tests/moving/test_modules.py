@@ -1,5 +1,6 @@
 """JSON documents and Bloom filters come from Redis's files and streams, and go back."""
 
+import os
 import pathlib
 import struct
 import tempfile
@@ -61,6 +62,17 @@ class Modules(WithFollowers):
         self.assertEqual([ring.call("JSON.GET", key) for key in ("text", "cbor")], [TEXT, TEXT])
         self.assertEqual(ring.call("DUMP", "cbor"), dump_of(document(TEXT)))
         self.assertEqual(ring.call("DUMP", "filter"), dump_of(FILTER))
+
+    @unittest.skipIf(os.environ.get("CARTWHEEL_SANITIZE"), "a sanitizer holds freed memory")
+    def test_a_backup_does_not_hold_an_empty_filter_in_memory(self):
+        def peak_kb():
+            status = pathlib.Path(f"/proc/{self.node.process.pid}/status").read_text()
+            return int(status.split("VmHWM:")[1].split()[0])
+        self.ring.call("BF.RESERVE", "empty", 0.01, 50_000_000)
+        before, backup = peak_kb(), file_with(self, b"")
+        self.ctl("backup", backup)
+        self.assertGreater(backup.stat().st_size, 60e6)
+        self.assertLess(peak_kb() - before, 40_000)
 
     def test_a_file_comes_in_and_goes_out_and_a_large_filter_goes_in_parts(self):
         backup = file_with(self, b"")
