@@ -1,0 +1,74 @@
+// IndexDefinition: what FT.CREATE says. It names no database, and never changes. Use it on one
+// thread only, because its stemmer has state (docs/internals/search-index.md).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+#include <vector>
+
+namespace cartwheel {
+
+struct JsonPath;
+class Language;
+
+// The error is a whole line for the client, without the leading '-'.
+template <typename T>
+using SearchResult = tl::expected<T, std::string>;
+
+enum class FieldType : uint8_t { kTag, kNumeric, kText, kGeo, kVector };
+enum class VectorMetric : uint8_t { kL2, kCosine, kInnerProduct };
+// The words of FT.CREATE: "TAG", "COSINE".
+std::string_view NameOf(FieldType type);
+std::string_view NameOf(VectorMetric metric);
+
+struct IndexField {
+  std::string identifier;                // a hash's field, or a JSON path
+  std::string name;                      // from AS, or the identifier
+  std::shared_ptr<const JsonPath> path;  // only ON JSON
+  FieldType type = FieldType::kTag;
+  char separator = 0;  // of tags; 0: a value is one tag
+  bool case_sensitive = false;
+  bool no_stem = false;
+  bool no_index = false;
+  bool index_missing = false;
+  bool index_empty = false;
+  bool sortable = false;
+  bool unnormalized = false;  // UNF
+  uint32_t dimensions = 0;    // of FLOAT32
+  VectorMetric metric = VectorMetric::kL2;
+  // These change no answer. FT.INFO shows them.
+  bool asks_for_hnsw = false;
+  double weight = 1;
+};
+
+struct IndexDefinition {
+  std::string name;
+  bool on_json = false;
+  std::vector<std::string> prefixes;  // at least one, which may be empty
+  std::vector<IndexField> fields;
+  std::string language_name = "english";
+  std::optional<std::vector<std::string>> stop_words;  // nothing: the default ones
+  double score = 1;                                    // changes no answer
+  std::shared_ptr<Language> language;
+
+  //   stored := 1 count:varint { word:bytes }       the words behind FT.CREATE
+  std::string stored;
+  uint64_t hash = 0;  // of `stored`
+
+  bool Covers(std::string_view key) const;
+  std::optional<size_t> FindField(std::string_view field_name) const;
+};
+using SharedDefinition = std::shared_ptr<const IndexDefinition>;
+
+// words[0] is the index's name.
+SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_view> words);
+// Accepts any bytes.
+SearchResult<SharedDefinition> DecodeIndexDefinition(std::string_view stored);
+
+}  // namespace cartwheel

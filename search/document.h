@@ -1,0 +1,66 @@
+// Reads a key's object as a document: for the index, or to test it against one request. It knows
+// no index. The caller checks the key's database and prefix. Use it on the definition's thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "search/request.h"
+
+namespace cartwheel {
+
+struct Object;
+struct View;
+
+// For how long a reading of an unchanged object stays true.
+struct DocumentLife {
+  int64_t until_ms = 0;      // the next expiry of the key or of a part; 0: never
+  uint64_t oldest_time = 0;  // no live part has an earlier hybrid time
+  uint64_t newest_time = 0;  // a flush behind this time ends the whole key
+
+  // If not, read the object again: a part of it may live on.
+  bool HoldsAt(int64_t wall_ms, uint64_t flushed_before) const {
+    return (until_ms == 0 || until_ms > wall_ms) && oldest_time >= flushed_before;
+  }
+};
+
+enum class DocumentState : uint8_t {
+  kAbsent,       // the key is not live, or has another type
+  kIndexable,    // `cells` has its fields
+  kFailed,       // `failure` says why no query finds it
+  kInterrupted,  // a page of the object is cold or lost, so nothing is known
+};
+
+// Use one again for the next key, which saves its allocations.
+struct SearchDocument {
+  DocumentState state = DocumentState::kAbsent;
+  DocumentLife life;
+  std::string cells;  // search/cells.h
+  std::string failure;
+  uint64_t work = 0;  // what the reading has cost, in the units of base/work_meter.h
+};
+
+void ReadSearchDocument(const IndexDefinition& definition, const Object& object, const View& view,
+                        SearchDocument* document);
+
+struct FoundDocument {
+  SearchHit hit;
+  std::string final_rank;  // if SORTBY orders the hits of KNN by another field
+  std::vector<std::pair<std::string, std::string>> contents;  // names and values, for the reply
+};
+
+enum class DocumentTest : uint8_t { kNoMatch, kMatch, kInterrupted };
+
+// Judges and ranks as an index does. For a match it fills `found`.
+DocumentTest TestSearchDocument(const SearchRequest& request, std::string_view key,
+                                const Object& object, const View& view, FoundDocument* found);
+
+// `found` has at least the best request.wanted() of all `matches`, in any order. Leaves those of
+// the reply, in its order. Returns the reply's total, which KNN bounds.
+uint64_t CutSearchPage(const SearchRequest& request, uint64_t matches,
+                       std::vector<FoundDocument>* found);
+
+}  // namespace cartwheel
