@@ -50,6 +50,7 @@ struct FoundDocument {
   SearchHit hit;
   std::string final_rank;  // if SORTBY orders the hits of KNN by another field
   std::vector<std::pair<std::string, std::string>> contents;  // names and values, for the reply
+  std::string error;  // a whole line, if the contents are too large; the query must then fail
 };
 
 enum class DocumentTest : uint8_t { kNoMatch, kMatch, kInterrupted };

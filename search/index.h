@@ -42,8 +42,9 @@ class SearchIndex {
   // Frees all at once. Call Dismantle first if the index may be large.
   ~SearchIndex();
 
-  // Adds or replaces the key's row. An absent document removes it. A failed one has a row that no
-  // search finds. The document must not be interrupted. Both return their work.
+  // Adds or replaces the key's row. An absent document removes it, unless an expiry may uncover
+  // one. No search finds such a row, or that of a failed document. The document must not be
+  // interrupted. Both return their work.
   uint64_t Put(const Position& position, std::string_view key, const SearchDocument& document);
   uint64_t Remove(const Position& position);
 

@@ -34,6 +34,7 @@ unit_test(commands)
 # In one unit with key_runner.h, g++ warns that JsonType::kNull shadows that header's kNull.
 file(GLOB json_tests CONFIGURE_DEPENDS unit/commands/json/*.cc)
 set_source_files_properties(${json_tests} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+unit_test(search)
 unit_test(cluster)
 unit_test(legacy legacy_conversion)
 unit_test(server)

@@ -10,7 +10,7 @@ import pathlib
 import re
 import sys
 
-FOLDERS = ("base protocol storage values moving commands cluster legacy io server tests "
+FOLDERS = ("base protocol storage values moving commands search cluster legacy io server tests "
            "redis-tests bench console ctl deploy examples docs scripts .ci").split()
 MOST_LINES = 400
 MOST_COLUMNS = 120

@@ -6,7 +6,7 @@
 
 1. A folder includes only the folders below it. Only one library sees each foreign header, such as
    uv.h or lmdb.h.
-2. The core is base, protocol, storage, values, moving, legacy, commands and cluster, without
+2. The core is base, protocol, storage, values, moving, legacy, commands, search and cluster, without
    storage/lmdb and legacy/conversion. It has no I/O, clock, randomness of its own, threads, logging
    or environment. It keeps nothing static that changes.
 3. The core does not walk hash maps. Their order would change how nodes act, and a simulation would
@@ -45,6 +45,7 @@ MAY_INCLUDE = {
     "moving": {"base", "protocol", "values", "moving"},
     "legacy": {"base", "storage", "values", "legacy"},
     "commands": {"base", "protocol", "storage", "values", "legacy", "commands"},
+    "search": {"base", "storage", "values", "commands", "search"},
 }
 # The rooms of cluster/, and the rooms that stand below each.
 BELOW = {
@@ -69,10 +70,10 @@ BELOW = {
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():
     MAY_INCLUDE[f"cluster/{room}"] = {"base", "protocol", "storage", "values", "legacy", "commands",
-                                      f"cluster/{room}",
+                                      "search", f"cluster/{room}",
                                       *(f"cluster/{other}" for other in below)}
 CORE = {"base", "protocol", "storage", "storage/memory", "values", "moving", "legacy", "commands",
-        *ROOMS}
+        "search", *ROOMS}
 WITH_IO = {"storage/lmdb", "legacy/conversion", "io", "server"}
 MAY_INCLUDE["legacy/conversion"] = CORE | {"storage/lmdb", "legacy/conversion"}
 MAY_INCLUDE["server"] = CORE | WITH_IO
@@ -90,6 +91,7 @@ FOREIGN = [
     (r"http_parser\.h", {"server"}),
     (r"lua.*|lauxlib\.h", {"commands"}),
     (r"simdjson\.h|re2/.*", {"commands"}),
+    (r"libstemmer\.h|utf8proc\.h", {"search"}),
     (r"xxhash\.h|zstd\.h", {"base"}),
     (r"openssl/.*", {"base", "io", "server"}),
     (r"hiredis/.*|gtest/.*|gmock/.*|benchmark/.*", set()),

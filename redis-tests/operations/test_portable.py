@@ -100,8 +100,8 @@ class Portable(MachinesTest):
         licences = self.folder / "licences"
         sources = re.findall(r"^(\S+)=\d", (licences / "SOURCES").read_text(), re.M)
         for library in ("abseil bitop chart cjson cli11 expected fmt gcc glibc http-parser "
-                        "jemalloc libuv lmdb lua5.1 openssl rapidjson re2 spdlog xxhash "
-                        "zstd").split():
+                        "jemalloc libuv lmdb lua5.1 openssl rapidjson re2 snowball spdlog "
+                        "utf8proc xxhash zstd").split():
             self.assertIn(library, " ".join(sources))
         for source in sources:
             self.assertRegex((licences / source).read_text(), "(?i)copyright")

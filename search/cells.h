@@ -1,0 +1,71 @@
+// Cells: the fields of a document in the form that queries test. They exist only in memory.
+//
+//   cells := { end:fixed32 } { cell }       one for each field; a missing field's cell is empty
+//   cell  := sort:bytes { token | code:fixed64 | vector }       `sort` is for SORTBY on strings
+//   token := word:bytes head:varint stem    head: twice the stem's length, +1 for a value's first
+//
+// Tags and text have tokens. A stem that equals its word is left out. Numbers and places have
+// codes.
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <string_view>
+
+#include "base/coding.h"
+#include "search/definition.h"
+
+namespace cartwheel {
+
+inline constexpr size_t kMostIndexFields = 128;
+
+constexpr bool HasTokens(FieldType type) {
+  return type == FieldType::kTag || type == FieldType::kText;
+}
+
+// Codes order as their numbers do. Both zeros have one code.
+inline uint64_t NumberCode(double number) {
+  const auto bits = std::bit_cast<uint64_t>(number == 0 ? 0.0 : number);
+  return number < 0 ? ~bits : bits | uint64_t{1} << 63;
+}
+
+struct FieldCell {
+  bool exists = false;
+  std::string_view sort = {};
+  std::string_view values = {};
+};
+
+// Empty cells lack all fields.
+inline FieldCell CellOf(const IndexDefinition& definition, std::string_view cells, size_t field) {
+  if (cells.empty()) return {};
+  const size_t begin =
+      field == 0 ? 4 * definition.fields.size() : GetFixed32(&cells[4 * field - 4]);
+  const size_t end = GetFixed32(&cells[4 * field]);
+  if (begin == end) return {};
+  // This does not touch the cell, which may be in no cache yet.
+  if (!HasTokens(definition.fields[field].type))
+    return {true, {}, cells.substr(begin + 1, end - begin - 1)};
+  Reader reader(cells.substr(begin, end - begin));
+  const std::string_view sort = reader.Bytes();
+  return {true, sort, reader.rest()};
+}
+
+// Walks the tokens of a cell. It starts before the first.
+struct CellTokens {
+  explicit CellTokens(std::string_view values) : reader(values) {}
+  bool Next() {
+    if (reader.rest().empty()) return false;
+    word = reader.Bytes();
+    const uint64_t head = reader.Varint();
+    begins_value = head % 2 != 0;
+    stem = reader.Raw(head / 2);
+    return true;
+  }
+
+  Reader reader;
+  std::string_view word;
+  std::string_view stem;
+  bool begins_value = false;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,206 @@
+#include "search/document.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "commands/json/path/matcher.h"
+#include "search/cell_writer.h"
+#include "search/evaluator.h"
+#include "search/option_words.h"
+#include "storage/collection/collection.h"
+#include "storage/collection/liveness.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr uint64_t kMostIndexingWork = 10'000'000;
+constexpr uint64_t kMostContentsWork = 20'000'000;
+
+using Contents = decltype(FoundDocument::contents);
+
+ElementKind IndexedKind(const IndexDefinition& definition) {
+  return definition.on_json ? ElementKind::kJson : ElementKind::kHash;
+}
+
+Collection ReadOnly(const IndexDefinition& definition, const Object& object, const View& view) {
+  // Without events a collection does not change its object.
+  return {IndexedKind(definition), view, const_cast<Object*>(&object)};
+}
+
+void NoteEnd(int64_t at_ms, const View& view, DocumentLife* life) {
+  if (at_ms > view.wall_ms && (life->until_ms == 0 || at_ms < life->until_ms))
+    life->until_ms = at_ms;
+}
+
+DocumentLife LifeOf(const Object& object, const View& view) {
+  const Elements& elements = *object.elements;
+  DocumentLife life{0, std::max(elements.earliest(), view.flushed_before), elements.latest()};
+  // A concurrent string hides the elements until it expires.
+  for (const Sibling& sibling : object.siblings) {
+    if (sibling.kind == Kind::kValue) NoteEnd(object.ExpiryOf(sibling), view, &life);
+  }
+  if (elements.FindDeadlines() != nullptr)
+    NoteEnd(Collection(ElementKind::kHash, view, const_cast<Object*>(&object)).FirstDeadline(),
+            view, &life);
+  if (!elements.MayExpire()) return life;
+  NoteEnd(KeyExpiryOf(elements), view, &life);
+  if (!SomeMayHaveEnded({view.wall_ms}, elements)) return life;
+  elements.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
+    for (const Entry& entry : element.entries) NoteEnd(entry.expires_at_ms, view, &life);
+  });
+  return life;
+}
+
+void ReadHashFields(const IndexDefinition& definition, const View& view, Collection* hash,
+                    CellWriter* writer, DocumentLife* life) {
+  for (const IndexField& field : definition.fields) {
+    const auto versions = hash->VersionsOf(field.identifier);
+    // When one of several versions ends, the field shows another.
+    for (const Entry& version : versions) NoteEnd(version.deadline_ms, view, life);
+    if (versions.size() == 1) {
+      writer->Add(versions[0].value);
+    } else if (!versions.empty()) {
+      writer->Add(hash->Get(field.identifier).value_or(""));
+    }
+    writer->EndField();
+  }
+}
+
+DocumentState ReadCells(const IndexDefinition& definition, const Object& object, const View& view,
+                        JsonBudget* budget, SearchDocument* document) {
+  const ElementKind kind = IndexedKind(definition);
+  if (!HasCollection(object) || object.elements->Count(kind) == 0) return DocumentState::kAbsent;
+  document->life = LifeOf(object, view);
+  if (TypeOf(object, view) != static_cast<KeyType>(kind)) return DocumentState::kAbsent;
+  Collection elements = ReadOnly(definition, object, view);
+  CellWriter writer(definition, budget, &document->cells);
+  budget->Spend(kReadElementWork * definition.fields.size());
+  if (!definition.on_json) {
+    ReadHashFields(definition, view, &elements, &writer, &document->life);
+    return DocumentState::kIndexable;
+  }
+  JsonDocument json(&elements, budget);
+  const auto root = json.Root();
+  if (!root) return DocumentState::kAbsent;
+  for (const IndexField& field : definition.fields) {
+    MatchJsonPath(field.path->segments, &json, *root,
+                  [&](const JsonNode& node) { writer.Add(&json, node); });
+    writer.EndField();
+  }
+  return DocumentState::kIndexable;
+}
+
+// The first match, where a string has no quotes. Or all matches, as an array.
+std::optional<std::string> PrintedMatches(const JsonPath& path, bool as_array, JsonDocument* json) {
+  const auto root = json->Root();
+  std::string text;
+  if (!root) return std::nullopt;
+  MatchJsonPath(path.segments, json, *root, [&](const JsonNode& node) {
+    if (as_array) text += text.empty() ? '[' : ',';
+    if (as_array || text.empty()) json->Print(node, &text);
+  });
+  if (text.empty()) return std::nullopt;
+  if (as_array) text += ']';
+  if (JsonTypeOf(text) != JsonType::kString || path.segments.empty()) return text;
+  std::string room;
+  return std::string(Unescaped(InsideQuotes(text), &room));
+}
+
+// In the order of insertion, as HGETALL lists a small hash. A distance hides a field of its name.
+void AppendWholeHash(Collection* hash, JsonBudget* budget, Contents* contents) {
+  std::multimap<Insertion, Contents::value_type> fields;
+  budget->Spend(3 * kReadElementWork * hash->Count());
+  for (auto at = hash->First(); !at.AtEnd(); at.Next()) {
+    if (std::ranges::count(*contents, at.name(), &Contents::value_type::first) != 0) continue;
+    auto& field = fields.emplace(at.inserted(), Contents::value_type())->second;
+    budget->Append(at.name(), &field.first);
+    budget->Append(at.value(), &field.second);
+  }
+  for (auto& field : fields) contents->push_back(std::move(field.second));
+}
+
+void ReadContents(const SearchQuery& query, QueryEvaluator* evaluator, Collection* elements,
+                  JsonBudget* budget, Contents* contents) {
+  JsonDocument json(elements, budget);
+  for (const QueryColumn& column : query.returned) {
+    std::optional<std::string> value;
+    if (column.distance) {
+      if (const auto distance = evaluator->Distance(*column.distance))
+        value = fmt::format("{:.12g}", static_cast<double>(*distance));
+    } else if (column.path) {
+      value = PrintedMatches(*column.path, query.returns_arrays, &json);
+    } else if (elements->kind() == ElementKind::kHash) {
+      if (const auto bytes = elements->Get(column.identifier))
+        budget->Append(*bytes, &value.emplace());
+    }
+    if (value) contents->emplace_back(column.name, std::move(*value));
+  }
+  if (query.returns_whole_hash) AppendWholeHash(elements, budget, contents);
+}
+
+}  // namespace
+
+void ReadSearchDocument(const IndexDefinition& definition, const Object& object, const View& view,
+                        SearchDocument* document) {
+  WorkMeter meter(kMostIndexingWork);
+  JsonBudget budget(&meter);
+  document->life = {};
+  document->failure.clear();
+  const bool is_whole = RunInterruptible(
+      [&] { document->state = ReadCells(definition, object, view, &budget, document); });
+  document->work = kReadElementWork + std::min(meter.spent(), kMostIndexingWork);
+  if (is_whole) return;
+  constexpr uint64_t kUnwindingWork = 10'000;
+  document->work += kUnwindingWork;
+  document->failure = meter.stopped() ? "the schema's paths need too much work" : budget.error();
+  document->state =
+      document->failure.empty() ? DocumentState::kInterrupted : DocumentState::kFailed;
+}
+
+DocumentTest TestSearchDocument(const SearchRequest& request, std::string_view key,
+                                const Object& object, const View& view, FoundDocument* found) {
+  SearchDocument document;
+  ReadSearchDocument(*request.definition, object, view, &document);
+  if (document.state == DocumentState::kInterrupted) return DocumentTest::kInterrupted;
+  QueryEvaluator evaluator(request);
+  if (document.state != DocumentState::kIndexable || !evaluator.Matches(document.cells))
+    return DocumentTest::kNoMatch;
+  *found = {};
+  found->hit = {std::string(evaluator.Rank()), std::string(key)};
+  if (request.nearest) found->final_rank = evaluator.SortRank();
+  if (request.no_content) return DocumentTest::kMatch;
+  WorkMeter meter(kMostContentsWork);
+  JsonBudget budget(&meter);
+  const bool is_whole = RunInterruptible([&] {
+    Collection elements = ReadOnly(*request.definition, object, view);
+    ReadContents(*request.query, &evaluator, &elements, &budget, &found->contents);
+  });
+  if (is_whole) return DocumentTest::kMatch;
+  if (!meter.stopped() && budget.error().empty()) return DocumentTest::kInterrupted;
+  found->contents.clear();
+  found->error =
+      "ERR the contents of " + QuotedWord(key) + " are too large: RETURN less, or use NOCONTENT";
+  return DocumentTest::kMatch;
+}
+
+uint64_t CutSearchPage(const SearchRequest& request, uint64_t matches,
+                       std::vector<FoundDocument>* found) {
+  std::vector<FoundDocument*> order;
+  order.reserve(found->size());
+  for (FoundDocument& document : *found) order.push_back(&document);
+  std::sort(order.begin(), order.end(), [](auto* a, auto* b) { return a->hit < b->hit; });
+  if (request.nearest) {
+    matches = std::min<uint64_t>(matches, *request.nearest);
+    order.resize(std::min<size_t>(order.size(), *request.nearest));
+    std::sort(order.begin(), order.end(), [](auto* a, auto* b) {
+      return std::tie(a->final_rank, a->hit) < std::tie(b->final_rank, b->hit);
+    });
+  }
+  std::vector<FoundDocument> page;
+  for (size_t i = request.offset; i < order.size() && page.size() < request.limit; ++i)
+    page.push_back(std::move(*order[i]));
+  *found = std::move(page);
+  return matches;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,262 @@
+#include "search/tables.h"
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/prefetch.h"
+#include "base/work_meter.h"
+#include "search/cells.h"
+#include "search/language.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr uint64_t kRowWork = 600;
+constexpr uint64_t kPostingWork = 100;
+constexpr uint64_t kTreeWork = 600;
+constexpr size_t kMostFailedKeyBytes = 1024;
+
+uint32_t TermHash(size_t field, bool is_stem, std::string_view word) {
+  return static_cast<uint32_t>(Hash64(word, 2 * field + (is_stem ? 1 : 0)));
+}
+
+size_t TermBytes(const IndexTerm& term) {
+  return AllocatedFor(sizeof(term)) + AllocatedBy(term.word);
+}
+
+}  // namespace
+
+IndexTables::IndexTables(SharedDefinition definition)
+    : definition_(std::move(definition)),
+      rows_(allocator_),
+      free_ids_(allocator_),
+      by_position_(allocator_),
+      terms_(allocator_),
+      words_(allocator_),
+      codes_(allocator_),
+      expiries_(allocator_),
+      noted_(allocator_) {
+  for (const IndexField& field : definition_->fields)
+    token_fields_ += HasTokens(field.type) && !field.no_index ? 1 : 0;
+  // An array begins with its length.
+  row_bytes_ = AllocatedFor(sizeof(IndexRow)) +
+               AllocatedFor(sizeof(size_t) + token_fields_ * sizeof(std::vector<Posting>));
+  bytes_ += AllocatedForShared(sizeof(*this));
+}
+
+IndexTables::~IndexTables() {
+  Dismantle(UINT64_MAX);
+  CHECK(counts_.documents == 0 && counts_.failed == 0 && counts_.records == 0);
+  CHECK(words_.empty() && codes_.empty() && expiries_.empty());
+}
+
+bool IndexTables::Dismantle(uint64_t budget) {
+  is_dismantled_ = true;
+  for (uint64_t work = 0; !rows_.empty() && work <= budget; work += kCompareWork) {
+    if (rows_.back()) work += Remove(rows_.back().get());
+    rows_.pop_back();
+    free_ids_.pop_back();
+  }
+  return rows_.empty();
+}
+
+// --- rows
+
+IndexRow* IndexTables::Find(const Position& position) const {
+  return by_position_.Find(HashPosition()(position),
+                           [&](const IndexRow& row) { return row.position == position; });
+}
+
+const IndexRow* IndexTables::FirstToExpire() const {
+  return expiries_.empty() ? nullptr : RowAt(static_cast<uint32_t>(*expiries_.begin()));
+}
+
+IndexRow* IndexTables::AddRow(const Position& position) {
+  if (free_ids_.empty()) {
+    CHECK(rows_.size() < UINT32_MAX);
+    free_ids_.push_back(rows_.size());
+    rows_.emplace_back();
+  }
+  const uint32_t id = free_ids_.back();
+  free_ids_.pop_back();
+  rows_[id] = std::make_unique<IndexRow>();
+  IndexRow* const row = RowAt(id);
+  row->id = id;
+  row->born = rows_made_++;
+  row->position = position;
+  row->hash = HashPosition()(position);
+  row->postings = std::make_unique<std::vector<Posting>[]>(token_fields_);
+  by_position_.Add(row);
+  bytes_ += row_bytes_;
+  return row;
+}
+
+uint64_t IndexTables::Put(const Position& position, std::string_view key,
+                          const SearchDocument& document) {
+  CHECK(!is_dismantled_ && document.state != DocumentState::kInterrupted);
+  IndexRow* row = Find(position);
+  if (document.state == DocumentState::kAbsent && document.life.until_ms == 0) return Remove(row);
+  if (row == nullptr) row = AddRow(position);
+  PrefetchLine(row->postings.get());
+  if (document.state == DocumentState::kFailed) {
+    counts_.last_failure = document.failure;
+    counts_.last_failed_key = key.substr(0, kMostFailedKeyBytes);
+  }
+  stem_cache_bytes_ = definition_->language->cache_bytes();
+  const auto cells =
+      document.state == DocumentState::kIndexable ? document.cells : std::string_view();
+  Change(row, document.state, document.life, cells);
+  if (cells == row->cells() && key == row->key()) return work_;
+  for (const Watcher* watcher : watchers_) (*watcher)(*row);
+  const size_t size = key.size() + cells.size();
+  if (size > row->data.capacity() || size < row->data.capacity() / 2) {
+    // The key may be a view of the old data.
+    std::string data;
+    data.reserve(size | 15);
+    data = key;
+    bytes_ += AllocatedBy(data) - AllocatedBy(row->data);
+    row->data.swap(data);
+  } else {
+    row->data = key;
+  }
+  row->data += cells;
+  row->key_bytes = key.size();
+  return work_;
+}
+
+uint64_t IndexTables::Remove(IndexRow* row) {
+  if (row == nullptr) return kPostingWork;
+  Change(row, DocumentState::kAbsent, {}, {});
+  bytes_ -= row_bytes_ + AllocatedBy(row->data);
+  by_position_.Remove(row);
+  free_ids_.push_back(row->id);
+  rows_[row->id].reset();
+  return work_;
+}
+
+// Changes all but the row's data.
+void IndexTables::Change(IndexRow* row, DocumentState state, const DocumentLife& life,
+                         std::string_view cells) {
+  work_ = kRowWork + cells.size() + row->data.size() / 4;
+  counts_.documents +=
+      (state == DocumentState::kIndexable) - (row->state == DocumentState::kIndexable);
+  counts_.failed += (state == DocumentState::kFailed) - (row->state == DocumentState::kFailed);
+  row->state = state;
+  if (life.until_ms != row->life.until_ms) {
+    expiries_.erase(EntryOf(0, row->life.until_ms, row->id));
+    if (life.until_ms != 0) expiries_.insert(EntryOf(0, life.until_ms, row->id));
+    work_ += kTreeWork;
+  }
+  row->life = life;
+  std::vector<Posting>* postings = row->postings.get();
+  for (size_t i = 0; i < definition_->fields.size(); ++i) {
+    const IndexField& field = definition_->fields[i];
+    if (field.no_index || field.type == FieldType::kVector) continue;
+    const std::string_view old = CellOf(*definition_, row->cells(), i).values;
+    const std::string_view values = CellOf(*definition_, cells, i).values;
+    if (HasTokens(field.type)) {
+      if (old != values) ChangeTerms(i, row, values, postings);
+      ++postings;
+    } else if (old != values) {
+      ChangeCodes(i, row->id, old, values);
+    }
+  }
+}
+
+void IndexTables::ChangeCodes(size_t field, uint32_t id, std::string_view old,
+                              std::string_view values) {
+  counts_.records -= codes_.size();
+  for (size_t at = 0; at < old.size(); at += sizeof(uint64_t))
+    codes_.erase(EntryOf(field, GetFixed64(&old[at]), id));
+  for (size_t at = 0; at < values.size(); at += sizeof(uint64_t))
+    codes_.insert(EntryOf(field, GetFixed64(&values[at]), id));
+  counts_.records += codes_.size();
+  work_ += (old.size() + values.size()) / sizeof(uint64_t) * kTreeWork;
+}
+
+// --- terms
+
+IndexTables::WordEntry IndexTables::EntryOf(size_t field, std::string_view word) {
+  char head[sizeof(uint64_t)] = {static_cast<char>(field)};
+  word.copy(head + 1, sizeof(head) - 1);
+  return {__builtin_bswap64(GetFixed64(head)), word};
+}
+
+std::optional<std::string_view> IndexTables::WordFrom(size_t field, std::string_view from) const {
+  const auto found = words_.lower_bound(EntryOf(field, from));
+  if (found == words_.end() || found->first >> 56 != field) return std::nullopt;
+  return found->second;
+}
+
+IndexTerm* IndexTables::FindTerm(size_t field, bool is_stem, std::string_view word) const {
+  return terms_.Find(TermHash(field, is_stem, word), [&](const IndexTerm& term) {
+    return term.field == field && term.is_stem == is_stem && term.word == word;
+  });
+}
+
+void IndexTables::NoteTerm(size_t field, bool is_stem, std::string_view word) {
+  work_ += kPostingWork;
+  IndexTerm* term = FindTerm(field, is_stem, word);
+  if (term == nullptr) {
+    // Its list owns it.
+    term = new IndexTerm{{},
+                         nullptr,
+                         TermHash(field, is_stem, word),
+                         static_cast<uint8_t>(field),
+                         is_stem,
+                         false,
+                         std::string(word)};
+    term->previous = term->next = term;
+    terms_.Add(term);
+    if (!is_stem) words_.insert(EntryOf(field, term->word));
+    counts_.terms = words_.size();
+    bytes_ += TermBytes(*term);
+    work_ += 2 * kTreeWork;
+  }
+  PrefetchLine(term->next);
+  if (!std::exchange(term->is_noted, true)) noted_.push_back(term);
+}
+
+void IndexTables::ChangeTerms(size_t field, const IndexRow* row, std::string_view values,
+                              std::vector<Posting>* postings) {
+  for (const Posting& old : *postings) {
+    PrefetchLine(old.previous);
+    PrefetchLine(old.next);
+  }
+  noted_.clear();
+  for (CellTokens token(values); token.Next();) {
+    NoteTerm(field, false, token.word);
+    if (!token.stem.empty()) NoteTerm(field, true, token.stem);
+  }
+  for (Posting& old : *postings) Unlink(&old);
+  counts_.records += noted_.size() - postings->size();
+  if (noted_.size() > postings->capacity() || 2 * noted_.size() < postings->capacity()) {
+    bytes_ -= AllocatedBy(*postings);
+    *postings = std::vector<Posting>(noted_.size());
+    bytes_ += AllocatedBy(*postings);
+  }
+  postings->resize(noted_.size());
+  // At the front of its list, a new posting cannot prolong a running search.
+  for (size_t i = 0; i < noted_.size(); ++i) {
+    (*postings)[i].row = row;
+    (*postings)[i].LinkBehind(noted_[i]);
+    noted_[i]->is_noted = false;
+  }
+}
+
+void IndexTables::Unlink(Posting* posting) {
+  work_ += kPostingWork;
+  posting->previous->next = posting->next;
+  posting->next->previous = posting->previous;
+  if (posting->previous != posting->next) return;
+  auto* const term = static_cast<IndexTerm*>(posting->next);
+  CHECK(term->row == nullptr);
+  if (term->is_noted) return;
+  if (!term->is_stem) words_.erase(EntryOf(term->field, term->word));
+  counts_.terms = words_.size();
+  terms_.Remove(term);
+  bytes_ -= TermBytes(*term);
+  work_ += 2 * kTreeWork;
+  delete term;
+}
+
+}  // namespace cartwheel

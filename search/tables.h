@@ -1,0 +1,165 @@
+// IndexTables: the rows of an index, and the lists that lead to them. It knows no queries.
+//
+// Invariants: a row is in the list of each term, and has each code, that its indexed cells hold.
+// It is in no other list. A term exists exactly while its list has a posting or a bookmark.
+#pragma once
+
+#include <absl/container/btree_set.h>
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/allocated.h"
+#include "search/index.h"
+#include "search/linear_table.h"
+
+namespace cartwheel {
+
+struct IndexRow;
+
+// A link in a term's circular list. The term itself has no row, and neither has a search's
+// bookmark.
+struct Posting {
+  Posting* previous = nullptr;
+  Posting* next = nullptr;
+  const IndexRow* row = nullptr;
+
+  void LinkBehind(Posting* other) {
+    previous = other;
+    next = other->next;
+    previous->next = next->previous = this;
+  }
+};
+
+struct IndexTerm : Posting {
+  IndexTerm* next_in_bucket = nullptr;
+  uint32_t hash = 0;
+  uint8_t field = 0;
+  bool is_stem = false;
+  bool is_noted = false;  // only while a cell is being linked
+  std::string word;
+};
+
+struct IndexRow {
+  std::string data;   // the key, and then the cells if the document is indexable
+  uint64_t born = 0;  // how many rows were made before it
+  uint32_t id = 0;    // a later row may get it again
+  uint32_t key_bytes = 0;
+  uint32_t hash = 0;
+  DocumentState state = DocumentState::kAbsent;
+  IndexRow* next_in_bucket = nullptr;
+  Position position;
+  DocumentLife life;
+  std::unique_ptr<std::vector<Posting>[]> postings;  // for each field with tokens
+
+  std::string_view key() const { return {data.data(), key_bytes}; }
+  std::string_view cells() const { return std::string_view(data).substr(key_bytes); }
+  IndexedKey indexed() const { return {position, key(), life}; }
+};
+
+// Adds a container's blocks to a sum.
+template <typename T>
+struct SummingAllocator {
+  using value_type = T;
+
+  explicit SummingAllocator(size_t* to) : sum(to) {}
+  template <typename Other>
+  SummingAllocator(const SummingAllocator<Other>& other) : sum(other.sum) {}
+  T* allocate(size_t count) {
+    *sum += AllocatedFor(count * sizeof(T[1]));
+    return std::allocator<T>().allocate(count);
+  }
+  void deallocate(T* block, size_t count) {
+    *sum -= AllocatedFor(count * sizeof(T[1]));
+    std::allocator<T>().deallocate(block, count);
+  }
+  bool operator==(const SummingAllocator&) const = default;
+
+  size_t* sum;
+};
+
+class IndexTables {
+ public:
+  // A field, a code and a row's id, in one number that orders by these.
+  using CodeEntry = unsigned __int128;
+  static CodeEntry EntryOf(size_t field, uint64_t code, uint32_t id) {
+    return CodeEntry{field} << 96 | CodeEntry{code} << 32 | id;
+  }
+  template <typename T>
+  using Ordered = absl::btree_set<T, std::less<T>, SummingAllocator<T>>;
+  using Watcher = std::function<void(const IndexRow&)>;
+
+  explicit IndexTables(SharedDefinition definition);
+  IndexTables(const IndexTables&) = delete;
+  ~IndexTables();
+
+  // These return their work.
+  uint64_t Put(const Position& position, std::string_view key, const SearchDocument& document);
+  uint64_t Remove(IndexRow* row);
+  // As SearchIndex::Dismantle.
+  bool Dismantle(uint64_t budget);
+
+  IndexRow* Find(const Position& position) const;
+  // nullptr if the id is free.
+  IndexRow* RowAt(uint32_t id) const { return rows_[id].get(); }
+  size_t id_count() const { return rows_.size(); }
+  uint64_t rows_made() const { return rows_made_; }
+  const IndexRow* FirstToExpire() const;
+  const Ordered<CodeEntry>& codes() const { return codes_; }
+
+  IndexTerm* FindTerm(size_t field, bool is_stem, std::string_view word) const;
+  // The field's first word that is not below `from`.
+  std::optional<std::string_view> WordFrom(size_t field, std::string_view from) const;
+  // Frees the term with its last link.
+  void Unlink(Posting* posting);
+
+  // A watcher hears of each row whose cells change.
+  void Watch(const Watcher* watcher) { watchers_.push_back(watcher); }
+  void Unwatch(const Watcher* watcher) { std::erase(watchers_, watcher); }
+
+  const SharedDefinition& definition() const { return definition_; }
+  const IndexCounts& counts() const { return counts_; }
+  size_t bytes() const { return bytes_ + stem_cache_bytes_; }
+  bool is_dismantled() const { return is_dismantled_; }
+
+ private:
+  // The number has the field and the word's first bytes, so most comparisons touch no term.
+  using WordEntry = std::pair<uint64_t, std::string_view>;
+  static WordEntry EntryOf(size_t field, std::string_view word);
+
+  IndexRow* AddRow(const Position& position);
+  void Change(IndexRow* row, DocumentState state, const DocumentLife& life, std::string_view cells);
+  void ChangeCodes(size_t field, uint32_t id, std::string_view old, std::string_view values);
+  void ChangeTerms(size_t field, const IndexRow* row, std::string_view values,
+                   std::vector<Posting>* postings);
+  void NoteTerm(size_t field, bool is_stem, std::string_view word);
+
+  const SharedDefinition definition_;
+  size_t token_fields_ = 0;
+  size_t row_bytes_ = 0;  // of a row without its data and postings
+  size_t bytes_ = 0;
+  size_t stem_cache_bytes_ = 0;
+  const SummingAllocator<char> allocator_{&bytes_};
+  std::deque<std::unique_ptr<IndexRow>, SummingAllocator<std::unique_ptr<IndexRow>>>
+      rows_;  // by id
+  std::deque<uint32_t, SummingAllocator<uint32_t>> free_ids_;
+  LinearTable<IndexRow, SummingAllocator<IndexRow*>> by_position_;
+  LinearTable<IndexTerm, SummingAllocator<IndexTerm*>> terms_;
+  Ordered<WordEntry> words_;
+  Ordered<CodeEntry> codes_;
+  Ordered<CodeEntry> expiries_;  // the code is `until_ms`
+  std::vector<IndexTerm*, SummingAllocator<IndexTerm*>> noted_;
+  std::vector<const Watcher*> watchers_;
+  IndexCounts counts_;
+  uint64_t rows_made_ = 0;
+  uint64_t work_ = 0;  // of the present change
+  bool is_dismantled_ = false;
+};
+
+}  // namespace cartwheel
