@@ -98,6 +98,10 @@ class RowsOfPattern : public CandidateRows {
       : tables_(tables), node_(node), from_(IsPrefix() ? node.words[0] : "") {}
 
   bool Advance(CandidateBatch* batch) override {
+    if (tables_->SortOneWord(node_.field)) {
+      batch->work += 3 * kSeekWork;
+      return true;
+    }
     if (!rows_) {
       batch->work += kSeekWork;
       const auto word = tables_->WordFrom(node_.field, from_);

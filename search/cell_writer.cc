@@ -92,7 +92,7 @@ void CellWriter::AddPlace(std::string_view value) {
   const auto latitude = ParseDouble(WithoutOuterBlanks(value.substr(gap + 1)));
   if (gap == std::string_view::npos || !longitude || !latitude || !IsOnMap({*longitude, *latitude}))
     Fail("has no valid longitude,latitude");
-  PutFixed64(cells_, GeoCodeOf({*longitude, *latitude}));
+  PutFixed64(cells_, GeoCodeOf({WrappedLongitude(*longitude), *latitude}));
 }
 
 void CellWriter::AddVector(std::string_view value) {

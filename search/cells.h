@@ -29,6 +29,11 @@ inline uint64_t NumberCode(double number) {
   return number < 0 ? ~bits : bits | uint64_t{1} << 63;
 }
 
+// Longitude 180 lies in no cell of the map, but is the same meridian as -180.
+inline double WrappedLongitude(double longitude) {
+  return longitude + 180 == 360 ? -180 : longitude;
+}
+
 struct FieldCell {
   bool exists = false;
   std::string_view sort = {};

@@ -338,7 +338,7 @@ class QueryParser {
     constexpr std::pair<std::string_view, double> kMetres[] = {
         {"m", 1}, {"km", 1000}, {"mi", 1609.34}, {"ft", 0.3048}};
     QueryNode node{Node::kCircle, field};
-    node.circle.centre = {in_.Number(), in_.Number()};
+    node.circle.centre = {WrappedLongitude(in_.Number()), in_.Number()};
     if (!IsOnMap(node.circle.centre)) in_.Fail("the longitude or the latitude is out of range");
     const double radius = in_.Number();
     const std::string unit = in_.Value();

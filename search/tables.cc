@@ -1,5 +1,7 @@
 #include "search/tables.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/prefetch.h"
@@ -32,6 +34,7 @@ IndexTables::IndexTables(SharedDefinition definition)
       by_position_(allocator_),
       terms_(allocator_),
       words_(allocator_),
+      unsorted_(definition_->fields.size(), UnsortedWords(allocator_)),
       codes_(allocator_),
       expiries_(allocator_),
       noted_(allocator_) {
@@ -40,13 +43,13 @@ IndexTables::IndexTables(SharedDefinition definition)
   // An array begins with its length.
   row_bytes_ = AllocatedFor(sizeof(IndexRow)) +
                AllocatedFor(sizeof(size_t) + token_fields_ * sizeof(std::vector<Posting>));
-  bytes_ += AllocatedForShared(sizeof(*this));
+  bytes_ += AllocatedForShared(sizeof(*this)) + AllocatedBy(unsorted_);
 }
 
 IndexTables::~IndexTables() {
   Dismantle(UINT64_MAX);
   CHECK(counts_.documents == 0 && counts_.failed == 0 && counts_.records == 0);
-  CHECK(words_.empty() && codes_.empty() && expiries_.empty());
+  CHECK(counts_.terms == 0 && words_.empty() && codes_.empty() && expiries_.empty());
 }
 
 bool IndexTables::Dismantle(uint64_t budget) {
@@ -96,7 +99,10 @@ uint64_t IndexTables::Put(const Position& position, std::string_view key,
   IndexRow* row = Find(position);
   if (document.state == DocumentState::kAbsent && document.life.until_ms == 0) return Remove(row);
   if (row == nullptr) row = AddRow(position);
-  PrefetchLine(row->postings.get());
+  PrefetchWhole(row);
+  PrefetchRange(row->data.data(),
+                row->data.data() + std::min(row->data.size(), 4 * kCacheLineBytes));
+  for (size_t i = 0; i < token_fields_; ++i) PrefetchLine(row->postings[i].data());
   if (document.state == DocumentState::kFailed) {
     counts_.last_failure = document.failure;
     counts_.last_failed_key = key.substr(0, kMostFailedKeyBytes);
@@ -181,6 +187,36 @@ IndexTables::WordEntry IndexTables::EntryOf(size_t field, std::string_view word)
   return {__builtin_bswap64(GetFixed64(head)), word};
 }
 
+void IndexTables::AddWord(IndexTerm* term) {
+  ++counts_.terms;
+  UnsortedWords& unsorted = unsorted_[term->field];
+  term->unsorted_at = unsorted.terms.size();
+  unsorted.terms.push_back(term);
+  if (unsorted.is_closed) SortOneWord(term->field);
+}
+
+bool IndexTables::SortOneWord(size_t field) {
+  unsorted_[field].is_closed = true;
+  auto& terms = unsorted_[field].terms;
+  if (terms.empty()) return false;
+  words_.insert(EntryOf(field, terms.back()->word));
+  terms.back()->unsorted_at = IndexTerm::kSorted;
+  terms.pop_back();
+  return true;
+}
+
+void IndexTables::RemoveWord(IndexTerm* term) {
+  --counts_.terms;
+  if (term->unsorted_at == IndexTerm::kSorted) {
+    words_.erase(EntryOf(term->field, term->word));
+    return;
+  }
+  auto& terms = unsorted_[term->field].terms;
+  terms.back()->unsorted_at = term->unsorted_at;
+  terms[term->unsorted_at] = terms.back();
+  terms.pop_back();
+}
+
 std::optional<std::string_view> IndexTables::WordFrom(size_t field, std::string_view from) const {
   const auto found = words_.lower_bound(EntryOf(field, from));
   if (found == words_.end() || found->first >> 56 != field) return std::nullopt;
@@ -207,8 +243,7 @@ void IndexTables::NoteTerm(size_t field, bool is_stem, std::string_view word) {
                          std::string(word)};
     term->previous = term->next = term;
     terms_.Add(term);
-    if (!is_stem) words_.insert(EntryOf(field, term->word));
-    counts_.terms = words_.size();
+    if (!is_stem) AddWord(term);
     bytes_ += TermBytes(*term);
     work_ += 2 * kTreeWork;
   }
@@ -251,8 +286,7 @@ void IndexTables::Unlink(Posting* posting) {
   auto* const term = static_cast<IndexTerm*>(posting->next);
   CHECK(term->row == nullptr);
   if (term->is_noted) return;
-  if (!term->is_stem) words_.erase(EntryOf(term->field, term->word));
-  counts_.terms = words_.size();
+  if (!term->is_stem) RemoveWord(term);
   terms_.Remove(term);
   bytes_ -= TermBytes(*term);
   work_ += 2 * kTreeWork;

@@ -38,12 +38,15 @@ struct Posting {
 };
 
 struct IndexTerm : Posting {
+  static constexpr uint32_t kSorted = UINT32_MAX;
+
   IndexTerm* next_in_bucket = nullptr;
   uint32_t hash = 0;
   uint8_t field = 0;
   bool is_stem = false;
   bool is_noted = false;  // only while a cell is being linked
   std::string word;
+  uint32_t unsorted_at = kSorted;  // its index in UnsortedWords
 };
 
 struct IndexRow {
@@ -91,8 +94,13 @@ class IndexTables {
   static CodeEntry EntryOf(size_t field, uint64_t code, uint32_t id) {
     return CodeEntry{field} << 96 | CodeEntry{code} << 32 | id;
   }
+  // A linear search loads the cache lines of a node together.
   template <typename T>
-  using Ordered = absl::btree_set<T, std::less<T>, SummingAllocator<T>>;
+  struct Less : std::less<T> {
+    using absl_btree_prefer_linear_node_search = std::is_same<T, CodeEntry>;
+  };
+  template <typename T>
+  using Ordered = absl::btree_set<T, Less<T>, SummingAllocator<T>>;
   using Watcher = std::function<void(const IndexRow&)>;
 
   explicit IndexTables(SharedDefinition definition);
@@ -114,7 +122,10 @@ class IndexTables {
   const Ordered<CodeEntry>& codes() const { return codes_; }
 
   IndexTerm* FindTerm(size_t field, bool is_stem, std::string_view word) const;
-  // The field's first word that is not below `from`.
+  // Only patterns need a field's words in order, so a field sorts none before the first call.
+  // Sorts one of the earlier words. Returns false if none is left.
+  bool SortOneWord(size_t field);
+  // The field's first sorted word that is not below `from`.
   std::optional<std::string_view> WordFrom(size_t field, std::string_view from) const;
   // Frees the term with its last link.
   void Unlink(Posting* posting);
@@ -133,6 +144,15 @@ class IndexTables {
   using WordEntry = std::pair<uint64_t, std::string_view>;
   static WordEntry EntryOf(size_t field, std::string_view word);
 
+  struct UnsortedWords {
+    explicit UnsortedWords(const SummingAllocator<char>& allocator) : terms(allocator) {}
+
+    std::deque<IndexTerm*, SummingAllocator<IndexTerm*>> terms;
+    bool is_closed = false;  // new words are sorted at once
+  };
+
+  void AddWord(IndexTerm* term);
+  void RemoveWord(IndexTerm* term);
   IndexRow* AddRow(const Position& position);
   void Change(IndexRow* row, DocumentState state, const DocumentLife& life, std::string_view cells);
   void ChangeCodes(size_t field, uint32_t id, std::string_view old, std::string_view values);
@@ -152,6 +172,7 @@ class IndexTables {
   LinearTable<IndexRow, SummingAllocator<IndexRow*>> by_position_;
   LinearTable<IndexTerm, SummingAllocator<IndexTerm*>> terms_;
   Ordered<WordEntry> words_;
+  std::vector<UnsortedWords> unsorted_;  // by field; a word is either here or in `words_`
   Ordered<CodeEntry> codes_;
   Ordered<CodeEntry> expiries_;  // the code is `until_ms`
   std::vector<IndexTerm*, SummingAllocator<IndexTerm*>> noted_;
