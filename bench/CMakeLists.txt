@@ -26,7 +26,10 @@ target_link_libraries(queue_load protocol)
 add_executable(ring_lab ring_lab.cc ring_lab_efficiency.cc ring_lab_movement.cc ring_lab_gossip.cc
                         ring_lab_times.cc)
 target_link_libraries(ring_lab cluster)
-compile_as(hot load_generator queue_load ring_lab)
+# One search index without a server (docs/internals/search-index.md).
+add_executable(search_lab search_lab.cc)
+target_link_libraries(search_lab search $<$<NOT:$<BOOL:${SANITIZE}>>:PkgConfig::JEMALLOC>)
+compile_as(hot load_generator queue_load ring_lab search_lab)
 
 # A file system with slow reads, for bench/run_cold.
 pkg_check_modules(FUSE QUIET IMPORTED_TARGET fuse3)
