@@ -148,6 +148,7 @@ unit(node hot cluster)
 unit(json unwinding commands/json)
 unit(requests hot cluster/replica cluster/requests)
 unit(replication hot cluster/repair cluster/sites cluster/strict)
+unit(searching unwinding cluster/search)
 unit(control cold cluster/backup cluster/membership cluster/rebalance cluster/ring
      cluster/node/control_image.cc cluster/node/health_watch.cc cluster/strict/switch)
 # All files that code messages must share a unit (cluster/messages/message_coding.h).

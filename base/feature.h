@@ -59,6 +59,7 @@ enum class Feature : uint32_t {
   kTroubleByBus = 3,        // the console asks other members over the bus
   kSegments = 3,            // long transfers travel in segments
   kRedis8Commands = 3,      // the rows with kFromLevel3; JSON documents and Bloom filters
+  kSearch = 3,              // the ring keeps definitions of indexes, and its nodes search them
   kDataInKeys = 3,          // a script's KEYS may have words that are too long for a key
 };
 

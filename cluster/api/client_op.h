@@ -1,7 +1,7 @@
 // ClientOp is a request to the core, and Answer is its result. server/ may split one command into
 // several operations (MGET, DEL a b c). The core answers each exactly once, within 2 x
 // replica-timeout + 100 ms. Time in which a long program holds the slot does not count. A
-// RepairOperation takes as long as it needs. A waiting program has its own timeout.
+// RepairOperation takes as long as it needs. Waiting programs and searches have own timeouts.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/search.h"
 #include "cluster/api/sites.h"
 #include "cluster/api/strict.h"
 #include "cluster/api/tool_note.h"
@@ -184,7 +185,7 @@ struct ClientOp {
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
                ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
                UsersOperation, SyncOperation, BackupOperation, ToolNote, StrictOperation,
-               SitesOperation>
+               SitesOperation, SearchOperation>
       operation;
   uint8_t sites = 0;  // a write is answered when so many sites have it; 0 and 1: its own
 };
@@ -288,7 +289,7 @@ struct Answer {
   uint64_t after = 0;  // the storage sequence it must wait for
   std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer, Done,
                NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer,
-               SyncAnswer, BackupAnswer>
+               SyncAnswer, BackupAnswer, SearchAnswer>
       result;
   bool sloppy = false;  // the quorum needed fallbacks, so it may not overlap other quorums
 };

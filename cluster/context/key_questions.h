@@ -1,6 +1,6 @@
 // KeyQuestions: the scans and counts for which paused scripts of this node wait, and the reads for
-// which its scans wait. The node runs them like those of a client, and takes their answers out of
-// the effects. The loop's thread.
+// which its scans and searches wait. The node runs them like those of a client, and takes their
+// answers out of the effects. The loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,11 @@ class KeyQuestions {
   Pending Ask(const Asked& operation) {
     unsent_.emplace_back(++last_id_, operation);
     return open_[last_id_] = std::make_shared<std::optional<Answer>>();
+  }
+  // For an operation that the caller starts itself, as a client would. Sets its id.
+  Pending Expect(ClientOp* op) {
+    op->id = ++last_id_ - kFirstGuest;
+    return open_[op->id] = std::make_shared<std::optional<Answer>>();
   }
   bool empty() const { return open_.empty(); }
   bool has_unsent() const { return !unsent_.empty(); }

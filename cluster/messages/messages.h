@@ -28,6 +28,7 @@
 #include "cluster/messages/part_messages.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
+#include "cluster/messages/search_messages.h"
 #include "cluster/messages/segment_messages.h"
 #include "cluster/messages/site_messages.h"
 #include "cluster/messages/strict_messages.h"
@@ -423,7 +424,7 @@ using DataMessage = std::variant<
     SwitchResponse, SiteWrites, SiteStored, SiteQuestion, SiteAnswer, SiteMarks, SitesRequest,
     SitesResponse, BirthRequest, BirthResponse, HomeCall, HomeAnswer, HomeRenewal, DrainReport,
     SiteFull, StopNotice, StopHeard, LongTurnNotice, LongTurnHeard, FrameSegment, SegmentHeard,
-    SiteProgress, ValuesRequest, ValuesResponse>;
+    SiteProgress, ValuesRequest, ValuesResponse, MatchesRequest, MatchesResponse, IndexesNotice>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -221,22 +221,39 @@ bool Node::ReadsBetterAtHome(const KeyName& key, KeyNeed wanted) const {
          cartwheel::ReadsBetterAtHome(&context, context.Locate(key.db, key.bytes), wanted);
 }
 
+[[gnu::always_inline]] inline void Node::Parts::RunCollected(const NodeStep& step) {
+  // A client that was woken may send its program to this node itself.
+  while (coordinator.HasCollected()) {
+    coordinator.EndTurn(step);
+    Finish(step);
+  }
+  while (strict.HasWork() && Serves()) {
+    strict.EndTurn(step);
+    if (strict.TakeWiped()) {
+      reporter.NoteAll(step);
+      follower.AnnounceAll(step);
+    }
+    Finish(step);
+  }
+  coordinator.reads().batches().SendAll(step);
+}
+
+[[gnu::noinline]] void Node::Parts::RunSearches(const NodeStep& step) {
+  search.BeginSlice(step, sites.Serves());
+  for (bool goes_on = true; goes_on && Serves();) {
+    context.key_questions.TakeAnswers(&step.effects->answers);
+    std::vector<ClientOp> operations = search.Work(step);
+    goes_on = !operations.empty();
+    for (ClientOp& op : operations) Dispatch(step, std::move(op));
+    Finish(step);
+    RunCollected(step);
+  }
+}
+
 void Node::EndTurn(const Now& now, Effects* effects) {
   const NodeStep step{now, effects};
-  // A client that was woken may send its program to this node itself.
-  while (parts_->coordinator.HasCollected()) {
-    parts_->coordinator.EndTurn(step);
-    parts_->Finish(step);
-  }
-  while (parts_->strict.HasWork() && serves()) {
-    parts_->strict.EndTurn(step);
-    if (parts_->strict.TakeWiped()) {
-      parts_->reporter.NoteAll(step);
-      parts_->follower.AnnounceAll(step);
-    }
-    parts_->Finish(step);
-  }
-  parts_->coordinator.reads().batches().SendAll(step);
+  parts_->RunCollected(step);
+  if (parts_->search.is_in_use() && serves()) parts_->RunSearches(step);
   parts_->reporter.Flush(step);
   parts_->coordinator.keeper().EndTurn(step);
   if (parts_->sites.is_in_use()) parts_->sites.Collect(step);
@@ -282,6 +299,7 @@ int64_t Node::NextDeadline() const {
                 parts_->backup_source.NextDeadline(), parts_->context.offers.NextDeadline(),
                 parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline(),
                 parts_->context.long_turns.NextDeadline(), parts_->pacer.NextDeadline(),
+                parts_->search.NextDeadline(),
                 parts_->sites.is_in_use() ? parts_->sites.NextDeadline() : INT64_MAX});
   if (!ready()) return serving;
   return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
@@ -296,7 +314,8 @@ int64_t Node::NextDeadline() const {
 
 bool Node::HasSlices() const {
   const NodeContext& context = parts_->context;
-  return !context.slicer.empty() || context.offers.has_slices() || context.pulls.has_slices();
+  return !context.slicer.empty() || context.offers.has_slices() || context.pulls.has_slices() ||
+         parts_->search.has_slices();
 }
 
 bool Node::ready() const { return parts_->membership.ready(); }
@@ -370,6 +389,7 @@ NodeId Node::HomeInReach(uint16_t slot) const {
 std::vector<StrictStatus> Node::StrictDatabases() const {
   return serves() ? parts_->strict.Status() : std::vector<StrictStatus>();
 }
+std::vector<LocalIndexStatus> Node::Indexes() const { return parts_->search.Status(); }
 void Node::SetFollowing(bool following) {
   parts_->follower.SetActive(following);
   if (following) parts_->context.replica.set_notes_changes(true);

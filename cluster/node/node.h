@@ -164,6 +164,7 @@ class Node {
   NodeId HomeInReach(uint16_t slot) const;
 
   std::vector<StrictStatus> StrictDatabases() const;
+  std::vector<LocalIndexStatus> Indexes() const;
   // The subscribers of the ring.
   Audience* audience() const;
   RingUsers* users() const;

@@ -21,7 +21,8 @@ template <typename T>
 constexpr bool kIsOfKeys =
     std::is_same_v<T, ReadOperation> || std::is_same_v<T, PutOperation> ||
     std::is_same_v<T, DeleteOperation> || std::is_same_v<T, ProgramOperation> ||
-    std::is_same_v<T, ScanOperation> || std::is_same_v<T, CountOperation>;
+    std::is_same_v<T, ScanOperation> || std::is_same_v<T, CountOperation> ||
+    std::is_same_v<T, SearchOperation>;
 
 // Whether the message is an answer that names its sender's placement.
 template <typename Message>
@@ -91,6 +92,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
         } else if constexpr (std::is_same_v<Type, CountOperation> ||
                              std::is_same_v<Type, ScanOperation>) {
           ranges.Start(step, op.id, operation);
+        } else if constexpr (std::is_same_v<Type, SearchOperation>) {
+          search.Start(step, op.id, std::move(operation));
         } else if constexpr (std::is_same_v<Type, ScriptsOperation>) {
           survey.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, StrictOperation>) {
@@ -214,6 +217,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   if (!membership.ready() && !OnlyCoordinates()) return;
   coordinator.Tick(step);
   ranges.Tick(step);
+  search.Tick(step);
   context.audience.Tick(step);
   context.users.Tick(step);
   backups.Tick(step);
@@ -293,6 +297,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.long_turns.OnPeerLost(link.peer);
   health.OnPeerLost(link.peer);
   early.OnPeerLost(link.peer);
+  search.OnPeerLost(link.peer);
   if (sites.is_in_use()) sites.OnPeerLost(step, link.peer);
   if (is_far) return strict.OnPeerLost(step, link.peer);
   coordinator.OnPeerLost(step, link.peer);

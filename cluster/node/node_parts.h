@@ -40,6 +40,7 @@
 #include "cluster/requests/replica_service.h"
 #include "cluster/requests/script_survey.h"
 #include "cluster/requests/sync_survey.h"
+#include "cluster/search/ring_search.h"
 #include "cluster/sites/pacer.h"
 #include "cluster/sites/sites.h"
 #include "cluster/strict/databases.h"
@@ -355,6 +356,9 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const MotionReport& m) {
     motion.OnReport(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const MatchesRequest& m) { search.On(step, from, m); }
+  void On(const NodeStep& step, NodeId from, const MatchesResponse& m) { search.On(step, from, m); }
+  void On(const NodeStep&, NodeId, const IndexesNotice& m) { search.On(m); }
 
   // Whether the node is a member of another site.
   bool IsFar(NodeId node) const { return context.links.IsFar(node); }
@@ -387,6 +391,9 @@ struct Node::Parts {
   void NoteLost(const NodeStep& step);
   void PassOnChanges(const NodeStep& step);
   void Finish(const NodeStep& step);
+  // Runs and sends what the steps of this turn have collected.
+  void RunCollected(const NodeStep& step);
+  void RunSearches(const NodeStep& step);
 
   NodeContext context;
   Membership membership;
@@ -421,6 +428,7 @@ struct Node::Parts {
   FlushSweep flushes;
   ValueCensus census;
   Scrub scrub;
+  RingSearch search{&context, &strict};
 
   // With named sites: the adopted state, and the view of this node's site.
   ClusterState with_sites;

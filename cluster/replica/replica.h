@@ -29,6 +29,7 @@
 #include "cluster/replica/key_notes.h"
 #include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
+#include "cluster/replica/record_watcher.h"
 #include "cluster/replica/strict_findings.h"
 #include "cluster/replica/sweeps.h"
 #include "cluster/replica/taken_key.h"
@@ -172,7 +173,14 @@ class Replica {
   // While this is set, the replica notes each version of a client's key that it stores, except
   // hints.
   bool notes_changes() const { return notes_changes_; }
-  void set_notes_changes(bool notes) { notes_changes_ = notes; }
+  void set_notes_changes(bool notes) {
+    notes_changes_ = notes;
+    tells_changes_ = notes || watcher_ != nullptr;
+  }
+  void set_watcher(RecordWatcher* watcher) {
+    watcher_ = watcher;
+    set_notes_changes(notes_changes_);
+  }
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
 
   // --- strict databases (cluster/replica/strict_records.h)
@@ -477,6 +485,8 @@ class Replica {
   ValuesSinceFlush since_flush_;
   std::map<uint32_t, StrictFindings> strict_;  // by database
   bool notes_changes_ = false;
+  bool tells_changes_ = false;  // it notes them, or has a watcher
+  RecordWatcher* watcher_ = nullptr;
   std::vector<KeyChange> changes_;
   std::vector<Snapshot*> snapshots_;  // each enters and removes itself
   std::vector<Position> set_aside_;

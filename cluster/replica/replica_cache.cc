@@ -51,6 +51,7 @@ bool Replica::HoldsEvictable(const Position& position) const {
       if (evicted != nullptr) evicted->push_back(std::move(key));
     }
   }
+  if (watcher_ != nullptr) watcher_->OnDrop(position);
   engine_->Drop(position);
 }
 

@@ -246,6 +246,7 @@ Result<void> Replica::LoadExcerpt(const KeyRef& key, std::span<const StringRange
   }
   const auto sum = [&] { return IsHint(place) ? 0 : engine_->LeafSum(place.leaf()); };
   const uint64_t sum_before = sum();
+  if (watcher_ != nullptr) watcher_->OnDrop(place);
   engine_->Drop(place);
   for (auto& [db, findings] : strict_) {
     if (place.slot == findings.slot) findings.damaged.emplace_back(place, sum_before - sum());
@@ -312,12 +313,14 @@ bool Replica::Drop(const KeyRef& key, uint64_t hash) {
   if (key.hint_for != 0) CountHint(key.place(), head->record_bytes, 0);
   CountSinceFlush(key, nullptr);
   for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
+  if (watcher_ != nullptr) watcher_->OnDrop(key.place());
   engine_->DropIntact(key.place());
   return true;
 }
 
 void Replica::DropLeftOver(const Position& position) {
   for (Snapshot* const snapshot : snapshots_) snapshot->OnLost(position);
+  if (watcher_ != nullptr) watcher_->OnDrop(position);
   engine_->Drop(position);
 }
 
@@ -341,8 +344,9 @@ void Replica::CountSinceFlush(const KeyRef& key, const Object* object) {
 void Replica::NoteStoring(const KeyRef& key, uint64_t hash) {
   for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
   if (!missing_.empty()) missing_.erase(key.place());
-  if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
-    changes_.push_back({{key.db, std::string(key.bytes)}, hash});
+  if (tells_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
+    if (watcher_ != nullptr) watcher_->OnChange(key);
+    if (notes_changes_) changes_.push_back({{key.db, std::string(key.bytes)}, hash});
   }
 }
 

@@ -27,6 +27,7 @@ struct LiveOptions : PlainOptions {
   int64_t upgrade_delay_ms = 3'600'000;  // 0: only DYN.UPGRADE raises the level
   ProgramSettings programs;              // the node sets `level`, `scripts` and `pages` itself
   Evicts evicts = Evicts::kNothing;
+  uint64_t index_bytes = 0;  // the bound on all search indexes of this node; 0: none
 };
 
 }  // namespace cartwheel

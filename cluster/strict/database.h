@@ -47,6 +47,8 @@ class Database {
   uint8_t SitesWith(const Proof& proof) const;
   // 0 unless this node is the home.
   int64_t LagUs(uint8_t site) const { return tenure_ ? tenure_->feed()->LagUs(site) : 0; }
+  // As of the last round. nullptr unless this node is the home.
+  const Progress* HomeProgress() const { return tenure_ ? &tenure_->progress() : nullptr; }
   bool MayEnd() const;
 
   void On(const NodeStep& step, NodeId from, const SerialRequest& request);

@@ -14,6 +14,7 @@ LiveOptions LiveOptionsOf(const Options& options) {
   live.upgrade_delay_ms = options.upgrade_delay_s * 1000;
   live.programs = options.ForPrograms();
   live.evicts = options.maxmemory_policy.evicts;
+  live.index_bytes = options.maxmemory.bytes / 2;
   return live;
 }
 

@@ -33,6 +33,7 @@ class Tenure {
   bool HandsOver() const;
   // Whether another replica should be the home.
   bool IsOver() const;
+  const Progress& progress() const { return news_.progress; }
   bool HasLongWork() { return service_.IsOccupied() || clock_.is_adjusting(); }
 
   void OnCalls(NodeId from, const CallsRequest& request, Bytes calls);
