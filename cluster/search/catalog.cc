@@ -1,0 +1,154 @@
+#include "cluster/search/catalog.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "storage/collection/collection.h"
+#include "storage/collection/interruption.h"
+
+namespace cartwheel::searching {
+
+std::optional<Definitions> DefinitionsIn(const Turn& turn, Object* object, const Key* only) {
+  Definitions found;
+  const bool is_read = RunInterruptible([&] {
+    Collection hash(ElementKind::kHash, turn.context->ViewOf(kLibrariesDb, turn.step.now), object);
+    if (only != nullptr) {
+      if (const auto stored = hash.Get(FieldOfIndex(only->db, only->bytes)))
+        found.emplace(*only, *stored);
+      return;
+    }
+    for (auto at = hash.First(); !at.AtEnd(); at.Next()) {
+      const std::string_view field = at.name();
+      uint32_t db = kAllDbs;
+      std::from_chars(field.data(), field.data() + field.size(), db);
+      if (db < kSelectableDatabases)
+        found.emplace(Key{db, std::string(field.substr(field.find(':') + 1))}, at.value());
+    }
+  });
+  if (!is_read) return std::nullopt;
+  return found;
+}
+
+void Catalog::OnChange(const KeyRef& key) {
+  for (auto& [name, index] : indexes_) index.OnChange(key);
+}
+
+void Catalog::OnDrop(const Position& position) {
+  for (auto& [name, index] : indexes_) index.OnDrop(position);
+}
+
+void Catalog::Tell(const NodeStep& step, uint64_t version) const {
+  for (const Member& member : context_->state->members) {
+    if (member.id != context_->self() && context_->liveness.IsAlive(member.id))
+      step.Request(member.id, IndexesNotice{context_->epoch(), version});
+  }
+}
+
+void Catalog::Tick(const NodeStep& step) {
+  constexpr int64_t kLookUs = 1'000'000;
+  constexpr int kMostQuietLooks = 2;
+  if (step.now.mono_us < look_us_ || !context_->state->Has(Feature::kSearch)) return;
+  look_us_ = step.now.mono_us + kLookUs;
+  // The replicas fall silent when the last index is dropped.
+  if (!indexes_.empty() && ++quiet_looks_ > kMostQuietLooks) wants_read_ = true;
+  const KeyRef key = context_->Locate(kLibrariesDb, kIndexesKey);
+  if (!context_->Replicates(key.position.slot, context_->self()) ||
+      context_->replica.ValueCount(kLibrariesDb, key.position.slot) == 0)
+    return;
+  const uint64_t version = context_->replica.Head(key).value_or(VersionHead{}).hash;
+  if (version == 0) return;
+  OnVersion(version);
+  Tell(step, version);
+}
+
+void Catalog::OnVersion(uint64_t version) {
+  quiet_looks_ = 0;
+  wants_read_ = wants_read_ || version != version_;
+}
+
+uint64_t Catalog::Refresh(bool tells) {
+  wants_read_ = true;
+  const uint64_t number = reads_ + (read_ ? 2 : 1);
+  if (tells) told_reads_ = number;
+  return number;
+}
+
+void Catalog::Read(Turn* turn) {
+  if (read_ && read_->has_value()) {
+    ++reads_;
+    auto* const answer = std::get_if<ReadAnswer>(&(*read_)->result);
+    if (answer != nullptr) {
+      const Position position = context_->Locate(kLibrariesDb, kIndexesKey).position;
+      const uint64_t version = VersionHash(position, answer->object);
+      if (const auto definitions = DefinitionsIn(*turn, &answer->object, nullptr)) {
+        Adopt(*definitions);
+        version_ = version;
+      }
+      if (reads_ <= told_reads_) Tell(turn->step, version);
+    }
+    read_.reset();
+  }
+  if (read_ || !std::exchange(wants_read_, false)) return;
+  read_ = turn->Start({0, ReadOperation{KeyOfDefinitions()}});
+}
+
+void Catalog::Adopt(const Definitions& definitions) {
+  std::erase_if(indexes_, [&definitions](const auto& kept) {
+    const auto found = definitions.find(kept.first);
+    return found == definitions.end() || found->second != kept.second.definition()->stored;
+  });
+  for (const auto& [name, stored] : definitions) {
+    if (indexes_.contains(name)) continue;
+    // A query reports a definition that cannot be decoded.
+    if (auto definition = DecodeIndexDefinition(stored))
+      indexes_.try_emplace(name, context_, &retired_, name.db, *std::move(definition));
+  }
+  RecordWatcher* const watcher = this;
+  context_->replica.set_watcher(indexes_.empty() ? nullptr : watcher);
+}
+
+View Catalog::ViewOf(uint32_t db, const Now& now) const {
+  const strict::Database* const database = strict_->Find(db);
+  const strict::Progress* const home = database != nullptr ? database->HomeProgress() : nullptr;
+  return context_->state->ViewOf(db, home != nullptr ? home->time_ms : now.wall_ms);
+}
+
+void Catalog::Work(Turn* turn) {
+  Read(turn);
+  // A cache that may evict any key makes room that way, which shrinks its indexes too.
+  const uint64_t bound =
+      context_->options.index_bytes == 0 || context_->options.evicts == Evicts::kAll
+          ? UINT64_MAX
+          : context_->options.index_bytes;
+  uint64_t bytes = 0;
+  for (const auto& [name, index] : indexes_) bytes += index.bytes();
+  // Builds come last, so that they hold up no search of another index.
+  for (const bool is_built : {true, false}) {
+    for (auto& [name, index] : indexes_) {
+      if (index.is_built() != is_built) continue;
+      bytes -= index.bytes();
+      index.Work(turn, ViewOf(name.db, turn->step.now), bound - std::min(bound, bytes));
+      bytes += index.bytes();
+    }
+    if (is_built && !retired_.empty() && turn->MayWork()) {
+      if (retired_.back()->Dismantle(turn->work / 2 + 1)) retired_.pop_back();
+      turn->Spend(turn->work / 2 + 1);
+    }
+  }
+  if (!retired_.empty()) turn->WakeIn(0);
+}
+
+KeptIndex* Catalog::Find(const Key& name) {
+  const auto found = indexes_.find(name);
+  return found != indexes_.end() ? &found->second : nullptr;
+}
+
+std::vector<LocalIndexStatus> Catalog::Status() const {
+  std::vector<LocalIndexStatus> all;
+  all.reserve(indexes_.size());
+  for (const auto& [name, index] : indexes_) all.push_back(index.Status());
+  return all;
+}
+
+}  // namespace cartwheel::searching

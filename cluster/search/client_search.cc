@@ -1,0 +1,287 @@
+#include "cluster/search/client_search.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "commands/programs.h"
+
+namespace cartwheel::searching {
+namespace {
+
+// If replicas differ about at most so many matches, the coordinator counts them one by one.
+constexpr uint32_t kMostRecounted = 1000;
+
+constexpr const char* kTooLargeError =
+    "ERR the documents of this search exceed 64 MB: use a lower LIMIT, RETURN or NOCONTENT";
+
+}  // namespace
+
+ClientSearch::ClientSearch(const Uses& uses, uint64_t client, SearchOperation&& operation)
+    : uses_(uses),
+      turn_(uses.turn),
+      context_(turn_->context),
+      operation_(std::move(operation)),
+      began_us_(turn_->now_us),
+      answer_{client, 0, Done{}} {}
+
+bool ClientSearch::Advance() {
+  for (Stage before = Stage::kEnded; std::exchange(before, stage_) != stage_;) Step();
+  if (stage_ != Stage::kEnded) return false;
+  if (answer_.id != kNobody) turn_->step.effects->answers.push_back(std::move(answer_));
+  return true;
+}
+
+template <typename Result>
+Result* ClientSearch::Await() {
+  if (!pending_->has_value()) return nullptr;
+  Answer& answer = **pending_;
+  answer_.after = std::max(answer_.after, answer.after);
+  answer_.sloppy = answer_.sloppy || answer.sloppy;
+  auto* const result = std::get_if<Result>(&answer.result);
+  if (result == nullptr) Fail(std::move(answer.result));
+  return result;
+}
+
+void ClientSearch::Step() {
+  switch (stage_) {
+    case Stage::kNew: return LookUp();
+    case Stage::kLooksUp:
+      if (auto* const read = Await<ReadAnswer>()) OnDefinitions(&read->object);
+      return;
+    case Stage::kWrites:
+      if (const auto* const written = Await<ProgramAnswer>()) OnWritten(written->outcome.reply);
+      return;
+    case Stage::kRefreshes:
+      if (uses_.catalog->reads() >= refreshed_) End(Outcome::kDone);
+      return;
+    case Stage::kFindsHome:
+      if (Await<CountAnswer>() != nullptr) Ask();
+      return;
+    case Stage::kAsks: return AwaitMatches();
+    case Stage::kTests: return AwaitTests();
+    case Stage::kEnded: return;
+  }
+}
+
+void ClientSearch::End(Outcome outcome, std::string error) {
+  CHECK(stage_ != Stage::kEnded);
+  findings_.outcome = outcome;
+  findings_.error = std::move(error);
+  answer_.result = SearchAnswer{std::make_shared<SearchFindings>(std::move(findings_))};
+  stage_ = Stage::kEnded;
+}
+
+void ClientSearch::Fail(decltype(Answer::result) failure) {
+  answer_.result = std::move(failure);
+  stage_ = Stage::kEnded;
+}
+
+// --- the definitions ---
+
+void ClientSearch::LookUp() {
+  if (!context_->state->Has(Feature::kSearch)) {
+    return End(Outcome::kRefused,
+               "ERR search needs level 3: upgrade all nodes, and send DYN.UPGRADE");
+  }
+  set_.reset();
+  // R has no effect in a strict database.
+  const auto majority = static_cast<uint8_t>(context_->ring->n() / 2 + 1);
+  const uint8_t r = context_->state->IsStrict(operation_.db) ? majority : operation_.r;
+  pending_ = turn_->Start({0, ReadOperation{KeyOfDefinitions(), r}});
+  stage_ = Stage::kLooksUp;
+}
+
+void ClientSearch::OnDefinitions(Object* object) {
+  const Key name{operation_.db, operation_.name};
+  const auto definitions = DefinitionsIn(*turn_, object, searches() ? &name : nullptr);
+  if (!definitions)
+    return Fail(Status{ErrorCode::kIo, "a page of the indexes' definitions is damaged: try again"});
+  if (operation_.verb == Verb::kList) {
+    for (const auto& [other, stored] : *definitions) {
+      if (other.db == name.db) findings_.names.push_back(other.bytes);
+    }
+    return End(Outcome::kDone);
+  }
+  const bool exists = definitions->contains(name);
+  if (operation_.verb == Verb::kCreate && exists) return End(Outcome::kExists);
+  if ((searches() || operation_.verb == Verb::kDrop) && !exists) return End(Outcome::kNoIndex);
+  searches() ? Prepare(definitions->at(name)) : Change(*definitions);
+}
+
+void ClientSearch::Change(const Definitions& definitions) {
+  const bool creates = operation_.verb == Verb::kCreate;
+  if (creates && definitions.size() >= kMostIndexes) {
+    return End(Outcome::kRefused,
+               fmt::format("ERR a ring has at most {} indexes: drop one first", kMostIndexes));
+  }
+  std::vector<std::string> words{creates ? "hsetnx" : "hdel", std::string(kIndexesKey)};
+  if (operation_.verb == Verb::kDropAll) {
+    for (const auto& [name, stored] : definitions) {
+      if (operation_.db == kAllDbs || operation_.db == name.db)
+        words.push_back(FieldOfIndex(name.db, name.bytes));
+    }
+    if (words.size() == 2) return End(Outcome::kDone);
+  } else {
+    words.push_back(FieldOfIndex(operation_.db, operation_.name));
+    if (creates) words.push_back(operation_.words.at(0));
+  }
+  ProgramCall call;
+  call.commands.push_back({kLibrariesDb, FindProgram(words[0]), {words.begin(), words.end()}});
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  const auto majority = static_cast<uint8_t>(context_->ring->n() / 2 + 1);
+  const bool is_strict = context_->state->IsStrict(operation_.db);
+  pending_ = turn_->Start({0, ProgramOperation{KeyOfDefinitions(), std::move(bytes),
+                                               is_strict ? majority : operation_.r,
+                                               is_strict ? majority : operation_.w}});
+  stage_ = Stage::kWrites;
+}
+
+void ClientSearch::OnWritten(const std::string& reply) {
+  if (reply.starts_with('-')) return End(Outcome::kRefused, reply.substr(1, reply.size() - 3));
+  if (reply == ":0\r\n" && operation_.verb != Verb::kDropAll)
+    return End(operation_.verb == Verb::kCreate ? Outcome::kExists : Outcome::kNoIndex);
+  refreshed_ = uses_.catalog->Refresh(true);
+  turn_->WakeIn(0);
+  stage_ = Stage::kRefreshes;
+}
+
+// --- a query ---
+
+void ClientSearch::Prepare(const std::string& stored) {
+  const KeptIndex* const own = uses_.catalog->Find({operation_.db, operation_.name});
+  const SearchResult<SharedDefinition> definition =
+      own != nullptr && own->definition()->stored == stored ? own->definition()
+                                                            : DecodeIndexDefinition(stored);
+  if (!definition) return End(Outcome::kRefused, definition.error());
+  findings_.definition = *definition;
+  question_.db = operation_.db;
+  question_.name = operation_.name;
+  question_.definition = (*definition)->hash;
+  question_.readable = operation_.readable;
+  question_.words = operation_.words;
+  if (operation_.verb == Verb::kInfo) question_.words = {"*", "LIMIT", "0", "0"};
+  SearchResult<SearchRequest> request = question_.Parse(*definition);
+  if (!request) return End(Outcome::kRefused, std::move(request.error()));
+  request_ = *std::move(request);
+  question_.most = request_.wanted();
+  epoch_ = context_->epoch();
+  question_.is_strict = context_->state->StrictModeOf(operation_.db) != StrictMode::kOff;
+  if (!question_.is_strict) return Ask();
+  // The barrier waits for an election, a switch or a flush.
+  pending_ = turn_->StartBarrier(operation_.db);
+  stage_ = Stage::kFindsHome;
+}
+
+NodeId ClientSearch::Home() const {
+  const strict::Database* const database = uses_.strict->Find(operation_.db);
+  return database != nullptr ? database->election().home().node : 0;
+}
+
+void ClientSearch::Ask() {
+  home_ = Home();
+  hoped_us_ = turn_->now_us;
+  candidates_.reset();
+  set_.emplace(context_, uses_.exchange, question_, operation_.r, home_);
+  stage_ = Stage::kAsks;
+}
+
+void ClientSearch::AwaitMatches() {
+  using State = CoveringSet::State;
+  const bool is_late = turn_->now_us - began_us_ >= kMostSearchUs;
+  const bool is_outdated = epoch_ != context_->epoch() || home_ != Home();
+  if (is_outdated && !is_late) {
+    CODE_PROBE(context_, "search/ring-changes-under-query");
+    return LookUp();
+  }
+  const State state = is_outdated ? State::kWorks : set_->Advance();
+  CODE_PROBE_IF(context_, "search/query-awaits-build", state == State::kBuilds);
+  if (state == State::kCovered) return OnCovered();
+  if (state == State::kTooLarge) return End(Outcome::kRefused, kTooLargeError);
+  if (is_late) {
+    return End(Outcome::kRefused,
+               fmt::format("ERR the search has not ended in {} s: if FT.INFO shows that the index "
+                           "is being built, try again later",
+                           kMostSearchUs / 1'000'000));
+  }
+  turn_->WakeIn(turn_->PollUs());
+  if (state == State::kWorks) hoped_us_ = turn_->now_us;
+  // A replica that lacks memory looks for room when it is asked, so it gets a second question.
+  const int64_t patience_us =
+      state == State::kPastMemory ? 2 * turn_->PollUs() : context_->timeouts.ReplicaUs();
+  if (turn_->now_us - hoped_us_ >= patience_us) OnStalled(state);
+}
+
+void ClientSearch::OnStalled(CoveringSet::State state) {
+  using State = CoveringSet::State;
+  constexpr int kMostStalls = 3;
+  if (operation_.verb == Verb::kInfo && state != State::kLacks) {
+    CoveringSet::Sums sums = set_->Sum();
+    findings_.figures = std::move(sums.figures);
+    return Show(sums.matches, {});
+  }
+  if (state == State::kPastMemory) {
+    return End(Outcome::kRefused,
+               "OOM this index does not fit into half of 'maxmemory', which all indexes share: "
+               "raise maxmemory, delete keys, or drop an index");
+  }
+  if (state == State::kBuilds) {
+    hoped_us_ = turn_->now_us;
+    return;
+  }
+  // The index may have been dropped, or a strict database may need a new home.
+  if (++stalls_ < kMostStalls) return LookUp();
+  ++context_->counters.no_quorum;
+  Fail(set_->lack());
+}
+
+void ClientSearch::OnCovered() {
+  CoveringSet::Sums sums = set_->Sum();
+  findings_.figures = std::move(sums.figures);
+  answer_.after = context_->replica.disk().sequences().applied;
+  answer_.sloppy = answer_.sloppy || set_->is_sloppy();
+  if (question_.is_strict)
+    return Show(sums.matches, std::move(set_->askings().front()->matches.hits));
+  const bool has_more = std::ranges::any_of(
+      set_->askings(), [](const auto& asking) { return asking->matches.has_more; });
+  if (sums.is_disputed && has_more && sums.matches <= kMostRecounted &&
+      question_.most < kMostRecounted) {
+    CODE_PROBE(context_, "search/total-recounted");
+    question_.most = kMostRecounted;
+    Ask();
+    return turn_->WakeIn(0);
+  }
+  candidates_.emplace(*set_, &request_, sums.matches);
+  set_.reset();
+  stage_ = Stage::kTests;
+}
+
+void ClientSearch::AwaitTests() {
+  switch (candidates_->Advance(turn_, operation_.db, operation_.r, &answer_)) {
+    case Candidates::State::kReads: return;
+    case Candidates::State::kSettled: return Show(candidates_->Total(), candidates_->TakeBest());
+    case Candidates::State::kTooLarge: return End(Outcome::kRefused, kTooLargeError);
+    case Candidates::State::kFailed: return Fail(std::move(answer_.result));
+    case Candidates::State::kTooFew: break;
+  }
+  if (question_.most == kMostListedHits) {
+    return End(Outcome::kRefused,
+               "TRYAGAIN the replicas differ in too many matches: wait for their repair");
+  }
+  CODE_PROBE(context_, "search/more-hits-asked");
+  question_.most = std::min(4 * question_.most, kMostListedHits);
+  Ask();
+}
+
+void ClientSearch::Show(uint64_t matches, std::vector<FoundDocument> best) {
+  findings_.total = CutSearchPage(request_, matches, &best);
+  findings_.no_content = request_.no_content;
+  for (FoundDocument& found : best)
+    findings_.hits.push_back({std::move(found.hit.key), std::move(found.contents)});
+  End(Outcome::kDone);
+}
+
+}  // namespace cartwheel::searching

@@ -1,0 +1,114 @@
+// KeptIndex keeps one index in step with this node's own records.
+//
+// Invariant: each covered key has the row that its record gives, or it is in the backlog, or the
+// build has not reached it, or its row has expired. An index past its memory has no rows.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/replica/read_ticket.h"
+#include "cluster/search/turn.h"
+#include "search/index.h"
+
+namespace cartwheel::searching {
+
+// Indexes that are freed in slices.
+using RetiredIndexes = std::vector<std::unique_ptr<SearchIndex>>;
+
+class KeptIndex {
+ public:
+  // A search holds this. It is void once the rows have been given up.
+  struct Lease {
+    bool is_void = false;
+  };
+
+  KeptIndex(NodeContext* context, RetiredIndexes* retired, uint32_t db,
+            SharedDefinition definition);
+  ~KeptIndex() { Clear(); }
+  KeptIndex(const KeptIndex&) = delete;
+  KeptIndex& operator=(const KeptIndex&) = delete;
+
+  void OnChange(const KeyRef& key) {
+    if (key.db == db_ && !overflow_ && definition_->Covers(key.bytes))
+      Note(key.position, key.bytes);
+  }
+  void OnDrop(const Position& position);
+  // Indexes some keys, as they are in that view. The index may take `room` bytes.
+  void Work(Turn* turn, const View& view, uint64_t room);
+
+  // Whether all rows are true in view().
+  bool IsCurrent() const { return !overflow_ && !next_ && order_.empty() && !ExpiredRow(); }
+  bool is_built() const { return is_built_; }
+  bool is_past_memory() const { return overflow_.has_value(); }
+  bool HasChanged(const Position& position) const { return backlog_.contains(position); }
+  // A search waits, so the backlog must not grow until it is empty.
+  void Hurry() { is_awaited_ = true; }
+  // While a freezing lease exists, no row changes.
+  std::shared_ptr<const Lease> Lend(bool freezes) const { return freezes ? freezing_ : plain_; }
+
+  uint32_t db() const { return db_; }
+  const SharedDefinition& definition() const { return definition_; }
+  const View& view() const { return view_; }
+  SearchIndex* rows() { return rows_.get(); }
+  uint64_t bytes() const { return rows_->bytes(); }
+  // How many keys of each slot cannot be indexed.
+  const std::map<uint16_t, uint64_t>& failures() const { return failures_; }
+  LocalIndexStatus Status() const;
+
+ private:
+  // How the node stood when the index outgrew its room.
+  struct Overflow {
+    uint64_t room = 0;
+    uint64_t keys = 0;
+  };
+
+  void Note(const Position& position, std::string_view key);
+  void Clear();
+  void Rebuild();
+  void Follow(const View& view, uint64_t room);
+  uint64_t CountKeys() const;
+  std::optional<IndexedKey> ExpiredRow() const;
+  // These return false if they must wait for the disk.
+  bool WalkOn(Turn* turn);
+  bool IsFirstInMemory();
+  bool IndexFirst(Turn* turn);
+
+  NodeContext* const context_;
+  RetiredIndexes* const retired_;
+  const uint32_t db_;
+  const SharedDefinition definition_;
+  std::unique_ptr<SearchIndex> rows_;
+  std::shared_ptr<Lease> plain_;
+  std::shared_ptr<Lease> freezing_;
+  View view_ = {};
+  std::map<uint16_t, uint64_t> failures_;
+  std::optional<Overflow> overflow_;
+
+  absl::flat_hash_map<Position, std::string, HashPosition> backlog_;  // the keys
+  std::deque<Position> order_;                                        // the same positions
+  size_t left_ = 0;                                                   // their number after Work
+  bool is_awaited_ = false;
+  // The keys that still store something expired. It lives again if the time falls below the latest
+  // of their readings.
+  std::map<Position, std::string> expired_;
+  int64_t expired_ms_ = 0;
+
+  bool is_built_ = false;
+  std::optional<Position> next_;  // the build goes on here
+  Position last_;
+
+  ReadTicket walk_ticket_;
+  ReadTicket keys_ticket_;
+  size_t warm_bytes_ = 0;  // that a thread has read ahead of the build
+  size_t warm_keys_ = 0;   // at the front of the backlog
+  SearchDocument document_;
+};
+
+}  // namespace cartwheel::searching

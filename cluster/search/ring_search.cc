@@ -1,0 +1,114 @@
+#include "cluster/search/ring_search.h"
+
+#include <algorithm>
+#include <list>
+#include <utility>
+
+#include "cluster/search/client_search.h"
+
+namespace cartwheel {
+
+struct RingSearch::Parts {
+  Parts(NodeContext* context, strict::Databases* databases) : turn{context}, strict(databases) {}
+
+  // Open work wakes the node once in each poll. After a longer gap, the node has stood still.
+  void Enter(const NodeStep& step) {
+    const int64_t gap_us = step.now.mono_us - turn.step.now.mono_us;
+    turn.now_us += std::clamp<int64_t>(gap_us, 0, turn.PollUs());
+    turn.step = {step.now, step.effects};
+  }
+  // A tick grants a whole slice. A new query grants a part, so that a short one needs no tick.
+  void Grant(uint64_t one_in) {
+    const uint64_t slice = turn.context->options.programs.slice_work;
+    for (uint64_t* const work : {&upkeep_work, &search_work, &client_work})
+      *work = std::min(slice, *work + slice / one_in);
+  }
+  // Each kind of work has its own budget, so that none starves another.
+  void WorkOn(uint64_t* budget, absl::FunctionRef<void()> work) {
+    turn.work = *budget;
+    turn.timer = SliceTimer(turn.context->options.stopwatch);
+    work();
+    *budget = turn.timer.IsOver() ? 0 : turn.work;
+  }
+
+  searching::Turn turn;
+  strict::Databases* const strict;
+  searching::Catalog catalog{turn.context, strict};
+  searching::Exchange exchange{&turn, &catalog, strict};
+  std::list<searching::ClientSearch> clients;
+  uint64_t upkeep_work = 0;
+  uint64_t search_work = 0;
+  uint64_t client_work = 0;
+};
+
+RingSearch::RingSearch(NodeContext* context, strict::Databases* strict)
+    : parts_(std::make_unique<Parts>(context, strict)) {}
+RingSearch::~RingSearch() = default;
+
+void RingSearch::Start(const NodeStep& step, uint64_t client, SearchOperation&& operation) {
+  parts_->Enter(step);
+  parts_->Grant(16);
+  const searching::ClientSearch::Uses uses{&parts_->turn, &parts_->catalog, &parts_->exchange,
+                                           parts_->strict};
+  parts_->clients.emplace_back(uses, client, std::move(operation));
+  is_in_use_ = true;
+}
+
+void RingSearch::On(const NodeStep& step, NodeId from, const MatchesRequest& request) {
+  if (!parts_->turn.context->state->Has(Feature::kSearch)) return;
+  parts_->Enter(step);
+  parts_->Grant(16);
+  parts_->exchange.OnRequest(from, request);
+  is_in_use_ = true;
+}
+
+void RingSearch::On(const NodeStep& step, NodeId from, const MatchesResponse& response) {
+  parts_->Enter(step);
+  parts_->exchange.OnResponse(from, response);
+}
+
+void RingSearch::On(const IndexesNotice& notice) {
+  parts_->catalog.OnVersion(notice.version);
+  is_in_use_ = true;
+}
+
+void RingSearch::OnPeerLost(NodeId peer) { parts_->exchange.OnPeerLost(peer); }
+
+void RingSearch::Tick(const NodeStep& step) {
+  parts_->catalog.Tick(step);
+  parts_->Grant(1);
+  next_us_ = INT64_MAX;
+  is_in_use_ = is_in_use_ || !parts_->catalog.IsIdle();
+}
+
+void RingSearch::BeginSlice(const NodeStep& step, bool has_data) {
+  parts_->Enter(step);
+  parts_->turn.has_data = has_data;
+}
+
+std::vector<ClientOp> RingSearch::Work(const NodeStep& step) {
+  Parts& parts = *parts_;
+  parts.turn.wait_us = INT64_MAX;
+  parts.exchange.Repeat();
+  parts.WorkOn(&parts.upkeep_work, [&] { parts.catalog.Work(&parts.turn); });
+  // The node must first learn that it has lost a record.
+  if (parts.turn.context->replica.HasSetAside()) {
+    parts.turn.WakeIn(0);
+  } else if (!parts.exchange.IsIdle() || !parts.clients.empty()) {
+    do {
+      parts.WorkOn(&parts.search_work, [&] { parts.exchange.RunSearches(); });
+      parts.WorkOn(&parts.client_work, [&] {
+        parts.clients.remove_if([](searching::ClientSearch& one) { return one.Advance(); });
+      });
+    } while (parts.exchange.has_new_search());
+  }
+  const int64_t wait_us = parts.turn.wait_us;
+  has_slices_ = wait_us <= 1;
+  if (wait_us != INT64_MAX) next_us_ = std::min(next_us_, step.now.mono_us + wait_us);
+  is_in_use_ = !parts.catalog.IsIdle() || !parts.exchange.IsIdle() || !parts.clients.empty();
+  return std::exchange(parts.turn.operations, {});
+}
+
+std::vector<LocalIndexStatus> RingSearch::Status() const { return parts_->catalog.Status(); }
+
+}  // namespace cartwheel
