@@ -61,11 +61,12 @@ BELOW = {
     "strict": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair"),
     "sites": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
               "strict"),
+    "search": ("api", "ring", "messages", "replica", "context", "strict"),
     "backup": ("api", "ring", "messages", "replica", "context", "repair", "strict"),
     "rebalance": ("api", "ring", "messages", "replica", "context", "membership", "requests",
                   "repair", "strict"),
     "node": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
-             "rebalance", "cache", "backup", "strict", "sites"),
+             "rebalance", "cache", "backup", "strict", "sites", "search"),
 }
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():

@@ -17,7 +17,7 @@ enum class MatchesStatus : uint8_t {
   kDone,
   kWorks,       // the matches follow
   kBuilds,      // they follow once the index is built
-  kRefused,     // the node does not serve those partitions now, or has too many searches
+  kRefused,     // the node does not serve those partitions now, or lacks the definition
   kPastMemory,  // the index does not fit into its memory
   kTooLarge,    // the matches exceed the bound of a reply
 };
@@ -25,7 +25,7 @@ struct MatchesResponse {
   static constexpr uint8_t kType = 233;
   uint64_t request = 0;
   MatchesStatus status = MatchesStatus::kRefused;
-  std::string_view matches = {};  // with kDone (cluster/search/question.h)
+  std::string_view matches = {};  // cluster/search/question.h
 };
 
 // Names the sender's version of the definitions. A receiver that knows another one reads them.

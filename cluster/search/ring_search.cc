@@ -102,8 +102,11 @@ std::vector<ClientOp> RingSearch::Work(const NodeStep& step) {
       });
     } while (parts.exchange.has_new_search());
   }
-  const int64_t wait_us = parts.turn.wait_us;
-  has_slices_ = wait_us <= 1;
+  has_slices_ = parts.turn.wait_us == 0;
+  // Without a stopwatch a slice takes no time. So a pause lets other inputs come between two.
+  constexpr int64_t kSlicePauseUs = 100;
+  const int64_t least_us = parts.turn.context->options.stopwatch != nullptr ? 0 : kSlicePauseUs;
+  const int64_t wait_us = std::max(parts.turn.wait_us, least_us);
   if (wait_us != INT64_MAX) next_us_ = std::min(next_us_, step.now.mono_us + wait_us);
   is_in_use_ = !parts.catalog.IsIdle() || !parts.exchange.IsIdle() || !parts.clients.empty();
   return std::exchange(parts.turn.operations, {});

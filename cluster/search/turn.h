@@ -42,7 +42,7 @@ struct Turn {
     wait_us = 0;
     return false;
   }
-  void WakeIn(int64_t us) { wait_us = std::min(wait_us, std::max<int64_t>(us, 1)); }
+  void WakeIn(int64_t us) { wait_us = std::min(wait_us, std::max<int64_t>(us, 0)); }
   // A coordinator repeats its open questions this often.
   int64_t PollUs() const { return context->timeouts.ReplicaUs() / 5; }
 };
