@@ -57,6 +57,9 @@ class Forger {
   void Fill(SameResponse* m);
   void Fill(ValuesRequest* m);
   void Fill(ValuesResponse* m);
+  void Fill(MatchesRequest* m);
+  void Fill(MatchesResponse* m);
+  void Fill(IndexesNotice* m);
   void Fill(MintRequest* m);
   void Fill(MintResponse* m);
   void Fill(MergeRequest* m);

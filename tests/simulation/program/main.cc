@@ -21,6 +21,7 @@
 #include "tests/simulation/pipelines/pipeline_simulation.h"
 #include "tests/simulation/program/probe_counts.h"
 #include "tests/simulation/program/probe_names.h"
+#include "tests/simulation/search/search_simulation.h"
 #include "tests/simulation/simulation.h"
 #include "tests/simulation/sites/site_simulation.h"
 #include "tests/simulation/strict/strict_simulation.h"
@@ -36,7 +37,8 @@ struct Mode {
 constexpr Mode kModes[] = {{"--cache", SimulateCache},     {"--fields", SimulateFields},
                            {"--forced", SimulateForced},   {"--pipelines", SimulatePipelines},
                            {"--sites", SimulateSites},     {"--strict", SimulateStrict},
-                           {"--layouts", SimulateLayouts}, {"--documents", SimulateDocuments}};
+                           {"--layouts", SimulateLayouts}, {"--documents", SimulateDocuments},
+                           {"--search", SimulateSearch}};
 
 struct Arguments {
   SimulationOptions one;
@@ -55,7 +57,7 @@ constexpr std::string_view kUsage =
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
     "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
-    "              [--documents] [--no-runs]\n"
+    "              [--documents] [--search] [--no-runs]\n"
     "              [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {

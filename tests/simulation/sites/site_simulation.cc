@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/messages/frame.h"
+#include "cluster/messages/messages.h"
 #include "cluster/messages/strict_messages.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/faults/placements.h"

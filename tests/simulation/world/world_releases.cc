@@ -27,6 +27,8 @@ bool NeedsLevelTwo(const Other&) {
 bool NeedsLevelThree(const FrameSegment&) { return true; }
 bool NeedsLevelThree(const SegmentHeard&) { return true; }
 bool NeedsLevelThree(const ValuesRequest&) { return true; }
+bool NeedsLevelThree(const MatchesRequest&) { return true; }
+bool NeedsLevelThree(const IndexesNotice&) { return true; }
 bool NeedsLevelThree(const ReadRequest& m) { return m.wants_hash; }
 bool NeedsLevelThree(const Pong& m) { return m.time.is_known; }
 bool NeedsLevelThree(const SwitchRequest& m) { return m.step > SwitchStep::kLearn; }

@@ -450,6 +450,9 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
                SitesRequest{kRequest, kEpoch, {1, 2}, 3, 9, true, true, "\11\3key"});
   level3.Check("ValuesRequest", ValuesRequest{kRequest, kEpoch, "keys"});
   level3.Check("ValuesResponse", ValuesResponse{kRequest, kPlacement, "versions"});
+  level3.Check("MatchesRequest", MatchesRequest{kRequest, kEpoch, "question"});
+  level3.Check("MatchesResponse", MatchesResponse{kRequest, MatchesStatus::kTooLarge, "matches"});
+  level3.Check("IndexesNotice", IndexesNotice{kEpoch, kHash});
   level3.Check("ReadRequest.hash", ReadRequest{.key = "key", .wants_hash = true});
   level3.Check("ReadResponse.hash", ReadResponse{.status = ReadStatus::kSame, .hash = kHash});
   level3.Check("LongTurnNotice", LongTurnNotice{kEpoch, 0x1006, kRequest, 0x1007});

@@ -1,0 +1,33 @@
+// Forger: the messages of search.
+#include "cluster/search/question.h"
+#include "tests/fuzz/forger/forger.h"
+
+namespace cartwheel {
+
+void Forger::Fill(MatchesRequest* m) {
+  searching::Question question;
+  question.db = Db();
+  question.name = Key();
+  question.definition = Number();
+  question.placement = Placement();
+  question.most = Small<uint32_t>(20);
+  question.is_strict = Flag();
+  question.partitions = Key();
+  question.words = {Flag() ? "*" : std::string(Key())};
+  if (Flag()) question.readable.emplace(1, std::string(Key()));
+  *m = {Request(), Epoch(), KeepEncoded(question.Encode())};
+}
+
+void Forger::Fill(MatchesResponse* m) {
+  searching::Matches matches;
+  matches.has_more = Flag();
+  for (int left = Small(4); left > 0; --left) {
+    matches.tallies[Small<uint32_t>(64)] = {Number(), Number(), Number()};
+    matches.hits.push_back({{std::string(Key()), std::string(Key())}, {}, {}});
+  }
+  *m = {Request(), static_cast<MatchesStatus>(random_.Below(6)), KeepEncoded(matches.Encode())};
+}
+
+void Forger::Fill(IndexesNotice* m) { *m = {Epoch(), Number()}; }
+
+}  // namespace cartwheel

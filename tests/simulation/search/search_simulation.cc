@@ -1,0 +1,326 @@
+#include "tests/simulation/search/search_simulation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "cluster/messages/messages.h"
+#include "tests/simulation/faults/faults.h"
+#include "tests/simulation/programs.h"
+#include "tests/simulation/search/reference.h"
+#include "tests/simulation/sites/site_worlds.h"
+#include "tests/times.h"
+
+namespace cartwheel::sim {
+namespace {
+
+class SearchRun : public WorldObserver {
+ public:
+  explicit SearchRun(const SimulationOptions& options) : options_(options), random_(options.seed) {}
+
+  SimulationResult Play();
+
+ private:
+  enum class Layout : uint8_t { kSpread, kEvicting, kStrict, kSites, kTogether };
+  using Document = SearchReference::Document;
+  using Then = std::function<void(const Answer&)>;
+  static constexpr uint32_t kSearchedDb = 1;
+
+  void OnAnswer(int /*node*/, const Answer& answer) override {
+    if (nemesis_.OnAnswer(answer)) return;
+    if (const auto asked = open_.extract(answer.id); asked && IsWell()) asked.mapped()(answer);
+  }
+  void OnStep(int, const CausalContext*) override {}
+  void OnNodeDown(int node) override { nemesis_.OnNodeDown(node); }
+  void OnDrop(int, const Position&, std::string_view) override {}
+  void OnPut(int, const Position&, std::string_view) override {}
+
+  bool IsWell() const { return !world_.broken() && !failure_; }
+  void Pass(uint64_t us) { world_.RunUntil(world_.now_us() + static_cast<int64_t>(us)); }
+  WorldOptions DrawWorld();
+  FaultSet DrawFaults();
+  // Whether the node must see the acknowledged writes.
+  bool IsNear(int node) const { return world_.SiteOf(node) == 0 || has_home_site_ || is_strict_; }
+  void Ask(
+      int node, decltype(ClientOp::operation) operation, Then then = [](const Answer&) {});
+  void AwaitAnswers();
+  void AwaitRest();
+  void Write(int node);
+  void Query(int node, const DrawnQuery& query);
+  void Act(int node);
+  void Prepare();
+  void QueryAll();
+  void CheckAtRest();
+
+  const SimulationOptions& options_;
+  Random random_;
+  const Layout layout_ = static_cast<Layout>(options_.seed % 5);
+  const uint64_t variant_ = options_.seed / 5;
+  const bool is_strict_ =
+      layout_ == Layout::kStrict || (layout_ == Layout::kSites && variant_ % 3 == 1);
+  const bool has_home_site_ = layout_ == Layout::kSites && variant_ % 3 == 2;
+  const bool flushes_ = random_.Chance(1, 6);
+  const WorldOptions shape_ = DrawWorld();
+  const FaultSet faults_ = DrawFaults();
+  World world_{shape_, this};
+  Nemesis nemesis_{&world_, faults_, shape_, random_.Next()};
+  SearchReference reference_;
+  std::array<Document*, 8> in_use_ = {};
+  std::map<uint64_t, Then> open_;
+  bool is_final_ = false;
+  Checker::Counts counts_;
+  std::optional<std::string> failure_;
+};
+
+WorldOptions SearchRun::DrawWorld() {
+  WorldOptions world;
+  world.settings.partitions = 16;
+  world.nodes = random_.Chance(1, 10) ? 1 : 3 + static_cast<int>(random_.Below(4));
+  if (options_.nodes != 0) world.nodes = options_.nodes;
+  world.spares = 2;
+  world.mutant = options_.mutant;
+  world.seed = random_.Next();
+  world.mode = static_cast<RedisMode>(random_.Below(3));
+  if (random_.Chance(1, 2)) world.programs.slice_work = 4000;
+  if (options_.runs) world.runs_in_four = RunsInFour(variant_);
+  if (layout_ == Layout::kSites) ShapeSites(2, 3, &world);
+  world.settings.keys.together = {};
+  if (layout_ == Layout::kTogether || is_strict_) world.settings.keys.together = {kSearchedDb};
+  if (is_strict_) world.strict = {kSearchedDb};
+  if (layout_ == Layout::kEvicting) {
+    world.evicts = Evicts::kAll;
+  } else if (random_.Chance(1, 2)) {
+    world.max_read_us = 2 * kMs;
+  }
+  return world;
+}
+
+FaultSet SearchRun::DrawFaults() {
+  FaultSet faults;
+  if (shape_.nodes == 1 || random_.Chance(1, layout_ == Layout::kEvicting ? 2 : 8)) return faults;
+  // The other layouts have their own modes for lost disks and for operators.
+  FaultKind last = FaultKind::kReplace;
+  if (is_strict_ || layout_ == Layout::kSites) last = FaultKind::kCommitCrash;
+  if (layout_ == Layout::kEvicting) last = FaultKind::kSlowNode;
+  for (size_t i = 0; i < kFaultKinds; ++i) {
+    const auto kind = static_cast<FaultKind>(i);
+    const bool moves = kind == FaultKind::kJoin || kind == FaultKind::kLeave;
+    const bool fits = kind <= last || (moves && layout_ != Layout::kSites);
+    if (random_.Chance(1, 4) && fits && options_.faults.Has(kind)) faults.Add(kind);
+  }
+  return faults;
+}
+
+void SearchRun::Ask(int node, decltype(ClientOp::operation) operation, Then then) {
+  open_[++counts_.operations] = std::move(then);
+  world_.Submit(node, {counts_.operations, std::move(operation)});
+}
+
+void SearchRun::AwaitAnswers() {
+  for (int i = 0; i < 500 && !open_.empty(); ++i) Pass(20 * kMs);
+  if (IsWell() && !open_.empty()) failure_ = "a ring at rest gives no answer";
+}
+
+void SearchRun::AwaitRest() {
+  const int64_t until_us = world_.now_us() + 300 * kSecond;
+  while (IsWell()) {
+    Pass(5 * kSecond);
+    // A cache's replicas may differ.
+    auto why = layout_ == Layout::kEvicting ? world_.Unreached() : WhySitesDiffer(world_);
+    for (const int node : NodesOfSite(world_, 0)) {
+      if (!why && world_.node(node).ring().in_motion()) why = "the ring still moves";
+    }
+    if (!why) return;
+    if (world_.now_us() > until_us) failure_ = std::move(why);
+  }
+}
+
+void SearchRun::Write(int node) {
+  constexpr size_t kVersionsOfAKey = 8;
+  constexpr int64_t kClockMarginUs = 300 * kMs;
+  Document*& place = in_use_[random_.Below(in_use_.size())];
+  if (place == nullptr || place->is_written || place->is_in_doubt ||
+      place->versions.size() > kVersionsOfAKey) {
+    const std::string number = std::to_string(reference_.documents.size());
+    reference_.documents.push_back({(random_.Chance(1, 2) ? "json" : "hash") + number});
+    place = &reference_.documents.back();
+    place->may_vanish = flushes_ || (layout_ == Layout::kEvicting && !faults_.empty());
+  }
+  Document* const document = place;
+  const size_t before = document->versions.size() - 1;
+  const int number = random_.Chance(1, 4) ? 0 : 1 + static_cast<int>(random_.Below(1000));
+  document->versions.push_back(
+      {number, static_cast<char>('a' + random_.Below(3)), world_.now_us()});
+  document->is_written = true;
+  const Key key{kSearchedDb, document->key};
+  const std::vector<std::string> words = document->Words();
+  ProgramOperation program = MakeProgram(key, {words.begin(), words.end()});
+  int64_t life_ms = 0;
+  if (number != 0 && random_.Chance(1, 8)) {
+    life_ms = 1 + static_cast<int64_t>(random_.Below(2000));
+    std::vector<std::string> expiry{"pexpire", key.bytes, std::to_string(life_ms)};
+    if (!document->is_json() && random_.Chance(1, 2))
+      expiry = {"hpexpire", key.bytes, std::to_string(life_ms), "fields", "1", "n"};
+    program = MakeTransaction(key, {words, expiry});
+    document->versions.push_back({.from_us = world_.now_us() + life_ms * kMs - kClockMarginUs});
+    document->is_in_doubt =
+        faults_.Has(FaultKind::kClockJump) || faults_.Has(FaultKind::kClockDrift);
+    place = nullptr;
+  }
+  world_.Trace(
+      fmt::format("{}: node {} writes {} for {} ms", key.bytes, node + 1, number, life_ms));
+  Ask(node, std::move(program), [=, this](const Answer& answer) {
+    const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
+    const bool is_sure = ran != nullptr && !answer.sloppy && !ran->outcome.reply.starts_with('-');
+    world_.Trace(key.bytes + (is_sure ? ": written" : ": in doubt"));
+    ++(is_sure ? counts_.acknowledged_writes : counts_.unknown_writes);
+    document->is_written = false;
+    document->is_in_doubt = document->is_in_doubt || !is_sure;
+    document->versions[before].until_us = world_.now_us();
+    if (life_ms != 0)
+      document->versions[before + 1].until_us = world_.now_us() + life_ms * kMs + kClockMarginUs;
+    world_.Call(world_.now_us() + 1, [=, this] {
+      DrawnQuery query = DrawnQuery::Draw(&random_);
+      query.on_json = document->is_json();
+      if (!is_final_ && world_.IsUp(node) && random_.Chance(1, 2)) Query(node, query);
+    });
+  });
+}
+
+void SearchRun::Query(int node, const DrawnQuery& query) {
+  const int64_t from_us = is_final_ || IsNear(node) ? world_.now_us() : 0;
+  Ask(node, query.Operation(kSearchedDb), [=, this](const Answer& answer) {
+    const auto* const found = std::get_if<SearchAnswer>(&answer.result);
+    std::optional<std::string> wrong;
+    if (found != nullptr && found->findings->outcome == SearchFindings::Outcome::kDone) {
+      ++counts_.reads;
+      const bool is_sloppy = answer.sloppy && !is_strict_ && !is_final_;
+      counts_.sloppy += is_sloppy ? 1 : 0;
+      wrong = reference_.Judge(query, is_sloppy ? 0 : from_us, world_.now_us(), *found->findings);
+    } else if (is_final_ || faults_.empty()) {
+      wrong = fmt::format("fails with result {} {}", answer.result.index(),
+                          found != nullptr ? found->findings->error : "");
+    }
+    if (!wrong) return;
+    failure_ = fmt::format("node {}'s query {} LIMIT {} {} of {} us {}", node + 1,
+                           query.Operation(0).words[0], query.offset, query.limit, from_us, *wrong);
+  });
+}
+
+void SearchRun::Act(int node) {
+  if (!world_.IsUp(node)) return;
+  if (flushes_ && random_.Chance(1, 100)) return Ask(node, FlushOperation{kSearchedDb});
+  Document* const victim = in_use_[random_.Below(in_use_.size())];
+  if (layout_ == Layout::kEvicting && victim != nullptr && random_.Chance(1, 4)) {
+    const Position position = PositionOf(kSearchedDb, victim->key, world_.keys());
+    if (world_.engine(node).Written(position).empty()) return;
+    victim->may_vanish = true;
+    return world_.Evict(node, position);
+  }
+  IsNear(node) && random_.Chance(3, 4) ? Write(node) : Query(node, DrawnQuery::Draw(&random_));
+}
+
+// The indexes come after the first documents, and another node searches them at once.
+void SearchRun::Prepare() {
+  for (int node = 0; node < shape_.nodes * (layout_ == Layout::kSites ? 2 : 1); ++node) {
+    world_.Start(node);
+    if ((node + 1) % shape_.nodes == 0) AwaitRest();
+  }
+  if (has_home_site_) {
+    Ask(0, SitesOperation{SitesOperation::Change::kHome, World::SiteName(0), {}, kSearchedDb});
+    AwaitRest();
+  }
+  is_final_ = true;
+  for (int i = 0; i < 12; ++i) Write(0);
+  AwaitAnswers();
+  for (const bool on_json : {false, true}) {
+    Ask(0, CreationOfIndex(kSearchedDb, on_json), [=, this](const Answer&) {
+      world_.Call(world_.now_us(), [=, this] { Query(shape_.nodes - 1, {.on_json = on_json}); });
+    });
+  }
+  AwaitRest();
+  is_final_ = false;
+}
+
+void SearchRun::QueryAll() {
+  for (int node = 0; node < world_.size() && IsWell(); ++node) {
+    if (world_.IsOut(node)) continue;
+    if (world_.node(node).Indexes().size() != 2) failure_ = "a node does not know the indexes";
+    for (const bool on_json : {false, true}) Query(node, {.on_json = on_json});
+    for (int i = 0; i < 4; ++i) Query(node, DrawnQuery::Draw(&random_));
+    AwaitAnswers();
+  }
+}
+
+void SearchRun::CheckAtRest() {
+  open_.clear();
+  is_final_ = true;
+  const int node = NodesOfSite(world_, 0).front();
+  for (Document& document : reference_.documents) {
+    const Key key{kSearchedDb, document.key};
+    const std::string get = document.is_json() ? "json.get" : "hget";
+    Ask(node, MakeTransaction(key, {{get, key.bytes, "n"}, {get, key.bytes, "t"}}),
+        [this, &document](const Answer& answer) {
+          const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
+          if (ran == nullptr) return void(failure_ = "a read of the ring at rest has failed");
+          const std::vector<std::string> texts = TextsOf(ran->outcome.reply);
+          // Under a wrong clock, an expiry may lie far ahead.
+          const bool may_expire = document.is_in_doubt && faults_.Has(FaultKind::kClockJump);
+          document = {.key = document.key, .may_vanish = may_expire};
+          if (texts[0] != "(nil)")
+            document.versions = {{std::stoi(texts[0]), texts[1][texts[1].size() / 2]}};
+        });
+  }
+  AwaitAnswers();
+  QueryAll();
+  // A flush spares the writes of a clock that ran ahead.
+  if (faults_.Has(FaultKind::kClockJump)) return;
+  Ask(node, FlushOperation{kSearchedDb});
+  AwaitAnswers();
+  Pass(kSecond);
+  for (Document& document : reference_.documents) document = {document.key};
+  QueryAll();
+}
+
+SimulationResult SearchRun::Play() {
+  if (const auto& trace = options_.trace) {
+    world_.set_trace(
+        [&](const std::string& line) { trace(std::to_string(world_.now_us()) + " " + line); });
+  }
+  world_.set_on_probe(options_.on_probe);
+  Prepare();
+  nemesis_.set_on_loss([this] {
+    for (Document& document : reference_.documents) document.is_in_doubt = true;
+  });
+  nemesis_.Begin();
+  // One replica misses many writes, which still have their quorum.
+  world_.set_tamper([this](Delivery* delivery) {
+    const bool writes = delivery->Is(WritesRequest::kType) || delivery->Is(MergeRequest::kType);
+    if (writes && delivery->to == 1 && !faults_.empty() && random_.Chance(2, 3)) delivery->Lose();
+  });
+  for (const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
+       IsWell() && world_.now_us() < end_us;) {
+    Act(static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size()))));
+    Pass(1 + random_.Below(2 * kSecond / options_.ops_per_second));
+  }
+  world_.set_tamper({});
+  nemesis_.Stop();
+  Pass(5 * kSecond);
+  AwaitRest();
+  if (IsWell()) CheckAtRest();
+  if (world_.broken()) failure_ = world_.broken();
+  return {failure_, world_.trace_hash(), world_.now_us(), world_.events(), world_.hits(), counts_};
+}
+
+}  // namespace
+
+SimulationResult SimulateSearch(const SimulationOptions& options) {
+  return SearchRun(options).Play();
+}
+
+}  // namespace cartwheel::sim

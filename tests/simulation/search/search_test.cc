@@ -1,0 +1,155 @@
+// Stories of search: what must not fail, what must fail aloud, and what a strict database shows.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "cluster/messages/messages.h"
+#include "tests/simulation/programs.h"
+#include "tests/simulation/search/reference.h"
+#include "tests/simulation/world/small_world.h"
+
+namespace cartwheel::sim {
+namespace {
+
+class SearchedRing : public SmallWorld {
+ public:
+  static constexpr size_t kDocuments = 40;
+
+  explicit SearchedRing(int nodes, bool is_strict = false)
+      : SmallWorld(Shape(nodes, is_strict)), db(is_strict ? 1 : 0) {
+    Ask(0, {0, CreationOfIndex(db, false)});
+    for (size_t i = 1; i <= kDocuments; ++i)
+      Do(0, {"hset", "hash" + std::to_string(i), "n", std::to_string(i)});
+    Run(2000);
+  }
+
+  void Do(int node, const std::vector<std::string_view>& words) {
+    const Answer answer = Ask(node, {0, MakeProgram({db, std::string(words[1])}, words)});
+    EXPECT_TRUE(std::holds_alternative<ProgramAnswer>(answer.result));
+  }
+  static SearchFindings FindingsOf(const Answer& answer) {
+    const auto* const found = std::get_if<SearchAnswer>(&answer.result);
+    EXPECT_NE(found, nullptr) << "result " << answer.result.index();
+    return found != nullptr ? *found->findings : SearchFindings();
+  }
+  SearchFindings Find(int node, const DrawnQuery& query = {}) {
+    return FindingsOf(Ask(node, {0, query.Operation(db)}));
+  }
+  SearchFindings Send(int node, SearchOperation::Verb verb) {
+    return FindingsOf(Ask(node, {0, SearchOperation{.verb = verb, .db = db, .name = "hash"}}));
+  }
+  int Home() const { return world.IndexOf(world.node(0).StrictDatabases().at(0).home); }
+
+  const uint32_t db;
+
+ private:
+  static WorldOptions Shape(int nodes, bool is_strict) {
+    WorldOptions options;
+    options.nodes = nodes;
+    options.settings.partitions = 16;
+    options.programs.slice_work = 4000;
+    if (is_strict) options.strict = {1};
+    return options;
+  }
+};
+
+TEST(RingSearch, NoQueryFailsIfANodeDiesOrHangs) {
+  for (const int variant : {0, 1, 2, 3}) {
+    const bool is_strict = variant >= 2;
+    SearchedRing ring(5, is_strict);
+    const int victim = is_strict ? ring.Home() : 1;
+    for (int i = 0; i < 20; ++i) {
+      ring.Begin((victim + 1 + i % 4) % 5, {0, DrawnQuery().Operation(ring.db)});
+      ring.Run(1);
+      if (i == 10 && variant % 2 == 0) ring.world.Crash(victim, Loss::kNothing);
+      if (i == 10 && variant % 2 == 1) ring.world.Pause(victim, ring.world.now_us() + 60'000'000);
+    }
+    ring.Run(3000);
+    const auto answers = ring.Take();
+    EXPECT_EQ(answers.size(), 20) << variant;
+    for (const auto& [id, answer] : answers)
+      EXPECT_EQ(SearchedRing::FindingsOf(answer).hits.size(), SearchedRing::kDocuments) << variant;
+  }
+}
+
+TEST(RingSearch, FailsIfAPartitionHasTooFewReplicas) {
+  SearchedRing ring(3);
+  ring.world.set_tamper([](Delivery* delivery) {
+    if (delivery->Is(MatchesRequest::kType)) delivery->Lose();
+  });
+  const Answer answer = ring.Ask(0, {0, DrawnQuery().Operation(0)}, 5000);
+  EXPECT_TRUE(std::holds_alternative<NoQuorum>(answer.result));
+}
+
+TEST(RingSearch, EachNodeFollowsTheDefinitionsWithoutAQuery) {
+  SearchedRing ring(5);
+  for (int node = 0; node < 5; ++node) {
+    ring.world.Crash(node, Loss::kNothing);
+    ring.world.Start(node);
+    ring.Run(3000);
+    ASSERT_EQ(ring.world.node(node).Indexes().size(), 1);
+    EXPECT_GT(ring.world.node(node).Indexes()[0].documents, 0);
+  }
+  ring.world.set_tamper([](Delivery* delivery) {
+    if (delivery->Is(IndexesNotice::kType)) delivery->Lose();
+  });
+  ring.Send(0, SearchOperation::Verb::kDrop);
+  EXPECT_EQ(ring.Find(4).outcome, SearchFindings::Outcome::kNoIndex);
+  ring.Run(5000);
+  for (int node = 0; node < 5; ++node) EXPECT_TRUE(ring.world.node(node).Indexes().empty());
+}
+
+TEST(RingSearch, AnIndexPastItsMemorySaysSoUntilItHasRoom) {
+  SearchedRing ring(1);
+  ring.world.Reconfigure(0, [](LiveOptions* options) { options->index_bytes = 100; });
+  ring.Do(0, {"hset", "hash0", "n", "no number"});
+  EXPECT_TRUE(ring.Find(0).error.starts_with("OOM"));
+  EXPECT_TRUE(ring.Send(0, SearchOperation::Verb::kInfo).figures.is_past_memory);
+  ring.world.Reconfigure(0, [](LiveOptions* options) { options->index_bytes = 0; });
+  EXPECT_EQ(ring.Find(0).total, SearchedRing::kDocuments);
+  EXPECT_EQ(ring.Send(0, SearchOperation::Verb::kInfo).figures.failures, 1);
+}
+
+TEST(RingSearch, AStrictQuerySeesNoHalfOfATransaction) {
+  SearchedRing ring(3, true);
+  const int home = ring.Home();
+  for (int i = 100; i < 400; ++i) {
+    const std::string number = std::to_string(i);
+    ring.Begin(home, {0, MakeTransaction({1, "hash1"}, {{"hset", "hash1", "n", number},
+                                                        {"hset", "hash9", "n", number}})});
+    if (i % 50 == 10) ring.Begin(home, {0, DrawnQuery().Operation(1)});
+    ring.world.RunUntil(ring.world.now_us() + 500);
+  }
+  int queries = 0;
+  for (const auto& [id, answer] : ring.Take()) {
+    if (!std::holds_alternative<SearchAnswer>(answer.result)) continue;
+    const auto hits = SearchedRing::FindingsOf(answer).hits;
+    ASSERT_EQ(hits.size(), SearchedRing::kDocuments);
+    EXPECT_EQ(hits.front().contents, hits.back().contents);
+    ++queries;
+  }
+  EXPECT_GE(queries, 4);
+}
+
+TEST(RingSearch, AStrictQueryShowsNoWriteThatLacksAMajority) {
+  SearchedRing ring(3, true);
+  const int home = ring.Home();
+  bool is_held = false;
+  ring.world.set_tamper([&](Delivery* delivery) {
+    const bool is_first = delivery->Is(MatchesRequest::kType) && !std::exchange(is_held, true);
+    if (is_first || (is_held && delivery->Is(FeedRequest::kType))) delivery->Lose();
+  });
+  const uint64_t query = ring.Begin((home + 1) % 3, {0, DrawnQuery().Operation(1)});
+  ring.Run(30);
+  ring.Begin(home, {0, MakeProgram({1, "hash1"}, {"del", "hash1"})});
+  ring.Run(150);
+  ring.world.Crash(home, Loss::kNothing);
+  ring.Run(5);
+  ring.world.set_tamper({});
+  ring.Run(3000);
+  EXPECT_EQ(SearchedRing::FindingsOf(ring.Take()[query]).total, SearchedRing::kDocuments);
+}
+
+}  // namespace
+}  // namespace cartwheel::sim
