@@ -15,7 +15,7 @@ namespace {
 constexpr uint32_t kMostRecounted = 1000;
 
 constexpr const char* kTooLargeError =
-    "ERR the documents of this search exceed 64 MB: use a lower LIMIT, RETURN or NOCONTENT";
+    "ERR the documents of this search are too large: use a lower LIMIT, RETURN or NOCONTENT";
 
 }  // namespace
 

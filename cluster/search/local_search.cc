@@ -108,7 +108,7 @@ void LocalSearch::Conclude(const NodeContext& context, const KeptIndex& index) {
   Matches& matches = pass_.matches;
   matches.has_more = pass_.search->has_more();
   for (SearchHit& hit : pass_.search->TakeHits()) {
-    matches.hits.push_back({std::move(hit), {}, {}});
+    matches.hits.emplace_back().hit = std::move(hit);
     pass_.bytes += BytesOf(matches.hits.back());
   }
   pass_.search.reset();

@@ -135,6 +135,7 @@ std::optional<Matches> Matches::Decode(std::string_view bytes) {
 }
 
 size_t BytesOf(const FoundDocument& found) {
+  if (!found.error.empty()) return kMostFoundBytes + 1;  // its contents alone were too large
   size_t bytes = found.hit.rank.size() + found.hit.key.size() + found.final_rank.size();
   for (const auto& pair : found.contents)
     bytes += sizeof(pair) + pair.first.size() + pair.second.size();

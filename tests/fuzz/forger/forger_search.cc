@@ -23,7 +23,7 @@ void Forger::Fill(MatchesResponse* m) {
   matches.has_more = Flag();
   for (int left = Small(4); left > 0; --left) {
     matches.tallies[Small<uint32_t>(64)] = {Number(), Number(), Number()};
-    matches.hits.push_back({{std::string(Key()), std::string(Key())}, {}, {}});
+    matches.hits.push_back({{std::string(Key()), std::string(Key())}, {}, {}, {}});
   }
   *m = {Request(), static_cast<MatchesStatus>(random_.Below(6)), KeepEncoded(matches.Encode())};
 }

@@ -30,7 +30,7 @@ TEST(FormatOfRingSearch, StaysAsFrozen) {
   check("matches.behind", matches);
   matches = {true, false, {}, {}, {0, 304, 305, 306, 307, false, "failure", "key"}};
   matches.tallies[300] = {301, 302, 303};
-  matches.hits.push_back({{"rank", "key"}, "final", {{"name", "value"}}});
+  matches.hits.push_back({{"rank", "key"}, "final", {{"name", "value"}}, {}});
   check("matches.more", matches);
   samples.Check("place_of_definition", std::string(kIndexesKey) + " " + FieldOfIndex(12, "index"));
 }
