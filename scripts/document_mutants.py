@@ -6,6 +6,9 @@ from strict_mutants import Mutant
 COLLECTION = "storage/collection/collection.cc"
 ROOTS = "storage/collection/roots.cc"
 DOCUMENTS = "cartwheel-sim", "--documents", "--seeds", "60", "--seconds", "20", "--failures", "1"
+SEARCH = "cartwheel-sim", "--search", "--seeds", "60", "--seconds", "10", "--failures", "1"
+LOCAL_SEARCH = "cluster/search/local_search.cc"
+KEPT_INDEX = "cluster/search/kept_index.cc"
 
 DOCUMENT_MUTANTS: list[Mutant] = [
     ("documents: a flushed root stays", ROOTS,
@@ -25,4 +28,19 @@ DOCUMENT_MUTANTS: list[Mutant] = [
      "(kScans ||", "((kScans && false) ||", story("LacksAHashWhoseFlush")),
     ("listings: a copy with gaps decides", "cluster/requests/ranges/listed_key.cc",
      "rest.applied.Subtract(others_lack_);", "", story("GotOnlyARemoval")),
+    ("search: one replica covers a partition", "cluster/search/covering_set.cc",
+     "ring().r()", "1", SEARCH),
+    ("search: a query does not wait for the index", LOCAL_SEARCH,
+     "!index->IsCurrent()", "false", SEARCH),
+    ("search: a flush keeps the rows", KEPT_INDEX,
+     "view.flushed_before != view_.flushed_before", "false", SEARCH),
+    ("search: no row expires", KEPT_INDEX, "row->life.until_ms <= view_.wall_ms", "false", SEARCH),
+    ("search: refuted hits are not replaced", "cluster/search/candidates.cc",
+     "wanted == 0", "true", SEARCH),
+    ("search: rights hide nothing", LOCAL_SEARCH, "!IsReadable(turn, row.key)", "false", SEARCH),
+    ("search: a home shows a changed hit", LOCAL_SEARCH,
+     "index.HasChanged(key.position)", "index.HasChanged({})", story("SeesNoHalfOfATransaction")),
+    ("search: a home answers before its barrier", LOCAL_SEARCH,
+     "if (!barrier_->has_value()) return MatchesStatus::kWorks;",
+     "if (!barrier_->has_value()) return MatchesStatus::kDone;", story("WriteThatLacksAMajority")),
 ]

@@ -89,9 +89,10 @@ WorldOptions SearchRun::DrawWorld() {
   if (random_.Chance(1, 2)) world.programs.slice_work = 4000;
   if (options_.runs) world.runs_in_four = RunsInFour(variant_);
   if (layout_ == Layout::kSites) ShapeSites(2, 3, &world);
-  world.settings.keys.together = {};
-  if (layout_ == Layout::kTogether || is_strict_) world.settings.keys.together = {kSearchedDb};
-  if (is_strict_) world.strict = {kSearchedDb};
+  world.settings.keys.together = {0, 0};
+  if (layout_ == Layout::kTogether || is_strict_ || has_home_site_)
+    world.settings.keys.together = {0, kSearchedDb};
+  if (is_strict_) world.strict = {kSearchedDb, kSearchedDb};
   if (layout_ == Layout::kEvicting) {
     world.evicts = Evicts::kAll;
   } else if (random_.Chance(1, 2)) {
@@ -222,6 +223,15 @@ void SearchRun::Act(int node) {
     victim->may_vanish = true;
     return world_.Evict(node, position);
   }
+  if (is_strict_ && random_.Chance(1, 10)) {
+    // These writes meet the query at the home.
+    Query(node, {});
+    for (int i = 0; i < 4 && world_.IsUp(node); ++i) {
+      Write(node);
+      Pass(random_.Below(4 * kMs));
+    }
+    return;
+  }
   IsNear(node) && random_.Chance(3, 4) ? Write(node) : Query(node, DrawnQuery::Draw(&random_));
 }
 
@@ -232,7 +242,11 @@ void SearchRun::Prepare() {
     if ((node + 1) % shape_.nodes == 0) AwaitRest();
   }
   if (has_home_site_) {
-    Ask(0, SitesOperation{SitesOperation::Change::kHome, World::SiteName(0), {}, kSearchedDb});
+    Ask(0, SitesOperation{SitesOperation::Change::kHome, World::SiteName(0), {}, kSearchedDb},
+        [this](const Answer& answer) {
+          if (const auto* const refusal = std::get_if<Status>(&answer.result))
+            failure_ = refusal->message;
+        });
     AwaitRest();
   }
   is_final_ = true;

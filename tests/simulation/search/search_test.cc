@@ -49,7 +49,7 @@ class SearchedRing : public SmallWorld {
     options.nodes = nodes;
     options.settings.partitions = 16;
     options.programs.slice_work = 4000;
-    if (is_strict) options.strict = {1};
+    if (is_strict) options.strict = {1, 1};
     return options;
   }
 };
