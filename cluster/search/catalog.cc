@@ -49,6 +49,7 @@ void Catalog::Tick(const NodeStep& step) {
   constexpr int64_t kLookUs = 1'000'000;
   constexpr int kMostQuietLooks = 2;
   if (step.now.mono_us < look_us_ || !context_->state->Has(Feature::kSearch)) return;
+  if (began_ms_ == INT64_MAX) began_ms_ = step.now.wall_ms;
   look_us_ = step.now.mono_us + kLookUs;
   // The replicas fall silent when the last index is dropped.
   if (!indexes_.empty() && ++quiet_looks_ > kMostQuietLooks) wants_read_ = true;
@@ -82,7 +83,7 @@ void Catalog::Read(Turn* turn) {
       const Position position = context_->Locate(kLibrariesDb, kIndexesKey).position;
       const uint64_t version = VersionHash(position, answer->object);
       if (const auto definitions = DefinitionsIn(*turn, &answer->object, nullptr)) {
-        Adopt(*definitions);
+        Adopt(*definitions, HybridClock::ToWall(answer->object.LatestTime()) < began_ms_);
         version_ = version;
       }
       if (reads_ <= told_reads_) Tell(turn->step, version);
@@ -93,7 +94,7 @@ void Catalog::Read(Turn* turn) {
   read_ = turn->Start({0, ReadOperation{KeyOfDefinitions()}});
 }
 
-void Catalog::Adopt(const Definitions& definitions) {
+void Catalog::Adopt(const Definitions& definitions, bool are_inherited) {
   std::erase_if(indexes_, [&definitions](const auto& kept) {
     const auto found = definitions.find(kept.first);
     return found == definitions.end() || found->second != kept.second.definition()->stored;
@@ -102,7 +103,8 @@ void Catalog::Adopt(const Definitions& definitions) {
     if (indexes_.contains(name)) continue;
     // A query reports a definition that cannot be decoded.
     if (auto definition = DecodeIndexDefinition(stored))
-      indexes_.try_emplace(name, context_, &retired_, name.db, *std::move(definition));
+      indexes_.try_emplace(name, context_, &retired_, name.db, *std::move(definition),
+                           are_inherited);
   }
   RecordWatcher* const watcher = this;
   context_->replica.set_watcher(indexes_.empty() ? nullptr : watcher);

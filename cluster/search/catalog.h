@@ -45,7 +45,7 @@ class Catalog final : private RecordWatcher {
   void OnDrop(const Position& position) override;
   void Tell(const NodeStep& step, uint64_t version) const;
   void Read(Turn* turn);
-  void Adopt(const Definitions& definitions);
+  void Adopt(const Definitions& definitions, bool are_inherited);
   View ViewOf(uint32_t db, const Now& now) const;
 
   NodeContext* const context_;
@@ -57,6 +57,7 @@ class Catalog final : private RecordWatcher {
   uint64_t reads_ = 0;       // that have ended
   uint64_t told_reads_ = 0;  // the site hears of the reads up to this one
   bool wants_read_ = false;
+  int64_t began_ms_ = INT64_MAX;  // the wall time of the first tick
   int64_t look_us_ = 0;
   int quiet_looks_ = 0;  // since the last news of a version
 };

@@ -203,7 +203,7 @@ void ClientSearch::AwaitMatches() {
   if (state == State::kTooLarge) return End(Outcome::kRefused, kTooLargeError);
   if (is_late) {
     return End(Outcome::kRefused,
-               fmt::format("ERR the search has not ended in {} s: if FT.INFO shows that the index "
+               fmt::format("ERR the search has not ended in {} s: if INFO shows that an index "
                            "is being built, try again later",
                            kMostSearchUs / 1'000'000));
   }
@@ -218,7 +218,11 @@ void ClientSearch::AwaitMatches() {
 void ClientSearch::OnStalled(CoveringSet::State state) {
   using State = CoveringSet::State;
   constexpr int kMostStalls = 3;
-  if (operation_.verb == Verb::kInfo && state != State::kLacks) {
+  // Some clients name new keys by the count of documents. So a restart must not lower that count.
+  const bool rebuilds = std::ranges::any_of(set_->askings(), [](const auto& asking) {
+    return asking->Says(MatchesStatus::kBuilds) && asking->matches.is_inherited;
+  });
+  if (operation_.verb == Verb::kInfo && state != State::kLacks && !rebuilds) {
     CoveringSet::Sums sums = set_->Sum();
     findings_.figures = std::move(sums.figures);
     return Show(sums.matches, {});

@@ -26,8 +26,12 @@ bool HoldsExpired(const Object& object, int64_t wall_ms) {
 }  // namespace
 
 KeptIndex::KeptIndex(NodeContext* context, RetiredIndexes* retired, uint32_t db,
-                     SharedDefinition definition)
-    : context_(context), retired_(retired), db_(db), definition_(std::move(definition)) {
+                     SharedDefinition definition, bool is_inherited)
+    : context_(context),
+      retired_(retired),
+      db_(db),
+      definition_(std::move(definition)),
+      is_inherited_(is_inherited) {
   view_.flushed_before = context_->state->FlushedBefore(db_);
   Rebuild();
 }

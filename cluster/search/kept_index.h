@@ -29,8 +29,8 @@ class KeptIndex {
     bool is_void = false;
   };
 
-  KeptIndex(NodeContext* context, RetiredIndexes* retired, uint32_t db,
-            SharedDefinition definition);
+  KeptIndex(NodeContext* context, RetiredIndexes* retired, uint32_t db, SharedDefinition definition,
+            bool is_inherited);
   ~KeptIndex() { Clear(); }
   KeptIndex(const KeptIndex&) = delete;
   KeptIndex& operator=(const KeptIndex&) = delete;
@@ -46,6 +46,8 @@ class KeptIndex {
   // Whether all rows are true in view().
   bool IsCurrent() const { return !overflow_ && !next_ && order_.empty() && !ExpiredRow(); }
   bool is_built() const { return is_built_; }
+  // Whether the index is older than this run of the node, so that clients take it for complete.
+  bool is_inherited() const { return is_inherited_; }
   bool is_past_memory() const { return overflow_.has_value(); }
   bool HasChanged(const Position& position) const { return backlog_.contains(position); }
   // A search waits, so the backlog must not grow until it is empty.
@@ -84,6 +86,7 @@ class KeptIndex {
   RetiredIndexes* const retired_;
   const uint32_t db_;
   const SharedDefinition definition_;
+  const bool is_inherited_;
   std::unique_ptr<SearchIndex> rows_;
   std::shared_ptr<Lease> plain_;
   std::shared_ptr<Lease> freezing_;

@@ -177,8 +177,10 @@ MatchesStatus LocalSearch::LoadContents(Turn* turn, const KeptIndex& index) {
 
 Matches LocalSearch::TakeMatches(MatchesStatus status) {
   Matches matches = status == MatchesStatus::kDone ? std::move(pass_.matches) : Matches();
-  if (const KeptIndex* const index = catalog_->Find({question_.db, question_.name}))
+  if (const KeptIndex* const index = catalog_->Find({question_.db, question_.name})) {
     matches.figures = index->Status().figures;
+    matches.is_inherited = index->is_inherited();
+  }
   if (question_.readable) matches.figures.last_failure = matches.figures.last_failed_key = "";
   return matches;
 }

@@ -86,7 +86,8 @@ std::optional<Question> Question::Decode(std::string_view bytes) {
 }
 
 std::string Matches::Encode() const {
-  std::string out(1, static_cast<char>((has_more ? 1 : 0) | (is_behind ? 2 : 0)));
+  std::string out(
+      1, static_cast<char>((has_more ? 1 : 0) | (is_behind ? 2 : 0) | (is_inherited ? 4 : 0)));
   PutVarint(&out, tallies.size());
   for (const auto& [partition, tally] : tallies) {
     PutVarint(&out, partition);
@@ -118,6 +119,7 @@ std::optional<Matches> Matches::Decode(std::string_view bytes) {
   Matches matches;
   const uint8_t flags = in.Byte();
   matches.has_more = (flags & 1) != 0;
+  matches.is_inherited = (flags & 4) != 0;
   matches.is_behind = (flags & 2) != 0;
   for (uint32_t left = NumberUpTo(kSlotCount, &in); left > 0 && in.ok(); --left) {
     Tally& tally = matches.tallies[NumberUpTo(kSlotCount - 1, &in)];

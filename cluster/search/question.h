@@ -6,7 +6,7 @@
 //   matches  := flags:byte count { partition:varint matches:varint sum:fixed64 failures:varint }
 //               count { rank:bytes key:bytes final_rank:bytes count { name:bytes value:bytes } }
 //               terms:varint records:varint bytes:varint permille:varint failure:bytes key:bytes
-//   flags    := 1: it has more, 2: it is behind
+//   flags    := 1: it has more, 2: it is behind, 4: the index is inherited
 //   texts    := count { bytes }
 #pragma once
 
@@ -57,6 +57,7 @@ struct Matches {
   std::map<uint32_t, Tally> tallies;
   std::vector<FoundDocument> hits;  // the best comes first
   IndexFigures figures;             // without the failures
+  bool is_inherited = false;        // KeptIndex::is_inherited
 
   std::string Encode() const;
   static std::optional<Matches> Decode(std::string_view bytes);

@@ -100,6 +100,21 @@ TEST(RingSearch, EachNodeFollowsTheDefinitionsWithoutAQuery) {
   for (int node = 0; node < 5; ++node) EXPECT_TRUE(ring.world.node(node).Indexes().empty());
 }
 
+TEST(RingSearch, OnlyANewIndexShowsAnIncompleteCount) {
+  SearchedRing ring(1);
+  ring.world.Reconfigure(0, [](LiveOptions* options) {
+    options->replica_timeout_ms = 1;
+    options->programs.slice_work = 1;
+  });
+  ring.world.Crash(0, Loss::kNothing);
+  ring.world.Start(0);
+  EXPECT_EQ(ring.Send(0, SearchOperation::Verb::kInfo).total, SearchedRing::kDocuments);
+  ring.Run(2000);
+  ring.Send(0, SearchOperation::Verb::kDrop);
+  ring.Ask(0, {0, CreationOfIndex(0, false)});
+  EXPECT_LT(ring.Send(0, SearchOperation::Verb::kInfo).figures.built_permille, 1000);
+}
+
 TEST(RingSearch, AnIndexPastItsMemorySaysSoUntilItHasRoom) {
   SearchedRing ring(1);
   ring.world.Reconfigure(0, [](LiveOptions* options) { options->index_bytes = 100; });

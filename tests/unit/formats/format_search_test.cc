@@ -28,6 +28,8 @@ TEST(FormatOfRingSearch, StaysAsFrozen) {
   searching::Matches matches;
   matches.is_behind = true;
   check("matches.behind", matches);
+  matches.is_inherited = true;
+  check("matches.inherited", matches);
   matches = {true, false, {}, {}, {0, 304, 305, 306, 307, false, "failure", "key"}};
   matches.tallies[300] = {301, 302, 303};
   matches.hits.push_back({{"rank", "key"}, "final", {{"name", "value"}}, {}});
