@@ -82,6 +82,33 @@ TEST(RingSearch, FailsIfAPartitionHasTooFewReplicas) {
   EXPECT_TRUE(std::holds_alternative<NoQuorum>(answer.result));
 }
 
+TEST(RingSearch, AsksForMoreIfEachReplicaHasAnOutdatedBest) {
+  SearchedRing ring(3);
+  const Node& third = ring.world.node(2);
+  std::vector<std::string> keys;
+  for (int i = 100; keys.size() < 2; ++i) {
+    const std::string key = "hash" + std::to_string(i);
+    if (third.HomeInReach(third.SlotOf({0, key})) == third.id()) keys.push_back(key);
+  }
+  for (const std::string& key : keys) ring.Do(2, {"hset", key, "n", "100"});
+  ring.Run(10);
+  ring.world.set_anti_entropy(false);
+  for (const int node : {0, 1}) {
+    ring.world.set_tamper([node](Delivery* delivery) {
+      if (delivery->Is(MergeRequest::kType) || delivery->Is(CompareRequest::kType) ||
+          (delivery->to == node && delivery->Is(WritesRequest::kType)))
+        delivery->Lose();
+    });
+    ring.Do(2, {"hset", keys[static_cast<size_t>(node)], "n", "1"});
+    ring.Run(10);
+  }
+  ring.world.Crash(2, Loss::kNothing);
+  ring.Run(10);
+  const auto hits = ring.Find(0, {.order = DrawnQuery::Order::kFalling, .limit = 1}).hits;
+  ASSERT_EQ(hits.size(), 1);
+  EXPECT_EQ(hits[0].key, "hash40");
+}
+
 TEST(RingSearch, EachNodeFollowsTheDefinitionsWithoutAQuery) {
   SearchedRing ring(5);
   for (int node = 0; node < 5; ++node) {
