@@ -34,7 +34,7 @@ GROUPS = {
     "hyperloglog": "HyperLogLogs", "generic": "Keys", "transactions": "Transactions", "pubsub": "Publish and subscribe",
     "server": "Server", "cluster": "Cluster", "scripting": "Scripts and functions",
     "list": "Lists", "hash": "Hashes", "set": "Sets", "sorted-set": "Sorted sets",
-    "geo": "Places", "stream": "Streams", "json": "JSON",
+    "geo": "Places", "stream": "Streams", "json": "JSON", "search": "Search",
 }
 
 EQUAL = "nodes are equal, there are no masters and replicas"

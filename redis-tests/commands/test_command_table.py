@@ -214,7 +214,7 @@ class CommandTable(unittest.TestCase):
     def test_commands_that_redis_lacks_are_listed(self):
         """A misspelt name, or a subcommand that only later versions have, would stand out."""
         extra = {name for name in self.ours.keys() - self.theirs.keys()
-                 if not name.startswith(("dyn.", "sentinel", "json.", "bf."))}
+                 if not name.startswith(("dyn.", "sentinel", "json.", "bf.", "ft."))}
         self.assertEqual(extra, {"client|no-touch", "client|setinfo", "cluster|myshardid",
                                  "delifeq", "msetex", "waitaof", "hexpire", "hexpireat",
                                  "hexpiretime", "hgetdel", "hgetex", "hpersist", "hpexpire",

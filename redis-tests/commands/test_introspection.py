@@ -48,7 +48,7 @@ class Compared(unittest.TestCase):
     def test_the_categories_are_those_of_redis_and_its_modules(self):
         with self.cluster.nodes[0].connect() as ours, self.redis.connect() as theirs:
             self.assertEqual(ours.call("ACL", "CAT"),
-                             theirs.call("ACL", "CAT") + [b"json", b"bloom"])
+                             theirs.call("ACL", "CAT") + [b"json", b"bloom", b"search"])
 
     def test_help_has_redis_form(self):
         with self.cluster.nodes[0].connect() as ours, self.redis.connect() as theirs:

@@ -196,7 +196,7 @@ class Names(unittest.TestCase):
         with Cluster(1, engine="memory") as ring, ring.nodes[0].connect() as client:
             call = client.call
             modules = [pairs(row)["name"] for row in call("MODULE", "LIST")]
-            self.assertEqual(modules, [b"ReJSON", b"bf"])
+            self.assertEqual(modules, [b"ReJSON", b"bf", b"search"])
             for name, kind, other in zip(modules, (Document, Filter), (Filter, Document)):
                 self.assertIn(b"module:name=%s,ver=80000," % name, call("INFO", "modules"))
                 self.assertIn(kind.event, call("COMMAND", "LIST", "FILTERBY", "MODULE", name))

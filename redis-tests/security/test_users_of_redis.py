@@ -36,7 +36,7 @@ class ForeignRules(Configured):
                              "^ERR Error in ACL SETUSER modifier", rule)
 
     def test_rename_command_takes_their_names(self):
-        client = self.start('engine memory\nrename-command HOTKEYS ""\nrename-command ft.create x\n'
+        client = self.start('engine memory\nrename-command HOTKEYS ""\nrename-command ft.alter x\n'
                             "rename-command echo digest\n")
         self.assertEqual(client.call("digest", "a"), b"a")
         self.assertIn("there is no command 'hotkey'", self.refusal('rename-command hotkey ""\n'))

@@ -45,7 +45,7 @@ CommandSet AllCommands() {
        SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
        ClusterCommands(),     MigrateCommands(), BackupCommands(),        HealthCommands(),
        SentinelCommands(),    ImportCommands(),  StrictCommands(),        SiteCommands(),
-       LayoutCommands()},
+       LayoutCommands(),      SearchCommands()},
       HandlerOf,
       HelpCommand};
   for (const CommandFamily& family : ProgramFamilies()) set.families.push_back(family);

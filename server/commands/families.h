@@ -32,6 +32,7 @@ CommandFamily WaitCommands();           // server/commands/wait.cc
 CommandFamily MemberCommands();         // server/commands/members.cc
 CommandFamily MigrateCommands();        // server/commands/migrate.cc
 CommandFamily ScanCommands();           // server/commands/scan.cc
+CommandFamily SearchCommands();         // server/commands/search.cc
 CommandFamily SaveCommands();           // server/commands/save.cc
 CommandFamily BackupCommands();         // server/commands/backup.cc
 CommandFamily ImportCommands();         // server/commands/imports.cc

@@ -51,12 +51,27 @@ void AwaitStrictHomes(Call& call, Answer& answer) {
   for (const auto& [db, entry] : strict) call.Join(CountOperation{db, true}, ReplyAllFlushed);
 }
 
+void FlushKeys(Call& call) {
+  if (call.command().name == "flushall") return call.Start(FlushOperation{}, AwaitStrictHomes);
+  call.Start(FlushOperation{call.db()}, ReplyFlushed);
+}
+
+// As in Redis, a flush also drops search indexes.
 void Flush(Call& call, std::optional<uint32_t> db) {
   const bool known = call.arg_count() == 2 && (EqualsIgnoreCase(call.arg(1), "ASYNC") ||
                                                EqualsIgnoreCase(call.arg(1), "SYNC"));
   if (call.arg_count() > 1 && !known) return call.Error("ERR syntax error");
   db ? LogFlushOfDatabase(call.session()) : LogFlush(call.session(), "FLUSHALL");
-  call.Start(FlushOperation{db}, db ? ReplyFlushed : AwaitStrictHomes);
+  const auto is_flushed = [db](const LocalIndexStatus& index) { return !db || index.db == *db; };
+  if (std::ranges::none_of(call.server().node->Indexes(), is_flushed)) return FlushKeys(call);
+  call.Start(
+      SearchOperation{SearchOperation::Verb::kDropAll, call.r(), call.w(), db.value_or(kAllDbs)},
+      [](Call& dropped, Answer& answer) {
+        const auto* const search = dropped.Expect<SearchAnswer>(answer);
+        if (search == nullptr) return;
+        const std::string& error = search->findings->error;
+        error.empty() ? FlushKeys(dropped) : dropped.Error(error);
+      });
 }
 
 // The databases that INFO is counting, in the order of its answers.

@@ -33,6 +33,10 @@ std::optional<uint32_t> DbWrittenBy(const Server& server, uint32_t selected, con
   if (command.name.starts_with("flush") || command.name.starts_with("function")) {
     return std::nullopt;
   }
+  const bool writes_only_index =
+      command.name == "ft.create" ||
+      (command.name == "ft.dropindex" && !EqualsIgnoreCase(words.back(), "DD"));
+  if (writes_only_index) return std::nullopt;
   return ReachesOtherDbs(command, words) ? kAllDbs : selected;
 }
 

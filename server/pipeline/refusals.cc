@@ -183,6 +183,8 @@ std::string UnknownCommandText(std::span<const std::string_view> words) {
   for (size_t i = 1; i < words.size() && shown.size() < kShownBytes; ++i) {
     shown += fmt::format("'{}' ", Shown(words[i], kShownBytes - shown.size()));
   }
+  if (EqualsIgnoreCase(words[0].substr(0, 3), "ft.") && FindCommand(words[0]) == nullptr)
+    shown += "(search has only FT.CREATE, FT.SEARCH, FT.INFO, FT.DROPINDEX and FT._LIST)";
   return fmt::format("ERR unknown command '{}', with args beginning with: {}", Shown(words[0]),
                      shown);
 }

@@ -32,13 +32,14 @@ enum Category : uint32_t {
   kScripting = 1 << 20,
   kJsonCategory = 1 << 21,
   kBloomCategory = 1 << 22,
+  kSearchCategory = 1 << 23,
 };
 
 // By bit.
-constexpr std::array<std::string_view, 23> kNames = {
+constexpr std::array<std::string_view, 24> kNames = {
     "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash",  "string",
     "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast",  "slow",
-    "blocking", "dangerous",   "connection", "transaction", "scripting", "json",  "bloom",
+    "blocking", "dangerous",   "connection", "transaction", "scripting", "json",  "bloom", "search",
 };
 
 constexpr std::pair<std::string_view, uint32_t> kOfGroup[] = {
@@ -58,6 +59,7 @@ constexpr std::pair<std::string_view, uint32_t> kOfGroup[] = {
     {"stream", kStream},
     {"json", kJsonCategory},
     {"bf", kBloomCategory},
+    {"search", kSearchCategory},
 };
 
 // Commands whose categories are not those of their group.

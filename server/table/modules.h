@@ -24,6 +24,7 @@ inline std::vector<BuiltInModule> ModulesAt(uint32_t level) {
   std::vector<BuiltInModule> modules = {
       {"ReJSON", "json", Feature::kRedis8Commands},
       {"bf", "bf", Feature::kRedis8Commands},
+      {"search", "search", Feature::kRedis8Commands},
   };
   std::erase_if(modules, [level](const BuiltInModule& one) { return !Has(level, one.feature); });
   return modules;

@@ -35,6 +35,16 @@ bool MatchesWhole(std::string_view pattern, std::string_view text) {
   return GlobMatch(pattern, text).Go(&steps) == GlobMatch::Outcome::kMatches;
 }
 
+// False if the last star may be escaped, or lie in an unclosed class.
+bool EndsWithWildcard(std::string_view pattern) {
+  const size_t open = pattern.rfind('[');
+  const size_t close = pattern.find(']', open);
+  if (open != pattern.npos &&
+      (close == pattern.npos || pattern[close - 1] == '\\' || pattern[close - 1] == '-'))
+    return false;
+  return pattern.ends_with('*') && !pattern.ends_with("\\*");
+}
+
 void AppendRule(std::string_view prefix, std::string_view rest, std::string* text) {
   text->append(text->empty() ? "" : " ").append(prefix).append(rest);
 }
@@ -237,6 +247,23 @@ uint8_t Selector::AccessToAllKeys() const {
 
 bool Selector::AllowsEverything() const {
   return all_commands_ && command_rules_.empty() && all_keys_ && all_channels_;
+}
+
+void Selector::AddReadPatterns(const Command& command, std::span<const std::string_view> words,
+                               std::vector<std::string>* patterns) const {
+  if (!AllowsCommand(command, words)) return;
+  if (all_keys_) patterns->emplace_back("*");
+  for (const KeyPattern& own : key_patterns_) {
+    if ((own.access & kReads) != 0) patterns->push_back(own.pattern);
+  }
+}
+
+bool Selector::AllowsWritesUnder(const Command& command, const std::string& prefix) const {
+  const auto covers = [&prefix](const KeyPattern& own) {
+    return (own.access & kWrites) != 0 && EndsWithWildcard(own.pattern) &&
+           MatchesWhole(own.pattern, prefix);
+  };
+  return AllowsCommand(command, {}) && (all_keys_ || std::ranges::any_of(key_patterns_, covers));
 }
 
 std::optional<Denial> Selector::Check(const Command& command,

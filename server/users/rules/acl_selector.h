@@ -47,6 +47,12 @@ class Selector {
   // A pattern of PSUBSCRIBE must equal one of the selector's.
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
   bool AllowsEverything() const;
+  // For a command that finds its keys by itself. If the selector allows it, adds the patterns of
+  // the keys that it may read.
+  void AddReadPatterns(const Command& command, std::span<const std::string_view> words,
+                       std::vector<std::string>* patterns) const;
+  // Whether one pattern lets the command write every key that begins with the prefix.
+  bool AllowsWritesUnder(const Command& command, const std::string& prefix) const;
 
   // These return rules, separated by blanks.
   std::string Commands() const;

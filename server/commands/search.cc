@@ -1,0 +1,202 @@
+// FT.*: search indexes. The core keeps their definitions, and asks the replicas. These commands
+// name no keys, so this file applies the user's rights to keys.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+#include "search/request.h"
+#include "server/commands/families.h"
+#include "server/commands/search_replies.h"
+#include "server/execution/command.h"
+#include "server/execution/flush_log.h"
+
+namespace cartwheel {
+namespace {
+
+using SearchVerb = SearchOperation::Verb;
+
+// The call's scratch holds the index's name.
+SearchOperation OnIndex(const Call& call, SearchVerb verb, std::vector<std::string> words = {}) {
+  return {verb, call.r(), call.w(), call.db(), call.scratch, std::move(words)};
+}
+
+// After an error reply, returns nullptr. Clients compare the words of these errors.
+SearchFindings* ExpectFindings(Call& call, Answer& answer) {
+  const auto* const search = call.Expect<SearchAnswer>(answer);
+  if (search == nullptr) return nullptr;
+  switch (search->findings->outcome) {
+    case SearchFindings::Outcome::kDone: return search->findings.get();
+    case SearchFindings::Outcome::kExists: call.Error("Index already exists"); break;
+    case SearchFindings::Outcome::kRefused: call.Error(search->findings->error); break;
+    case SearchFindings::Outcome::kNoIndex:
+      call.Error(call.command().name == "ft.search"
+                     ? fmt::format("{}: no such index", Shown(call.scratch))
+                     : "Unknown index name");
+  }
+  return nullptr;
+}
+
+void ReplyIndexChanged(Call& call, Answer& answer) {
+  if (ExpectFindings(call, answer) == nullptr) return;
+  ++call.server().counters.changes;
+  call.Reply().Ok();
+}
+
+void FtCreate(Call& call) {
+  const auto definition = ParseIndexDefinition(call.args().subspan(1));
+  if (!definition) return call.Error(definition.error());
+  call.scratch = call.arg(1);
+  call.Start(OnIndex(call, SearchVerb::kCreate, {(*definition)->stored}), ReplyIndexChanged);
+}
+
+void FtList(Call& call) {
+  call.Start(OnIndex(call, SearchVerb::kList), [](Call& asked, Answer& answer) {
+    const SearchFindings* const found = ExpectFindings(asked, answer);
+    if (found == nullptr) return;
+    asked.Reply().Set(found->names.size());
+    for (const std::string& name : found->names) asked.Reply().Bulk(name);
+  });
+}
+
+SearchOperation OnReadableKeys(Call& call, SearchVerb verb) {
+  call.scratch = call.arg(1);
+  SearchOperation operation = OnIndex(call, verb, {call.args().begin() + 2, call.args().end()});
+  std::vector<std::string> patterns;
+  for (const Selector& selector : call.session().user->selectors())
+    selector.AddReadPatterns(call.command(), call.args(), &patterns);
+  if (std::ranges::count(patterns, "*") == 0) operation.readable = std::move(patterns);
+  return operation;
+}
+
+void FtSearch(Call& call) {
+  call.Start(OnReadableKeys(call, SearchVerb::kQuery), [](Call& asked, Answer& answer) {
+    if (const auto* found = ExpectFindings(asked, answer)) WriteSearchHits(asked.Reply(), *found);
+  });
+}
+
+void ReplyIndexInfo(Call& call, Answer& answer) {
+  if (const auto* found = ExpectFindings(call, answer)) WriteIndexInfo(call.Reply(), *found);
+}
+
+// The other figures would tell of keys that the user may not read.
+void ReplyIndexCounts(Call& call, Answer& answer) {
+  SearchFindings* const found = ExpectFindings(call, answer);
+  if (found == nullptr) return;
+  IndexFigures shown;
+  shown.failures = found->figures.failures;
+  shown.built_permille = found->figures.built_permille;
+  shown.is_past_memory = found->figures.is_past_memory;
+  found->figures = std::move(shown);
+  WriteIndexInfo(call.Reply(), *found);
+}
+
+void FtInfo(Call& call) {
+  SearchOperation operation = OnReadableKeys(call, SearchVerb::kInfo);
+  const Continuation then = operation.readable ? ReplyIndexCounts : ReplyIndexInfo;
+  call.Start(std::move(operation), then);
+}
+
+// DD deletes the documents page by page, and the index last. So a client can repeat it after a
+// failure.
+struct DocumentDeletion : CallState {
+  static constexpr uint64_t kLeastPage = 500;
+
+  uint64_t page = kLeastPage;
+  uint64_t first_total = 0;
+  uint64_t deleted = 0;
+};
+
+// The answer rests on the prefixes alone, so it tells nothing about any key.
+bool MayDeleteDocuments(const User& user, const IndexDefinition& definition) {
+  return std::ranges::all_of(definition.prefixes, [&user](const std::string& prefix) {
+    return std::ranges::any_of(user.selectors(), [&prefix](const Selector& selector) {
+      return selector.AllowsWritesUnder(*FindCommand("del"), prefix);
+    });
+  });
+}
+
+void DropEmptiedIndex(Call& call) {
+  if (call.ExpectAll<DeleteAnswer>())
+    call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
+}
+
+void FindDocumentsToDelete(Call& call);
+
+void DeleteFoundDocuments(Call& call, Answer& answer) {
+  SearchFindings* const found = ExpectFindings(call, answer);
+  if (found == nullptr) return;
+  if (!MayDeleteDocuments(*call.session().user, *found->definition)) {
+    return call.Error(
+        "NOPERM DD needs the right to DEL every key with the index's prefixes: drop it without DD");
+  }
+  if (found->hits.empty()) return DropEmptiedIndex(call);
+  auto& state = call.StateAs<DocumentDeletion>();
+  if (state.deleted == 0) {
+    state.first_total = found->total;
+    std::string what = "FT.DROPINDEX with DD of ";
+    AppendQuoted(Shown(call.scratch), &what);
+    LogFlush(call.session(), what);
+  }
+  if (state.deleted > 2 * state.first_total + kMostSearchResults) {
+    return call.Error(
+        "ERR other clients keep adding documents, so the index stays: stop them first");
+  }
+  state.deleted += found->hits.size();
+  const Joined then = found->hits.size() < state.page ? DropEmptiedIndex : FindDocumentsToDelete;
+  // Each page costs a pass over the index.
+  state.page = std::clamp<uint64_t>(state.first_total / 100, DocumentDeletion::kLeastPage,
+                                    kMostSearchResults);
+  for (SearchFindings::Hit& hit : found->hits)
+    call.Join(DeleteOperation{{call.db(), std::move(hit.key)}, call.r(), call.w()}, then);
+}
+
+void FindDocumentsToDelete(Call& call) {
+  if (!call.ExpectAll<DeleteAnswer>()) return;
+  const std::string page = std::to_string(call.StateAs<DocumentDeletion>().page);
+  call.Start(OnIndex(call, SearchVerb::kQuery, {"*", "NOCONTENT", "LIMIT", "0", page}),
+             DeleteFoundDocuments);
+}
+
+// FT.DROPINDEX index [DD]. Without DD, some releases of redis-py send an empty word.
+void FtDropIndex(Call& call) {
+  const std::string_view option = call.arg_count() > 2 ? call.args().back() : "";
+  if (call.arg_count() > 3 || !(option.empty() || EqualsIgnoreCase(option, "DD"))) {
+    return call.Error(
+        fmt::format("ERR unknown argument '{}': send FT.DROPINDEX index [DD]", Shown(option)));
+  }
+  call.scratch = call.arg(1);
+  if (option.empty()) return call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
+  call.state = std::make_unique<DocumentDeletion>();
+  FindDocumentsToDelete(call);
+}
+
+constexpr uint32_t kOnIndexes = kAllKeys | kNoScript | kNoMulti | kFromLevel3;
+
+constexpr CommandRow kSearchCommands[] = {
+    {"ft._list", 1, kReadonly | kOnIndexes, kNoKeys, FtList, "8.0.0",
+     "Lists the search indexes of the database.", "", "not in scripts or MULTI"},
+    {"ft.create", -2, kValueWrite | kOnIndexes, kNoKeys, FtCreate, "8.0.0",
+     "Creates a search index over hashes or JSON documents.",
+     "index:string [option ...] SCHEMA field ...",
+     "a subset of the options; works in every database; not in scripts or MULTI"},
+    {"ft.dropindex", -2, kWrite | kDangerous | kOnIndexes, kNoKeys, FtDropIndex, "8.0.0",
+     "Removes a search index, and with DD its documents.", "index:string [DD]",
+     "DD is not atomic, and needs the right to DEL; not in scripts or MULTI"},
+    {"ft.info", 2, kReadonly | kOnIndexes, kNoKeys, FtInfo, "8.0.0",
+     "The definition and the counts of a search index.", "index:string",
+     "the sizes of RediSearch's own structures are 0; not in scripts or MULTI"},
+    {"ft.search", -3, kReadonly | kOnIndexes, kNoKeys, FtSearch, "8.0.0",
+     "Finds the documents that match a query.", "index:string query [option ...]",
+     "ranks no text; searches vectors exactly; not in scripts or MULTI"},
+};
+
+}  // namespace
+
+CommandFamily SearchCommands() { return {"search", kSearchCommands}; }
+
+}  // namespace cartwheel
