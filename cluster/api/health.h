@@ -22,11 +22,22 @@ struct Usage {
   bool operator==(const Usage&) const = default;
 };
 
+// The search indexes of one node.
+struct IndexTotals {
+  uint64_t count = 0;
+  uint64_t building = 0;
+  uint64_t past_memory = 0;
+  uint64_t bytes = 0;
+
+  bool operator==(const IndexTotals&) const = default;
+};
+
 // What only the process knows, and its peers must hear at once.
 struct Notices {
   uint64_t certificate_end_s = 0;  // since 1970; 0 without certificates
   uint64_t stop_asked_ms = 0;      // since 1970: from then on a supervisor waits to stop the node
   uint64_t cross_slot_db = 0;      // 1 + the first spread database that has given -CROSSSLOT, or 0
+  IndexTotals indexes = {};
 
   bool operator==(const Notices&) const = default;
 };

@@ -168,8 +168,13 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
   if (!frame.GoesOn(m.time.is_known)) return frame.End();
   frame.Flags(m.time.is_known, m.time.is_backed).Number(m.time.backed_size);
   frame.Number(m.time.correction_ms);
-  if (frame.GoesOn(notices.cross_slot_db != 0))
-    frame.Number(notices.cross_slot_db, kSelectableDatabases);
+  auto& indexes = notices.indexes;
+  if (!frame.GoesOn(notices.cross_slot_db != 0 || indexes != IndexTotals())) return frame.End();
+  frame.Number(notices.cross_slot_db, kSelectableDatabases);
+  if (!frame.GoesOn(indexes != IndexTotals())) return frame.End();
+  for (auto* const number :
+       {&indexes.count, &indexes.building, &indexes.past_memory, &indexes.bytes})
+    frame.Number(*number, Vitals::kMost);
   return frame.End();
 }
 

@@ -161,6 +161,10 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
       problems.push_back(fmt::format(
           "The disk of {} stores no writes: repair it, or replace the node.", member.Name()));
     }
+    if (member.Vital("indexes-past-memory") != 0) {
+      problems.push_back(member.Name() +
+                         " lacks the memory for a search index: raise its maxmemory, or drop one.");
+    }
     if (member.Vital("certificate-expired") != 0) {
       problems.push_back(
           fmt::format("A certificate of {} has expired: renew its file. That node's log names it.",
@@ -230,6 +234,20 @@ void SayCrossSlots(const RingReport& ring, Console* console) {
   }
 }
 
+void SayIndexes(const RingReport& ring, Console* console) {
+  uint64_t most_bytes = 0;
+  for (const MemberReport& member : ring.members) {
+    if (!member.is_alive()) continue;
+    most_bytes = std::max(most_bytes, member.Vital("index-bytes"));
+    if (const uint64_t building = member.Vital("indexes-building"); building > 0) {
+      console->Say(fmt::format("{} is building {}: wait for that before you stop another node.",
+                               member.Name(), Counted(building, "search index", "search indexes")));
+    }
+  }
+  if (most_bytes == 0) return;
+  console->Say(fmt::format("Search indexes take up to {} on a node.", FormatBytes(most_bytes)));
+}
+
 Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   const auto node =
       AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections).and_then(LookTwiceIfCut);
@@ -248,6 +266,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   for (const std::string& line : SiteChangesOf(ring, nodes_per_site)) console->Say(line);
   SayMotion(ring, console);
   SayCrossSlots(ring, console);
+  SayIndexes(ring, console);
   for (const std::string& line : StrictHomesOf(ring)) console->Say(line);
   std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
   std::ranges::move(SiteProblemsOf(ring, nodes_per_site), std::back_inserter(problems));

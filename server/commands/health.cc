@@ -36,7 +36,7 @@ void NamedNumber(ReplyWriter* reply, std::string_view name, uint64_t number) {
 void WriteVitals(ReplyWriter* reply, const Vitals& vitals, const TogetherSet& together,
                  int64_t wall_ms) {
   if (!vitals.is_known) return reply->Map(0);
-  reply->Map(11 + kUsageFields.size());
+  reply->Map(15 + kUsageFields.size());
   NamedNumber(reply, "catches-up", vitals.catches_up ? 1 : 0);
   NamedNumber(reply, "hands-over", vitals.hands_over ? 1 : 0);
   NamedNumber(reply, "full", vitals.is_full ? 1 : 0);
@@ -53,6 +53,11 @@ void WriteVitals(ReplyWriter* reply, const Vitals& vitals, const TogetherSet& to
   const int64_t db = static_cast<int64_t>(vitals.notices.cross_slot_db) - 1;
   reply->Bulk("cross-slot-db");
   reply->Integer(together.Contains(static_cast<uint32_t>(db)) ? -1 : db);
+  const IndexTotals& indexes = vitals.notices.indexes;
+  NamedNumber(reply, "indexes", indexes.count);
+  NamedNumber(reply, "indexes-building", indexes.building);
+  NamedNumber(reply, "indexes-past-memory", indexes.past_memory);
+  NamedNumber(reply, "index-bytes", indexes.bytes);
 }
 
 void WriteAllVitals(ReplyWriter* reply, const Node& node, int64_t wall_ms) {

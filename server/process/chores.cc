@@ -27,6 +27,7 @@ void Chores::Run() {
   WarnOfUnusedStrict();
   WarnOfUnusedTogether();
   TellCrossSlots(server_);
+  TellIndexTotals(server_);
   master_watch_.Look(server_);
   NoteUsage(server_);
   const int64_t now_us = server_->now.mono_us;

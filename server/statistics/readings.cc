@@ -63,6 +63,26 @@ uint64_t StoredKeys(const Server& server) {
   return copies;
 }
 
+IndexTotals IndexTotalsOf(const Server& server) {
+  IndexTotals totals;
+  for (const LocalIndexStatus& index : server.node->Indexes()) {
+    ++totals.count;
+    totals.bytes += index.figures.bytes;
+    if (index.figures.is_past_memory) {
+      ++totals.past_memory;
+    } else if (index.figures.built_permille < 1000) {
+      ++totals.building;
+    }
+  }
+  return totals;
+}
+
+void TellIndexTotals(Server* server) {
+  Notices notices = server->node->notices();
+  notices.indexes = IndexTotalsOf(*server);
+  server->node->SetNotices(notices);
+}
+
 int64_t ShownTimeUs(const Server& server) {
   const int64_t own_us = WallUs();
   return own_us + server.node->Corrected({MonotonicUs(), own_us / 1000}).correction_ms * 1000;

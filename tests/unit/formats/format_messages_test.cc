@@ -307,6 +307,8 @@ void CheckToldTime(Frames* frames) {
   Pong pong{.stamp = {}, .release = {.highest_level = 300}, .time = {.is_known = true}};
   pong.vitals.notices.cross_slot_db = 300;
   frames->Check("Pong.cross_slot", pong);
+  pong.vitals.notices.indexes = {.count = 3, .building = 2, .past_memory = 1, .bytes = 300};
+  frames->Check("Pong.indexes", pong);
 }
 
 void CheckBatches(Frames* frames) {

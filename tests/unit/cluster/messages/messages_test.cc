@@ -259,7 +259,7 @@ void AddEndOfLevel3(DataMessage* message) {
   if (auto* const backup = std::get_if<BackupRequest>(message)) backup->scope = BackupScope::kCopy;
   if (auto* const pong = std::get_if<Pong>(message)) {
     pong->time.is_known = true;
-    pong->vitals.notices.cross_slot_db = 1;
+    pong->vitals.notices.indexes.count = 1;
   }
   if (auto* const sites = std::get_if<SitesRequest>(message)) sites->has_keys = true;
 }
