@@ -22,7 +22,7 @@ struct LoadOptions {
   bool replace = false;   // otherwise keys and libraries that exist stay as they are
   bool siblings = false;  // otherwise a string gets only the value that clients saw
   // With one of these two, the load leaves out the other keys, and all libraries.
-  std::optional<std::string> match;  // a pattern as for KEYS
+  std::optional<std::string> match;  // a pattern as for KEYS; it leaves out all indexes too
   std::optional<uint32_t> only_db;
   // Writes held deadlines (moving/held_deadline.h), and so also expired keys and fields.
   bool holds_deadlines = false;
@@ -32,11 +32,13 @@ struct LoadOptions {
   // Leaves out the keys that Cartwheel cannot hold, for their type or the length of their name.
   // Otherwise such a key fails the load.
   bool skips_unknown = false;
-  bool takes_modules = true;     // the ring's level has JSON documents and Bloom filters
+  bool takes_modules = true;     // the ring's level has documents, filters and search
   bool marks_unfinished = true;  // moving/unfinished_key.h
   // These get each key that stays as it is, and each that `skips_unknown` leaves out.
   std::function<void(uint32_t db, std::string_view key)> on_stayed;
   std::function<void(uint32_t db, std::string_view key, std::string_view what)> on_unknown;
+  // It gets each search index that the load leaves behind (moving/search_indexes.h).
+  std::function<void(std::string_view name)> on_left_index;
 
   int64_t patience_ms = 60'000;  // the load fails when one command has failed for this long
   // Bounds on the commands that wait for replies.
@@ -49,6 +51,7 @@ struct LoadCommand {
   enum class Role : uint8_t {
     kSelect,
     kLibrary,
+    kIndex,
     kWholeKey,
     // For a key in parts. Each of these needs its reply before the next command may leave.
     kProbe,      // whether the key exists

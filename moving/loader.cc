@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "moving/search_indexes.h"
 #include "moving/unfinished_key.h"
 
 namespace cartwheel {
@@ -39,6 +40,9 @@ tl::unexpected<Status> LoadFailure(const LoadCommand& command, std::string_view 
     const std::string_view code = command.words.back();
     subject = "load the library ";
     AppendQuoted(Shown(code.substr(0, code.find('\n'))), &subject);
+  } else if (command.role == LoadCommand::Role::kIndex) {
+    subject = "create the search index ";
+    AppendQuoted(Shown(command.words[1]), &subject);
   } else if (command.role == LoadCommand::Role::kMarkProbe ||
              command.role == LoadCommand::Role::kSizeProbe) {
     subject = fmt::format("tell by {} whether {} is whole", command.words[0],
@@ -103,6 +107,10 @@ Result<void> Loader::ReadEntry(int64_t now_ms) {
   if (entry_.kind == RdbEntry::Kind::kLibrary && !options_.match && !options_.only_db) {
     queued_.push_back({LibraryCommand(&entry_, options_), entry_.place});
   }
+  if (IsIndexOfBackup(entry_)) return QueueIndex();
+  if (entry_.kind == RdbEntry::Kind::kForeignIndexes && options_.on_left_index) {
+    for (const std::string& name : entry_.indexes) options_.on_left_index(name);
+  }
   const bool is_foreign = entry_.kind == RdbEntry::Kind::kForeignKey;
   if (entry_.kind != RdbEntry::Kind::kKey && !is_foreign) return {};
   auto ready = is_foreign || entry_.part.is_first ? BeginKey(now_ms) : PassWrittenPart();
@@ -111,6 +119,17 @@ Result<void> Loader::ReadEntry(int64_t now_ms) {
     queued_.push_back({std::move(command), entry_.place});
   }
   return {};
+}
+
+Result<void> Loader::QueueIndex() {
+  return IndexCommand(entry_).map([this](LoadCommand command) {
+    if (options_.match || options_.only_db.value_or(command.db) != command.db) return;
+    if (options_.takes_modules) {
+      queued_.push_back({std::move(command), entry_.place});
+    } else if (options_.on_left_index) {
+      options_.on_left_index(command.words[1]);
+    }
+  });
 }
 
 Result<void> Loader::BeginKey(int64_t now_ms) {
@@ -195,6 +214,7 @@ Result<void> Loader::OnSuccess(const LoadCommand& command, const Reply& reply) {
   switch (command.role) {
     case LoadCommand::Role::kSelect: db_ = command.db; break;
     case LoadCommand::Role::kLibrary: ++counts_.libraries_written; break;
+    case LoadCommand::Role::kIndex: ++counts_.indexes_written; break;
     case LoadCommand::Role::kWholeKey: ++counts_.written; break;
     case LoadCommand::Role::kProbe:
       if (reply.integer != 0) ProbeMark();
@@ -219,6 +239,8 @@ Result<void> Loader::OnRefusal(const LoadCommand& command, const Reply& error) {
   } else if (command.role == LoadCommand::Role::kLibrary && error.text.starts_with("ERR Library") &&
              error.text.ends_with("already exists")) {
     ++counts_.libraries_stayed;
+  } else if (command.role == LoadCommand::Role::kIndex && error.text == "Index already exists") {
+    ++counts_.indexes_stayed;
   } else {
     return LoadFailure(command, error.text);
   }

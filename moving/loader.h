@@ -13,7 +13,7 @@
 //     else if (loader.pauses(now_ms)) Sleep(Loader::kPauseMs);
 //   }
 //
-// The commands are SELECT, FUNCTION LOAD, and RESTORE with ABSTTL. Siblings need
+// The commands are SELECT, FUNCTION LOAD, FT.CREATE, and RESTORE with ABSTTL. Siblings need
 // DYN.RESTORE-SIBLINGS. A large collection goes in parts, one at a time: EXISTS, RESTORE,
 // DYN.RESTORE-PART, and PEXPIREAT or PERSIST. Each command may run twice. So the loader sends one
 // again after -NOQUORUM, -BUSY and the like, or after a lost connection.
@@ -53,7 +53,9 @@ struct LoadCounts {
   uint64_t unknown = 0;   // by `skips_unknown`
   uint64_t libraries_written = 0;
   uint64_t libraries_stayed = 0;
-  uint64_t retries = 0;  // of commands
+  uint64_t indexes_written = 0;
+  uint64_t indexes_stayed = 0;  // also with `replace`
+  uint64_t retries = 0;         // of commands
 
   uint64_t keys() const { return written + stayed + expired + left_out + unknown; }
 };
@@ -99,6 +101,7 @@ class Loader {
 
   bool MustWait() const;
   Result<void> ReadEntry(int64_t now_ms);
+  Result<void> QueueIndex();
   Result<void> BeginKey(int64_t now_ms);
   Result<void> ChooseMark();
   Result<void> PassWrittenPart();

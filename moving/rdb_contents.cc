@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/decimal.h"
+#include "moving/search_indexes.h"
 #include "values/rdb/rdb_reader.h"
 
 namespace cartwheel {
@@ -24,6 +25,11 @@ Result<RdbContents> CheckContents(RdbSource source, std::optional<uint32_t> only
       contents.stream_db = static_cast<uint32_t>(ParseUnsigned(entry.text).value_or(0));
     } else if (entry.kind == RdbEntry::Kind::kAux && entry.name == kRdbWriterAux) {
       contents.is_backup = true;
+    } else if (IsIndexOfBackup(entry)) {
+      const auto index = IndexCommand(entry);
+      if (!index) return tl::unexpected(index.error());
+      // The ring must have its database, even if that has no key.
+      if (only_db.value_or(index->db) == index->db) contents.keys.try_emplace(index->db);
     } else if (entry.kind == RdbEntry::Kind::kKey && only_db.value_or(entry.db) == entry.db) {
       if (const auto what = WhyUnknown(entry, load);
           what && !load.skips_unknown && IsChosen(entry, load)) {

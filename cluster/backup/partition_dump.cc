@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/api/search.h"
+
 namespace cartwheel {
 namespace {
 
@@ -85,6 +87,8 @@ void PartitionDump::WriteFirst(SpendWork spend) {
   if (key.db < kSelectableDatabases) writer_.WriteKey(key, &object, view, spend);
   if (key.db == kLibrariesDb && key.bytes == kLibrariesKey)
     writer_.WriteLibraries(&object, view, spend);
+  if (key.db == kLibrariesDb && key.bytes == kIndexesKey)
+    writer_.WriteIndexes(&object, view, spend);
 }
 
 void PartitionDump::WriteFirstInSlices() {

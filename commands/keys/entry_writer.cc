@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/coding.h"
+#include "base/decimal.h"
 #include "commands/keys/module_dumps.h"
 #include "storage/collection/chunks.h"
 #include "storage/shown.h"
@@ -41,6 +43,20 @@ void EntryWriter::WriteLibraries(Object* object, const View& view, SpendWork spe
   for (auto at = libraries.First(); !at.AtEnd(); at.Next()) {
     const std::string_view text = at.value();
     out_.Type(kRdbLibrary);
+    out_.String(text);
+    spend(WorkToDump(text.size()));
+  }
+}
+
+void EntryWriter::WriteIndexes(Object* object, const View& view, SpendWork spend) {
+  if (TypeOf(*object, view) != KeyType::kHash) return;
+  Collection indexes(ElementKind::kHash, view, object);
+  for (auto at = indexes.First(); !at.AtEnd(); at.Next()) {
+    std::string text;
+    PutVarint(&text, ParseUnsigned(at.name().substr(0, at.name().find(':'))).value_or(0));
+    text += at.value();
+    out_.Type(kRdbAux);
+    out_.String(kRdbIndexAux);
     out_.String(text);
     spend(WorkToDump(text.size()));
   }

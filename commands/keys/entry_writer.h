@@ -25,6 +25,8 @@ class EntryWriter {
   void WriteKey(const KeyName& key, Object* object, const View& view, SpendWork spend);
   // The object is the hash of the ring's libraries, from name to text.
   void WriteLibraries(Object* object, const View& view, SpendWork spend);
+  // The object is the hash of the ring's search indexes, from "db:name" to the stored definition.
+  void WriteIndexes(Object* object, const View& view, SpendWork spend);
 
   std::string TakeBytes() { return out_.Take(); }
   // How many keys have begun.

@@ -20,6 +20,8 @@ void AddCounts(const LoadCounts& more, LoadCounts* sum) {
   sum->expired += more.expired;
   sum->left_out += more.left_out;
   sum->unknown += more.unknown;
+  sum->indexes_written += more.indexes_written;
+  sum->indexes_stayed += more.indexes_stayed;
   // Every master of a cluster has the same libraries.
   sum->libraries_written = std::max(sum->libraries_written, more.libraries_written);
 }
@@ -40,6 +42,7 @@ class Copying {
         return Error(ErrorCode::kIo, "slots of the source have moved, so the copy may lack keys");
       }
     }
+    NameIndexesOf(job_, source_);
     job_.console->result().Add("method", has_scanned_ ? "scan" : "psync");
     copied_.counts.unknown = job_.unknown->count();
     ReportCopy(copied_, SteadyMs() - start_ms, job_.console);
@@ -176,10 +179,19 @@ void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
       .Add("expired", counts.expired)
       .Add("left_out", counts.left_out)
       .Add("libraries", counts.libraries_written)
+      .Add("indexes", counts.indexes_written)
       .Add("elapsed_ms", elapsed_ms);
   console->Say(fmt::format("Copied {} and {} in {}.", Counted(counts.written, "key"),
                            Counted(counts.libraries_written, "library", "libraries"),
                            FormatDuration(elapsed_ms)));
+  if (counts.indexes_written > 0) {
+    console->Say(fmt::format("Created {}.",
+                             Counted(counts.indexes_written, "search index", "search indexes")));
+  }
+  if (counts.indexes_stayed > 0) {
+    console->Say(fmt::format("Kept {} that the ring already had. FT.DROPINDEX removes one.",
+                             Counted(counts.indexes_stayed, "search index", "search indexes")));
+  }
   if (counts.expired > 0) {
     console->Say(fmt::format("Left out {} that had expired.", Counted(counts.expired, "key")));
   }
@@ -198,6 +210,21 @@ Result<LoadCounts> CopyLibraries(const ImportJob& job, const Endpoint& server, b
   LoadOptions options;
   options.replace = replaces;
   return job.ring->Load(SourceOfBytes(rdb), options, {});
+}
+
+void NameIndexesOf(const ImportJob& job, const Source& source) {
+  const Source::Shard& shard = source.shards.front();
+  std::set<uint32_t> databases = {job.choice.only.value_or(0)};
+  for (const auto& [db, keys] : shard.keys) {
+    if (job.choice.Takes(db)) databases.insert(db);
+  }
+  Databases server(shard.endpoint);
+  for (const uint32_t db : databases) {
+    const auto names =
+        server.In(db).and_then([](Connection* opened) { return opened->Call({"FT._LIST"}); });
+    if (!names) return;
+    for (const Reply& name : names->elements) job.unknown->NameIndex(name.text);
+  }
 }
 
 Result<void> CheckDoubts(const ImportJob& job, const std::set<DbKey>& keys) {

@@ -32,6 +32,8 @@ void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console);
 
 // Writes the source's libraries into the ring.
 Result<LoadCounts> CopyLibraries(const ImportJob& job, const Endpoint& server, bool replaces);
+// Names the search indexes that the source lists. A source that refuses FT._LIST names none.
+void NameIndexesOf(const ImportJob& job, const Source& source);
 // Tells the user of keys whose earlier write may still lie on a node that is down.
 void WarnOfDoubts(const std::set<DbKey>& keys, Console* console);
 // After a copy: fails if a write with an unknown outcome may yet change one of these keys.

@@ -57,7 +57,9 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
   UnknownKeys unknown(job.skips_unknown, &ring, console);
   job.ring = &ring;
   job.unknown = &unknown;
-  return ring.Open().and_then([&] { return work(job); });
+  return ring.Open().and_then([&] { return work(job); }).map([&] {
+    console->result().AddList("left_indexes", unknown.indexes());
+  });
 }
 
 Result<void> NeedYes(const ImportJob& job, const std::string& risk) {

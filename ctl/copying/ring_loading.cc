@@ -53,7 +53,8 @@ class Ring::Loading {
         node_->Send(*words);
       }
       sent_.emplace_back();
-      if (name != "SELECT" && name != "FUNCTION") sent_.back() = {db_, std::string((*words)[1])};
+      if (name != "SELECT" && name != "FUNCTION" && name != "FT.CREATE")
+        sent_.back() = {db_, std::string((*words)[1])};
     }
   }
 

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/hash.h"
+#include "moving/search_indexes.h"
 #include "values/rdb/foreign_data.h"
 
 namespace cartwheel::ctl {
@@ -11,12 +14,19 @@ LoadOptions UnknownKeys::With(LoadOptions options) {
   options.skips_unknown = skips_;
   options.takes_modules = ring_->Has(Feature::kRedis8Commands);
   options.on_unknown = std::bind_front(&UnknownKeys::Name, this);
+  options.on_left_index = std::bind_front(&UnknownKeys::NameIndex, this);
   return options;
 }
 
 void UnknownKeys::Name(uint32_t db, std::string_view key, std::string_view what) {
   if (!named_.emplace(db, Hash64(key)).second) return;
   console_->Warn(fmt::format("left out {}, which has {}", DescribeKey(db, key), what));
+}
+
+void UnknownKeys::NameIndex(std::string_view name) {
+  if (std::ranges::count(indexes_, name) > 0) return;
+  indexes_.emplace_back(name);
+  console_->Warn(LeftIndexText(name));
 }
 
 Result<void> UnknownKeys::LeaveOut(uint32_t db, std::vector<DumpedKey>* keys) {

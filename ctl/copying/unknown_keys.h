@@ -1,10 +1,12 @@
 // UnknownKeys: the keys of a source that Cartwheel cannot hold, for their type or the length of
-// their name. With --skip-unknown it names and counts each one once. The main thread.
+// their name. With --skip-unknown it names and counts each one once. It also names the search
+// indexes that stay behind. The main thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -28,6 +30,10 @@ class UnknownKeys {
   // Without --skip-unknown, such a key is an error.
   Result<void> LeaveOut(uint32_t db, std::vector<DumpedKey>* keys);
 
+  // Warns once of each index.
+  void NameIndex(std::string_view name);
+  const std::vector<std::string>& indexes() const { return indexes_; }
+
   size_t count() const { return named_.size(); }
   // Adds such a count to the result.
   static void Report(uint64_t count, Console* console);
@@ -39,6 +45,7 @@ class UnknownKeys {
   const Ring* ring_;
   Console* console_;
   std::set<std::pair<uint32_t, uint64_t>> named_;  // the database, and the hash of the name
+  std::vector<std::string> indexes_;
 };
 
 }  // namespace cartwheel::ctl

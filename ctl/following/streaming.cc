@@ -12,6 +12,7 @@
 #include "ctl/following/mender.h"
 #include "ctl/following/replayer.h"
 #include "ctl/frame/stop.h"
+#include "moving/search_indexes.h"
 
 namespace cartwheel::ctl {
 namespace {
@@ -186,11 +187,23 @@ class Streaming {
       needs_copy_ = true;
       return {};
     }
+    if (const IndexChange change = IndexChangeOf(command.words); change != IndexChange::kNone) {
+      if (job_.choice.Takes(command.db)) OnIndexChange(change, command.words[1]);
+      return {};
+    }
     const auto keys = KeysOf(shard, command);
     if (!keys) return tl::unexpected(keys.error());
     const bool is_spread = job_.ring->IsSpread(job_.choice.Target(command.db));
     PlanCommand(std::move(command), *keys, is_spread, &steps_, record_->deadlines());
     return {};
+  }
+
+  void OnIndexChange(IndexChange change, std::string_view index) {
+    if (change == IndexChange::kCreates) job_.unknown->NameIndex(index);
+    if (change != IndexChange::kDeletesKeys) return;
+    job_.console->Warn(fmt::format(
+        "the source has deleted the documents of the index {}; copying it anew", Quoted(index)));
+    needs_copy_ = true;
   }
 
   Result<std::vector<std::string>> KeysOf(size_t shard, const StreamCommand& command) {

@@ -16,6 +16,7 @@
 #include "moving/key_walks.h"
 #include "moving/loader.h"
 #include "moving/rdb_contents.h"
+#include "moving/search_indexes.h"
 #include "server/loading/command_replay.h"
 #include "storage/key.h"
 
@@ -115,6 +116,11 @@ class FileLoad {
   }
 
   Result<std::vector<std::string>> KeysOf(const StreamCommand& command) const {
+    if (const IndexChange change = IndexChangeOf(command.words); change != IndexChange::kNone) {
+      if (change != IndexChange::kDeletesKeys) return {};
+      return tl::unexpected(
+          ReplayFailure(command.words[0], command.offset, "it deletes the keys of a search index"));
+    }
     auto keys = job_.keys_of(command.words);
     if (keys && command.db < job_.databases) return keys;
     const std::string why = keys ? fmt::format("it is for database {}, and `databases` is {}",
@@ -172,6 +178,7 @@ class FileLoad {
     options.replace = options.siblings = true;
     options.holds_deadlines = commands_ > 0;
     options.marks_unfinished = false;  // no client sees this ring before the load ends
+    options.on_left_index = std::bind_front(&FileLoad::NameLeftIndex, this);
     Loader loader(part.file->Bytes(), options, from);
     const bool may_resume = job_.is_durable && &part == &parts_.front();
     for (int64_t mark_us = SteadyUs() + kMarkPeriodUs; !loader.done();) {
@@ -210,7 +217,10 @@ class FileLoad {
   Result<void> Replay(const Part& part) {
     if (auto marked = Mark({}); !marked) return marked;
     CommandReplay replay(&client_, job_.together);
-    const auto run = [&](StreamCommand command) {
+    const auto run = [&](StreamCommand command) -> Result<void> {
+      const IndexChange change = IndexChangeOf(command.words);
+      if (change == IndexChange::kCreates) NameLeftIndex(command.words[1]);
+      if (change != IndexChange::kNone) return {};
       return KeysOf(command).and_then(
           [&](const auto& keys) { return replay.Run(std::move(command), keys); });
     };
@@ -218,6 +228,10 @@ class FileLoad {
       held_ = held_.With(replay.held());
       return replay.Finish();
     });
+  }
+
+  void NameLeftIndex(std::string_view name) const {
+    job_.log(LogLevel::kWarning, LeftIndexText(name));
   }
 
   Result<void> Release() {

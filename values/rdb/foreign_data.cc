@@ -59,6 +59,43 @@ Result<void> SkipModuleFields(RdbInput* input) {
   return {};
 }
 
+// RediSearch's note begins with two numbers, of which the second counts the indexes. The rest
+// differs between versions. But each index begins with its name and a NUL, its flags, the number
+// of its fields, and a field's name.
+Result<std::vector<std::string>> FindIndexNames(RdbInput* input) {
+  constexpr size_t kMostNames = 1000;
+  constexpr size_t kMostNameBytes = 1024;
+  std::vector<std::string> names;
+  std::string last_text;
+  std::vector<uint64_t> numbers;  // the first three behind that text
+  uint64_t count = 0;
+  for (uint64_t tag = 1, at = 0; tag != 0; ++at) {
+    std::string text;
+    uint64_t number = 0;
+    const auto taken = input->Take([&](DumpReader* in) {
+      std::string room;
+      tag = in->Count();
+      if (tag == 2) number = in->Count();
+      if (tag == 5) text = in->String(&room).substr(0, kMostNameBytes);
+      return tag == 2 || tag == 5 || PassModuleField(tag, in);
+    });
+    if (!taken) return tl::unexpected(taken.error());
+    if (at == 1) count = number;
+    if (tag != 5) {
+      if (numbers.size() < 3) numbers.push_back(number);
+      continue;
+    }
+    if (last_text.ends_with('\0') && numbers.size() == 2 && numbers[0] > 1 && numbers[1] > 0 &&
+        names.size() < kMostNames) {
+      names.push_back(last_text.substr(0, last_text.size() - 1));
+    }
+    last_text = std::move(text);
+    numbers.clear();
+  }
+  if (names.size() < count) names.emplace_back();
+  return names;
+}
+
 Result<void> SkipArray(RdbInput* input) {
   uint64_t elements = 0;
   const auto head = input->Take([&elements](DumpReader* in) {
@@ -73,9 +110,12 @@ Result<void> SkipArray(RdbInput* input) {
 
 }  // namespace
 
-Result<void> SkipModuleNote(RdbInput* input) {
-  return input->TakeOne(&DumpReader::Count).and_then([input](uint64_t) {
-    return SkipModuleFields(input);
+Result<std::vector<std::string>> SkipModuleNote(RdbInput* input) {
+  return input->TakeOne(&DumpReader::Count).and_then([input](uint64_t id) {
+    const auto is = [id](std::string_view name) { return id == ModuleId(name, id & 1023); };
+    if (is("ft_index0")) return FindIndexNames(input);
+    return SkipModuleFields(input).map(
+        [&] { return std::vector<std::string>(is("Vk-Search") ? 1 : 0); });
   });
 }
 

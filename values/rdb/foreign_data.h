@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "values/rdb/rdb_format.h"
@@ -24,8 +25,9 @@
 
 namespace cartwheel {
 
-// The errors are those of RdbInput.
-Result<void> SkipModuleNote(RdbInput* input);
+// The errors are those of RdbInput. A note may define search indexes, and the result has their
+// names. An empty name stands for all that it does not find.
+Result<std::vector<std::string>> SkipModuleNote(RdbInput* input);
 Result<void> SkipKeyNotes(RdbInput* input);
 
 // The type byte and the value of a whole dump, without the notes of modules before them. Empty if

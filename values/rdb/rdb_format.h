@@ -13,6 +13,8 @@
 //   expiry  := 0xfc ms:fixed64 | 0xfd seconds:fixed32
 //   use     := 0xf8 idle:count | 0xf9 frequency:byte | 0xf1     Redis must not evict the key
 //   sibling := 0xfa "cartwheel-sibling" string         expires_at_ms:fixed64 and the bytes
+//   index   := 0xfa "cartwheel-index" string           an entry: db:varint 1 count:varint, and
+//                                                      the words behind FT.CREATE, each as bytes
 // values/rdb/foreign_data.h has the notes of modules, and the templates of hashes.
 // The checksum is the CRC64 of all bytes before it. It exists from version 5 on, and 0 means none.
 // Siblings stand oldest first. The key's own value is the one that clients see.
@@ -60,5 +62,6 @@ inline constexpr uint8_t kRdbEnd = 0xff;
 
 inline constexpr std::string_view kRdbWriterAux = "cartwheel-ver";
 inline constexpr std::string_view kRdbSiblingAux = "cartwheel-sibling";
+inline constexpr std::string_view kRdbIndexAux = "cartwheel-index";
 
 }  // namespace cartwheel

@@ -141,7 +141,11 @@ Result<void> RdbReader::ReadOpcode(uint8_t opcode, RdbEntry* entry) {
     case kRdbIdle: return SkipCounts(&input_, 1);
     case kRdbResize: return SkipCounts(&input_, 2);
     case kRdbSlotInfo: return SkipCounts(&input_, 3);
-    case kRdbModuleAux: return SkipModuleNote(&input_);
+    case kRdbModuleAux:
+      return SkipModuleNote(&input_).map([&](std::vector<std::string> indexes) {
+        if (!indexes.empty()) Complete(RdbEntry::Kind::kForeignIndexes, entry);
+        entry->indexes = std::move(indexes);
+      });
     case kRdbEarlyLibrary: return Unsupported("functions of Redis 7.0's release candidates");
     default: return ReadOpcodeOfFamily(opcode, entry);
   }

@@ -41,12 +41,13 @@ struct RdbSibling {
 };
 
 struct RdbEntry {
-  enum class Kind : uint8_t { kKey, kForeignKey, kLibrary, kAux, kEnd };
+  enum class Kind : uint8_t { kKey, kForeignKey, kLibrary, kForeignIndexes, kAux, kEnd };
 
   Kind kind = Kind::kEnd;
   RdbPlace place;    // before the entry; for all parts of a key, before the key
   std::string name;  // of the key or the AUX field
   std::string text;  // of the library or the AUX field; of a foreign key, what it holds
+  std::vector<std::string> indexes;  // their names, as SkipModuleNote gives them
 
   // Only for a key:
   uint32_t db = 0;
@@ -61,7 +62,7 @@ class RdbReader {
   explicit RdbReader(RdbSource source, RdbPlace from = {}, RdbLimits limits = {});
 
   // Reads the next entry, or the next part of a key. Skips empty collections, as Redis does, and
-  // the notes of modules. At the end it gives kEnd, again and again. An error names the offset and
+  // most notes of modules. At the end it gives kEnd, again and again. An error names the offset and
   // the key, and is final:
   //   kCorrupt: the file is damaged or cut short.
   //   kInvalid: it is no RDB file, or has a key of a type that Cartwheel lacks.
