@@ -130,6 +130,8 @@ class OnOneNode(unittest.TestCase):
         facts = info(self.other)
         self.assertEqual((facts["num_docs"], facts["hash_indexing_failures"]), (10, 0))
         self.assertNotIn("secret", str(facts))
+        self.become("+ft.info|books", "~book:*")
+        self.assertEqual(info(self.other)["hash_indexing_failures"], 1)
         self.become("+@read")
         self.assertEqual(self.other.call("FT.SEARCH", "books", "*"), [0])
         self.assertRegex(self.refusal("FT.DROPINDEX", "books"), "^NOPERM")

@@ -63,12 +63,18 @@ void FtList(Call& call) {
   });
 }
 
+std::vector<std::string> ReadPatternsOf(const Call& call) {
+  const std::string_view words[] = {call.command().name, call.scratch};
+  std::vector<std::string> patterns;
+  for (const Selector& selector : call.session().user->selectors())
+    selector.AddReadPatterns(call.command(), words, &patterns);
+  return patterns;
+}
+
 SearchOperation OnReadableKeys(Call& call, SearchVerb verb) {
   call.scratch = call.arg(1);
   SearchOperation operation = OnIndex(call, verb, {call.args().begin() + 2, call.args().end()});
-  std::vector<std::string> patterns;
-  for (const Selector& selector : call.session().user->selectors())
-    selector.AddReadPatterns(call.command(), call.args(), &patterns);
+  std::vector<std::string> patterns = ReadPatternsOf(call);
   if (std::ranges::count(patterns, "*") == 0) operation.readable = std::move(patterns);
   return operation;
 }
@@ -79,26 +85,26 @@ void FtSearch(Call& call) {
   });
 }
 
-void ReplyIndexInfo(Call& call, Answer& answer) {
-  if (const auto* found = ExpectFindings(call, answer)) WriteIndexInfo(call.Reply(), *found);
-}
-
-// The other figures would tell of keys that the user may not read.
-void ReplyIndexCounts(Call& call, Answer& answer) {
-  SearchFindings* const found = ExpectFindings(call, answer);
-  if (found == nullptr) return;
-  IndexFigures shown;
-  shown.failures = found->figures.failures;
-  shown.built_permille = found->figures.built_permille;
-  shown.is_past_memory = found->figures.is_past_memory;
-  found->figures = std::move(shown);
-  WriteIndexInfo(call.Reply(), *found);
+bool MayReadAllDocuments(const Call& call, const IndexDefinition& definition) {
+  const std::vector<std::string> patterns = ReadPatternsOf(call);
+  return std::ranges::all_of(definition.prefixes, [&patterns](const std::string& prefix) {
+    return std::ranges::any_of(
+        patterns, [&prefix](const std::string& pattern) { return CoversPrefix(pattern, prefix); });
+  });
 }
 
 void FtInfo(Call& call) {
-  SearchOperation operation = OnReadableKeys(call, SearchVerb::kInfo);
-  const Continuation then = operation.readable ? ReplyIndexCounts : ReplyIndexInfo;
-  call.Start(std::move(operation), then);
+  call.Start(OnReadableKeys(call, SearchVerb::kInfo), [](Call& asked, Answer& answer) {
+    SearchFindings* const found = ExpectFindings(asked, answer);
+    if (found == nullptr) return;
+    // Failures and sizes are those of the whole index, so they would tell of other keys.
+    if (!MayReadAllDocuments(asked, *found->definition)) {
+      const IndexFigures all = std::exchange(found->figures, {});
+      found->figures.built_permille = all.built_permille;
+      found->figures.is_past_memory = all.is_past_memory;
+    }
+    WriteIndexInfo(asked.Reply(), *found);
+  });
 }
 
 // DD deletes the documents page by page, and the index last. So a client can repeat it after a

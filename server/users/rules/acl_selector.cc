@@ -67,6 +67,10 @@ std::span<const std::string_view> ChannelsOf(const Command& command,
 
 }  // namespace
 
+bool CoversPrefix(std::string_view pattern, std::string_view prefix) {
+  return EndsWithWildcard(pattern) && MatchesWhole(pattern, prefix);
+}
+
 bool HasBlank(std::string_view text) {
   return std::ranges::any_of(text,
                              [](char c) { return c == 0 || c == ' ' || (c >= '\t' && c <= '\r'); });
@@ -260,8 +264,7 @@ void Selector::AddReadPatterns(const Command& command, std::span<const std::stri
 
 bool Selector::AllowsWritesUnder(const Command& command, const std::string& prefix) const {
   const auto covers = [&prefix](const KeyPattern& own) {
-    return (own.access & kWrites) != 0 && EndsWithWildcard(own.pattern) &&
-           MatchesWhole(own.pattern, prefix);
+    return (own.access & kWrites) != 0 && CoversPrefix(own.pattern, prefix);
   };
   return AllowsCommand(command, {}) && (all_keys_ || std::ranges::any_of(key_patterns_, covers));
 }

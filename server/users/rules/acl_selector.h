@@ -101,6 +101,9 @@ class Selector {
   std::set<std::string, std::less<>> channel_set_;
 };
 
+// Whether the pattern surely matches every key that begins with the prefix.
+bool CoversPrefix(std::string_view pattern, std::string_view prefix);
+
 // Whether the text has a blank or a NUL. No name or pattern may have one.
 bool HasBlank(std::string_view text);
 
