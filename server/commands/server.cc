@@ -51,9 +51,28 @@ void AwaitStrictHomes(Call& call, Answer& answer) {
   for (const auto& [db, entry] : strict) call.Join(CountOperation{db, true}, ReplyAllFlushed);
 }
 
+// The keys go even if the client has left while the indexes were dropped.
+struct FlushState : CallState {
+  bool OutlivesClient() const override { return true; }
+};
+
 void FlushKeys(Call& call) {
+  call.state.reset();
   if (call.command().name == "flushall") return call.Start(FlushOperation{}, AwaitStrictHomes);
   call.Start(FlushOperation{call.db()}, ReplyFlushed);
+}
+
+bool KnowsFlushedIndex(const Call& call) {
+  return std::ranges::any_of(call.server().node->Indexes(), [&](const LocalIndexStatus& index) {
+    return call.command().name == "flushall" || index.db == call.db();
+  });
+}
+
+void FlushAfterIndexes(Call& call, Answer& answer) {
+  const auto* const search = std::get_if<SearchAnswer>(&answer.result);
+  const bool has_dropped = search != nullptr && search->findings->error.empty();
+  if (has_dropped || call.is_abandoned() || !KnowsFlushedIndex(call)) return FlushKeys(call);
+  search != nullptr ? call.Error(search->findings->error) : call.ReplyFailure(answer);
 }
 
 // As in Redis, a flush also drops search indexes.
@@ -62,16 +81,15 @@ void Flush(Call& call, std::optional<uint32_t> db) {
                                                EqualsIgnoreCase(call.arg(1), "SYNC"));
   if (call.arg_count() > 1 && !known) return call.Error("ERR syntax error");
   db ? LogFlushOfDatabase(call.session()) : LogFlush(call.session(), "FLUSHALL");
-  const auto is_flushed = [db](const LocalIndexStatus& index) { return !db || index.db == *db; };
-  if (std::ranges::none_of(call.server().node->Indexes(), is_flushed)) return FlushKeys(call);
+  // A node learns of the indexes some moments after its start.
+  constexpr int64_t kLearnsIndexesUs = 5'000'000;
+  const bool is_new = call.now().mono_us - call.server().started.mono_us < kLearnsIndexesUs;
+  if (!call.server().node->state().Has(Feature::kSearch) || !(is_new || KnowsFlushedIndex(call)))
+    return FlushKeys(call);
+  call.state = std::make_unique<FlushState>();
   call.Start(
       SearchOperation{SearchOperation::Verb::kDropAll, call.r(), call.w(), db.value_or(kAllDbs)},
-      [](Call& dropped, Answer& answer) {
-        const auto* const search = dropped.Expect<SearchAnswer>(answer);
-        if (search == nullptr) return;
-        const std::string& error = search->findings->error;
-        error.empty() ? FlushKeys(dropped) : dropped.Error(error);
-      });
+      FlushAfterIndexes);
 }
 
 // The databases that INFO is counting, in the order of its answers.
