@@ -3,7 +3,7 @@
 import unittest
 
 import redis
-from cluster import Cluster, wait_until
+from cluster import Cluster, pairs, wait_until
 from ctl import ctl_json, run_ctl
 from searching import CREATE, book, fill, found, info
 
@@ -56,6 +56,21 @@ class Operations(unittest.TestCase):
         wait_until(lambda: found(client) == sorted(int(k[5:]) for k in client.call("KEYS", "*")),
                    "a search finds the keys that are left")
         self.assertIn(len(found(client)), range(1, 600))
+
+    def test_an_index_past_its_memory_is_named_and_returns_with_more(self):
+        node = self.enterContext(Cluster(1, engine="memory", maxmemory="32mb")).nodes[0]
+        client = self.connect(node)
+        for number in range(50):
+            client.call("HSET", f"book:{number}", "v", bytes(32768))
+        field = "v AS v{} VECTOR FLAT 6 TYPE FLOAT32 DIM 8192 DISTANCE_METRIC L2"
+        client.call("FT.CREATE", "books", "SCHEMA", *" ".join(map(field.format, range(12))).split())
+        self.assertRegex(str(client.ask("FT.SEARCH", "books", "*")), "^OOM .*maxmemory")
+        self.assertIn(b"OOM failure", info(client)["Index Errors"])
+        wait_until(lambda: pairs(pairs(client.call("DYN.HEALTH"))["members"][1])[
+            "indexes-past-memory"], "the node tells of it")
+        self.assertIn("lacks the memory", run_ctl("-p", node.port, "status", status=1).stdout)
+        client.call("CONFIG", "SET", "maxmemory", "128mb")
+        self.assertEqual(len(found(client)), 50)
 
     def test_each_site_searches_its_own_copies(self):
         ring = Cluster(2, site=["a", "b"], bootstrap=["yes", "no"], n=1, r=1, w=1)
