@@ -121,7 +121,8 @@ class Loading(Configured):
 
     def test_bad_append_only_files_are_refused(self):
         for commands, tail, cause in [
-                ([("JSON.SET", "k", "$", 1)], b"", "JSON.SET, which ends at offset 39"),
+                ([("TOPK.ADD", "k", "$", 1)], b"", "TOPK.ADD, which ends at offset 39"),
+                ([("FT._DROPINDEXIFX", "i", "DD")], b"", "deletes the keys of a search index"),
                 ([("SWAPDB", 0, 1)], b"", "BGREWRITEAOF"),
                 ([("SHUTDOWN",)], b"", "it is no write"),
                 ([("SET", "k", "v")], b"*1\r\n#3\r\nDEL\r\n", "damaged after offset 27")]:
