@@ -5,6 +5,7 @@ When half of the jobs are done, the test kills the home of their slot and starts
 Each program runs in database 1 of the default mode, and in database 0 of the standalone mode.
 Cluster clients run in `cluster` mode, while a node is killed or leaves.
 Celery and RQ also run in a strict database, whose home is killed again and again.
+Libraries that search run in a spread and in a strict database, and their killed node stays dead.
 docs/applications.md has the programs' settings."""
 
 import collections
@@ -39,15 +40,15 @@ def new_python():
     return programs / "python"
 
 
-def start_of_node(script):
+def start_of_node(script, source=HERE, packages=PACKAGES):
     """Returns the first words of the command that runs the script."""
     try:
-        node_packages.npm_ci(HERE, PACKAGES)
+        node_packages.npm_ci(source, packages)
         node = node_packages.find_node()
     except node_packages.Missing as missing:
         raise unittest.SkipTest(str(missing))
     # Node.js looks for packages beside the script.
-    return node, shutil.copy(HERE / script, PACKAGES)
+    return node, shutil.copy(source / script, packages)
 
 
 class Applications(unittest.TestCase):
@@ -300,6 +301,58 @@ class Strict(Applications):
     def test_rq_runs_each_job_once(self):
         # As its settings, the module is loaded once, and not in the process of each job.
         self.runs_each_job_once("rq", "rq", "worker", "--config", "noted_jobs")
+
+
+class SpreadSearch(Applications):
+    """The programs assert their own results, and retry nothing."""
+    DB = 0
+    NODES = 5  # so that no node has all keys
+    SOURCE = HERE / "search"
+    # The caller's environment must not make a library report to a service, or use another server.
+    ISOLATED = {"LANGSMITH_TRACING": "false", "LANGSMITH_TRACING_V2": "false",
+                "LANGCHAIN_TRACING": "", "LANGCHAIN_TRACING_V2": "false", "REDIS_URL": ""}
+
+    def victim_first(self):
+        return self.ring.nodes
+
+    def passes_across_a_kill(self, *program):
+        victim, *others = self.victim_first()
+        urls = ["redis://127.0.0.1:%d" % node.port for node in others[-2:]]
+        client = self.start(*program, *urls, self.end_file, **self.ISOLATED)
+        self.line_of(client, "half")
+        victim.kill()
+        self.end_file.touch()
+        self.assertEqual(self.finish(client), {"passed": True})
+
+    def run_node(self, script):
+        packages = node_packages.BUILD / "search-applications"
+        program = start_of_node(script, self.SOURCE, packages)
+        shutil.copy(self.SOURCE / "story.mjs", packages)
+        self.passes_across_a_kill(*program)
+
+    def test_redis_om(self):
+        self.run_node("redis_om.mjs")
+
+    def test_langchain(self):
+        self.run_node("langchain.mjs")
+
+    def test_langgraph(self):
+        self.run_node("langgraph.mjs")
+
+    def test_redisvl(self):
+        programs = node_packages.from_conda_forge(
+            "redisvl-conda-forge", "redisvl=0.16.0", "redis-py=7.1.0", "python=3.11")
+        if programs is None:
+            self.skipTest("redisvl needs micromamba, which must reach conda-forge")
+        self.passes_across_a_kill(programs / "python", self.SOURCE / "redisvl_uses.py")
+
+
+class StrictSearch(SpreadSearch):
+    MODE, NODES = "standalone", 3
+    OPTIONS = Strict.OPTIONS
+
+    def victim_first(self):
+        return by_role(self.ring)
 
 
 class ClusterClients(Applications):
