@@ -158,6 +158,15 @@ class PageTest(unittest.TestCase):
         self.shell = Shell(self.directory)
         self.addCleanup(self.shell.close)
 
+    def start_demo(self):
+        """Starts the ring of `make run`."""
+        demo = self.enterContext(subprocess.Popen(
+            ["build/cartwheelctl", "demo", "--dir", "data", "--server", BINARY, "--http-port", "0",
+             "-p", str(self.checkout.ports[7001])],
+            cwd=self.directory, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(demo.kill)
+        self.assertTrue(any(line.startswith("ready:") for line in demo.stdout))
+
     def end_all(self):
         for process in processes_in(self.directory):
             with contextlib.suppress(ProcessLookupError):
