@@ -42,8 +42,7 @@ void CellWriter::EndField() {
 }
 
 void CellWriter::BeginCell(std::string_view first_value) {
-  if (std::exchange(has_cell_, true)) return;
-  if (!HasTokens(field().type)) return cells_->push_back('\0');
+  if (!HasTokens(field().type) || std::exchange(has_cell_, true)) return;
   first_value = first_value.substr(0, kMostSortedBytes);
   if (field().sortable && !field().unnormalized && !field().case_sensitive &&
       !definition_.on_json) {
@@ -72,13 +71,11 @@ void CellWriter::AddTags(std::string_view value) {
     end = field().separator == 0 ? std::string_view::npos : value.find(field().separator, begin);
     word_ = WithoutOuterBlanks(value.substr(begin, end - begin));
     if (!field().case_sensitive) FoldCase(&word_);
-    if (!word_.empty() || field().index_empty) AddToken({}, true);
+    if (!word_.empty()) AddToken({}, true);
   }
 }
 
 void CellWriter::AddText(std::string_view value) {
-  word_.clear();
-  if (value.empty() && field().index_empty) AddToken({}, true);
   Language& language = *definition_.language;
   for (bool is_first = true; TakeTextWord(&value, &word_);) {
     if (language.IsStopWord(word_)) continue;

@@ -1,7 +1,7 @@
 // Cells: the fields of a document in the form that queries test. They exist only in memory.
 //
 //   cells := { end:fixed32 } { cell }       one for each field; a missing field's cell is empty
-//   cell  := sort:bytes { token | code:fixed64 | vector }       `sort` is for SORTBY on strings
+//   cell  := sort:bytes { token } | { code:fixed64 } | { vector }       `sort` is for SORTBY
 //   token := word:bytes head:varint stem    head: twice the stem's length, +1 for a value's first
 //
 // Tags and text have tokens. A stem that equals its word is left out. Numbers and places have
@@ -16,8 +16,6 @@
 #include "search/definition.h"
 
 namespace cartwheel {
-
-inline constexpr size_t kMostIndexFields = 128;
 
 constexpr bool HasTokens(FieldType type) {
   return type == FieldType::kTag || type == FieldType::kText;
@@ -49,7 +47,7 @@ inline FieldCell CellOf(const IndexDefinition& definition, std::string_view cell
   if (begin == end) return {};
   // This does not touch the cell, which may be in no cache yet.
   if (!HasTokens(definition.fields[field].type))
-    return {true, {}, cells.substr(begin + 1, end - begin - 1)};
+    return {true, {}, cells.substr(begin, end - begin)};
   Reader reader(cells.substr(begin, end - begin));
   const std::string_view sort = reader.Bytes();
   return {true, sort, reader.rest()};

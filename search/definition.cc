@@ -6,7 +6,6 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "commands/json/path/path.h"
-#include "search/cells.h"
 #include "search/language.h"
 #include "search/option_words.h"
 
@@ -15,6 +14,7 @@ namespace {
 
 constexpr char kDefinitionForm = 1;
 constexpr size_t kMostDefinitionBytes = 64 << 10;
+constexpr size_t kMostIndexFields = 128;
 constexpr uint32_t kMostPrefixes = 128;
 constexpr uint32_t kMostStopWords = 1024;
 constexpr uint32_t kMostDimensions = 32768;
@@ -74,13 +74,14 @@ bool TakeFieldOption(OptionWords* words, IndexField* field) {
     field->weight = words->Number();
     return true;
   }
-  if (is_text && words->Take("PHONETIC")) words->Fail("PHONETIC is not supported: leave it out");
+  // Otherwise these would pass for the name of the next field.
+  for (const char* option : {"PHONETIC", "INDEXMISSING", "INDEXEMPTY", "WITHSUFFIXTRIE"}) {
+    if (words->Take(option)) words->Fail(fmt::format("{} is not supported: leave it out", option));
+  }
   return flag("SORTABLE", &field->sortable) || flag("UNF", &field->unnormalized) ||
-         flag("NOINDEX", &field->no_index) || flag("INDEXMISSING", &field->index_missing) ||
+         flag("NOINDEX", &field->no_index) ||
          (is_tag && flag("CASESENSITIVE", &field->case_sensitive)) ||
-         (is_text && flag("NOSTEM", &field->no_stem)) ||
-         ((is_tag || is_text) &&
-          (flag("INDEXEMPTY", &field->index_empty) || words->Take("WITHSUFFIXTRIE")));
+         (is_text && flag("NOSTEM", &field->no_stem));
 }
 
 void ParseSchemaField(OptionWords* words, IndexDefinition* definition) {
@@ -115,12 +116,10 @@ void ParseIndexOption(OptionWords* words, IndexDefinition* definition) {
   } else if (words->Take("STOPWORDS")) {
     const auto list = words->List(kMostStopWords);
     definition->stop_words.emplace(list.begin(), list.end());
-  } else if (words->Take("LANGUAGE")) {
-    definition->language_name = LowerCase(words->Next());
   } else if (words->Take("SCORE")) {
     definition->score = words->Number();
   } else {
-    words->Refuse("option", "ON, PREFIX, LANGUAGE, STOPWORDS or SCORE before SCHEMA");
+    words->Refuse("option", "ON, PREFIX, STOPWORDS or SCORE before SCHEMA");
   }
 }
 
@@ -164,8 +163,7 @@ SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_
   if (rest.AtEnd()) rest.Fail("an index needs SCHEMA and at least one field");
   while (!rest.AtEnd()) ParseSchemaField(&rest, definition.get());
   if (definition->prefixes.empty()) definition->prefixes.emplace_back();
-  definition->language = Language::Named(definition->language_name, definition->stop_words);
-  if (!definition->language) rest.Fail(NoStemmerFor(definition->language_name));
+  definition->language = std::make_shared<Language>(definition->stop_words);
   if (!rest.error().empty()) return tl::make_unexpected(rest.error());
   return definition;
 }

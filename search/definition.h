@@ -36,8 +36,6 @@ struct IndexField {
   bool case_sensitive = false;
   bool no_stem = false;
   bool no_index = false;
-  bool index_missing = false;
-  bool index_empty = false;
   bool sortable = false;
   bool unnormalized = false;  // UNF
   uint32_t dimensions = 0;    // of FLOAT32
@@ -52,7 +50,6 @@ struct IndexDefinition {
   bool on_json = false;
   std::vector<std::string> prefixes;  // at least one, which may be empty
   std::vector<IndexField> fields;
-  std::string language_name = "english";
   std::optional<std::vector<std::string>> stop_words;  // nothing: the default ones
   double score = 1;                                    // changes no answer
   std::shared_ptr<Language> language;

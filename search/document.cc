@@ -90,17 +90,15 @@ DocumentState ReadCells(const IndexDefinition& definition, const Object& object,
   return DocumentState::kIndexable;
 }
 
-// The first match, where a string has no quotes. Or all matches, as an array.
-std::optional<std::string> PrintedMatches(const JsonPath& path, bool as_array, JsonDocument* json) {
+// The first match, where a string has no quotes.
+std::optional<std::string> FirstMatchText(const JsonPath& path, JsonDocument* json) {
   const auto root = json->Root();
   std::string text;
   if (!root) return std::nullopt;
   MatchJsonPath(path.segments, json, *root, [&](const JsonNode& node) {
-    if (as_array) text += text.empty() ? '[' : ',';
-    if (as_array || text.empty()) json->Print(node, &text);
+    if (text.empty()) json->Print(node, &text);
   });
   if (text.empty()) return std::nullopt;
-  if (as_array) text += ']';
   if (JsonTypeOf(text) != JsonType::kString || path.segments.empty()) return text;
   std::string room;
   return std::string(Unescaped(InsideQuotes(text), &room));
@@ -128,7 +126,7 @@ void ReadContents(const SearchQuery& query, QueryEvaluator* evaluator, Collectio
       if (const auto distance = evaluator->Distance(*column.distance))
         value = fmt::format("{:.12g}", static_cast<double>(*distance));
     } else if (column.path) {
-      value = PrintedMatches(*column.path, query.returns_arrays, &json);
+      value = FirstMatchText(*column.path, &json);
     } else if (elements->kind() == ElementKind::kHash) {
       if (const auto bytes = elements->Get(column.identifier))
         budget->Append(*bytes, &value.emplace());

@@ -40,7 +40,7 @@ bool FitsPattern(const QueryNode& node, std::string_view word, uint64_t* work) {
     case QueryNode::Kind::kSuffix: return word.ends_with(pattern);
     case QueryNode::Kind::kInfix:
       return memmem(word.data(), word.size(), pattern.data(), pattern.size()) != nullptr;
-    default: return !word.empty() && IsWithinEdits(word, pattern, node.edits);
+    default: return IsWithinEdits(word, pattern, node.edits);
   }
 }
 
@@ -62,7 +62,6 @@ bool QueryEvaluator::Holds(const QueryNode& node) {
     case Node::kAnd: return std::ranges::all_of(node.children, holds);
     case Node::kOr: return std::ranges::any_of(node.children, holds);
     case Node::kNot: return !Holds(node.children[0]);
-    case Node::kMissing: return !cell().exists;
     case Node::kNear: return Distance(node.distance).has_value();
     case Node::kRange:
     case Node::kCircle: return HasCode(node, cell().values);

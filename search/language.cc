@@ -90,25 +90,16 @@ bool IsWithinEdits(std::string_view a, std::string_view b, size_t edits) {
   return true;
 }
 
-std::shared_ptr<Language> Language::Named(
-    const std::string& name, const std::optional<std::vector<std::string>>& stop_words) {
-  if (!std::ranges::all_of(name, IsWordByte)) return nullptr;
-  sb_stemmer* const stemmer = sb_stemmer_new(name.c_str(), "UTF_8");
-  if (stemmer == nullptr) return nullptr;
-  auto language = std::make_shared<Language>();
-  language->stemmer_.reset(stemmer, sb_stemmer_delete);
-  std::vector<std::string>& words = language->stop_words_;
-  if (stop_words) {
-    words = *stop_words;
-  } else {
-    for (const std::string_view word : SplitAt(kDefaultStopWords, " ")) words.emplace_back(word);
-  }
-  for (std::string& word : words) {
+Language::Language(const std::optional<std::vector<std::string>>& stop_words)
+    : stemmer_(sb_stemmer_new("english", "UTF_8"), sb_stemmer_delete) {
+  CHECK(stemmer_ != nullptr);
+  const auto usual = SplitAt(kDefaultStopWords, " ");
+  stop_words_ = stop_words.value_or(std::vector<std::string>(usual.begin(), usual.end()));
+  for (std::string& word : stop_words_) {
     FoldCase(&word);
-    language->stop_lengths_[static_cast<uint8_t>(word[0])] |= 1U << word.size() % 32;
+    stop_lengths_[static_cast<uint8_t>(word[0])] |= 1U << word.size() % 32;
   }
-  std::sort(words.begin(), words.end());
-  return language;
+  std::sort(stop_words_.begin(), stop_words_.end());
 }
 
 bool Language::IsStopWord(std::string_view word) const {
@@ -143,7 +134,5 @@ std::string_view Language::Stem(std::string_view word) {
   }
   return stem;
 }
-
-size_t Language::cache_bytes() const { return cache_.size() * sizeof(CachedStem); }
 
 }  // namespace cartwheel

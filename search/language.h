@@ -1,4 +1,4 @@
-// The rules for text, which documents and queries share: words, case, stop words and stems.
+// The rules for text, which documents and queries share: words, case, stop words and English stems.
 // A Language has a cache, so use it on one thread.
 #pragma once
 
@@ -29,14 +29,13 @@ bool IsWithinEdits(std::string_view a, std::string_view b, size_t edits);
 
 class Language {
  public:
-  // Returns nullptr for an unknown name. Without a list it has Redis's default stop words.
-  static std::shared_ptr<Language> Named(const std::string& name,
-                                         const std::optional<std::vector<std::string>>& stop_words);
+  // Without a list it has Redis's default stop words.
+  explicit Language(const std::optional<std::vector<std::string>>& stop_words);
 
   bool IsStopWord(std::string_view word) const;
   // The result may be a view of the word, and lasts until the next call.
   std::string_view Stem(std::string_view word);
-  size_t cache_bytes() const;
+  size_t cache_bytes() const { return cache_.size() * sizeof(CachedStem); }
 
  private:
   struct CachedStem {

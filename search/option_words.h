@@ -20,10 +20,6 @@ inline std::string QuotedWord(std::string_view word) {
   return "'" + WithoutControls(Shown(word)) + "'";
 }
 
-inline std::string NoStemmerFor(std::string_view language) {
-  return "the LANGUAGE " + QuotedWord(language) + " has no stemmer: use one such as english";
-}
-
 class OptionWords {
  public:
   explicit OptionWords(std::span<const std::string_view> words) : rest_(words) {}

@@ -1,7 +1,6 @@
 //   query := expression [ "=>" "[" KNN k @field $vector { name value } "]" [attributes] ]
 //   expression := all { "|" all }      all := unary { unary }      (DIALECT 1: "|" binds tighter)
-//   unary := "-" unary | "@" field { "|" field } ":" unary | "@" field comparison number
-//          | "(" expression ")" | "'" expression "'" | "*" | ismissing "(" "@" field ")"
+//   unary := "-" unary | "@" field ":" unary | "(" expression ")" | "'" expression "'" | "*"
 //          | "{" tag { "|" tag } "}" | "[" bounds "]" | '"' words '"' | ["*"] word ["*"] | %word%
 #include "search/query.h"
 
@@ -9,6 +8,7 @@
 #include <cmath>
 #include <utility>
 
+#include "commands/collections/geo_words.h"
 #include "search/cells.h"
 #include "search/query_scanner.h"
 #include "search/request.h"
@@ -102,20 +102,18 @@ class QueryParser {
 
   QueryNode Operand(const Scope& scope) {
     if (in_.Take("-")) return Negated(Unary(scope));
-    if (in_.Take("@")) return InFields();
+    if (in_.Take("@")) return InField();
     if (in_.Take("(")) return Group(scope, ")");
-    if (!is_quoted_ && in_.Take("'")) return in_.Take("'") ? EmptyText(scope) : Group(scope, "'");
+    if (!is_quoted_ && in_.Take("'")) return Group(scope, "'");
     if (in_.Take("{")) return Tags(OnlyField(scope));
     if (in_.Take("[")) return Bounds(OnlyField(scope));
     if (in_.Take("\"")) return Phrase(scope);
-    if (in_.Take("ismissing(")) return Missing();
     if (in_.Sees("%")) return Fuzzy(scope);
-    if (in_.Sees("~")) in_.Fail("~ is not supported, because text has no scores");
     QueryNode words{Node::kAnd};
     do {
       words.children.push_back(TextWord(scope));
       in_.SkipSeparators();
-    } while (IsFirstDialect() && in_.SeesWord() && !in_.Sees("ismissing("));
+    } while (IsFirstDialect() && in_.SeesWord());
     return Simplified(std::move(words));
   }
 
@@ -157,26 +155,11 @@ class QueryParser {
     if (FieldAt(field).type != type) Require(false, field, fmt::format("to be {}", NameOf(type)));
   }
 
-  QueryNode InFields() {
-    Scope scope = {Field()};
-    if (in_.Take("==")) return Comparison(scope[0], false, true, false);
-    if (in_.Take("!=")) return Negated(Comparison(scope[0], false, true, false));
-    if (in_.Take("<")) return Comparison(scope[0], true, in_.Take("="), false);
-    if (in_.Take(">")) return Comparison(scope[0], false, in_.Take("="), true);
-    while (in_.Take("|")) {
-      const size_t field = Field();
-      if (std::ranges::count(scope, field) == 0) scope.push_back(field);
-    }
-    in_.Expect(":");
+  QueryNode InField() {
+    const Scope scope = {Field()};
+    if (!in_.Take(":"))
+      in_.Fail(QuotedWord(in_.Rest()) + " is not supported behind a field: use @a:b or @a:[1 2]");
     return IsFirstDialect() && in_.SeesWord() ? Any(scope) : Unary(scope);
-  }
-
-  QueryNode Missing() {
-    in_.Expect("@");
-    const size_t field = Field();
-    Require(FieldAt(field).index_missing, field, "INDEXMISSING");
-    in_.Expect(")");
-    return {Node::kMissing, field};
   }
 
   // --- text and tags
@@ -209,19 +192,15 @@ class QueryParser {
     }
     if (leaf.words.size() > 1) return InTexts(scope, leaf);
     leaf.kind = Node::kAnyOf;
-    return InTexts(scope, leaf, stems ? settings_.language->Stem(leaf.words[0]) : "");
-  }
-
-  QueryNode EmptyText(const Scope& scope) {
-    if (scope.size() == 1) Require(FieldAt(scope[0]).index_empty, scope[0], "INDEXEMPTY");
-    return InTexts(scope, {.kind = Node::kAnyOf, .words = {""}});
+    return InTexts(scope, leaf, stems ? definition_.language->Stem(leaf.words[0]) : "");
   }
 
   QueryNode Phrase(const Scope& scope) {
     const std::string_view text = in_.Until("\"*");
     if (in_.Sees("*")) in_.Fail("a phrase cannot have a *");
     in_.Expect("\"");
-    return text.empty() ? EmptyText(scope) : Words(scope, text, false);
+    if (text.empty()) in_.Fail("an empty phrase is not supported");
+    return Words(scope, text, false);
   }
 
   QueryNode Pattern(Node kind, std::string text, bool folds = true) {
@@ -243,6 +222,8 @@ class QueryParser {
 
   QueryNode TextWord(const Scope& scope) {
     RefuseWildcard();
+    if (in_.Sees("~")) in_.Fail("~ is not supported, because text has no scores");
+    if (in_.Take("ismissing(")) in_.Fail("ismissing is not supported: mark such keys with a tag");
     const std::string_view rest = in_.Rest();
     const bool before = in_.Take("*");
     if (before && (in_.Rest().size() + 1 < rest.size() || !(in_.SeesWord() || in_.Sees("$"))))
@@ -254,8 +235,7 @@ class QueryParser {
       if (!is_parameter) text = QueryScanner::WithoutEscapes(text);
       return InTexts(scope, Pattern(AffixKind(before, behind), std::move(text)));
     }
-    if (text.empty()) return EmptyText(scope);
-    QueryNode node = Words(scope, text, !settings_.verbatim);
+    QueryNode node = Words(scope, text, true);
     // No value of a parameter may remove its condition from the query.
     if (is_parameter && node.kind == Node::kIgnored) node.kind = Node::kOr;
     return node;
@@ -276,7 +256,6 @@ class QueryParser {
     const bool has_quotes = in_.Take("\"");
     const std::string_view tag = in_.Until(has_quotes ? "\"" : "|{}*");
     if (has_quotes) in_.Expect("\"");
-    if (!has_quotes && tag.empty()) in_.Fail("expected a tag");
     return QueryScanner::WithoutEscapes(tag);
   }
 
@@ -289,13 +268,13 @@ class QueryParser {
       RefuseWildcard();
       const bool before = in_.Take("*");
       std::string tag = Tag();
+      if (tag.empty()) in_.Fail("an empty tag is not supported");
       const bool behind = in_.Take("*");
       Charge(0, 1);
       if (before || behind) {
         any.children.push_back(Pattern(AffixKind(before, behind), std::move(tag), folds));
         any.children.back().field = field;
       } else {
-        Require(!tag.empty() || FieldAt(field).index_empty, field, "INDEXEMPTY");
         if (folds) FoldCase(&tag);
         exact.words.push_back(std::move(tag));
       }
@@ -309,43 +288,27 @@ class QueryParser {
 
   // --- numbers, places and vectors
 
-  QueryNode Range(size_t field, uint64_t least, uint64_t most) {
-    RequireType(field, FieldType::kNumeric);
-    Charge(1, 0);
-    return {.kind = Node::kRange, .field = field, .least = least, .most = most};
-  }
-
-  QueryNode Comparison(size_t field, bool less, bool equal, bool greater) {
-    const uint64_t code = NumberCode(in_.Number());
-    const uint64_t gap = equal ? 0 : 1;
-    return Range(field, less ? 0 : code + gap, greater ? UINT64_MAX : code - gap);
-  }
-
   QueryNode Bounds(size_t field) {
     if (in_.Take("VECTOR_RANGE")) return Near(field);
     if (FieldAt(field).type == FieldType::kGeo) return Circle(field);
     RequireType(field, FieldType::kNumeric);
     const uint64_t above = in_.Take("(") ? 1 : 0;
     const uint64_t least = NumberCode(in_.Number());
-    if (above == 0 && in_.Take("]")) return Range(field, least, least);
+    if (in_.Sees("]")) in_.Fail("a range needs two bounds");
     const uint64_t below = in_.Take("(") ? 1 : 0;
     const uint64_t most = NumberCode(in_.Number());
     in_.Expect("]");
-    return Range(field, least + above, most - below);
+    Charge(1, 0);
+    return {.kind = Node::kRange, .field = field, .least = least + above, .most = most - below};
   }
 
   QueryNode Circle(size_t field) {
-    constexpr std::pair<std::string_view, double> kMetres[] = {
-        {"m", 1}, {"km", 1000}, {"mi", 1609.34}, {"ft", 0.3048}};
     QueryNode node{Node::kCircle, field};
     node.circle.centre = {WrappedLongitude(in_.Number()), in_.Number()};
     if (!IsOnMap(node.circle.centre)) in_.Fail("the longitude or the latitude is out of range");
     const double radius = in_.Number();
-    const std::string unit = in_.Value();
-    for (const auto& [name, metres] : kMetres) {
-      if (EqualsIgnoreCase(unit, name)) node.circle.radius = radius * metres;
-    }
-    if (node.circle.radius <= 0) in_.Fail("expected a radius above 0, and m, km, mi or ft");
+    node.circle.radius = radius * ParseLengthUnit(in_.Value()).value_or(0);
+    if (!(node.circle.radius > 0)) in_.Fail("expected a radius above 0, and m, km, mi or ft");
     in_.Expect("]");
     Charge(kHeavyWeight, 0);
     return node;

@@ -20,10 +20,9 @@ struct QueryNode {
     kOr,   // without children it matches nothing
     kNot,
     kIgnored,  // a stop word; only the parser sees it
-    kMissing,
-    kAnyOf,   // one of `words`, which are sorted, or a word with the stem `stem`
-    kPhrase,  // `words`, one behind the other
-    kPrefix,  // this and the next three have their pattern in words[0]
+    kAnyOf,    // one of `words`, which are sorted, or a word with the stem `stem`
+    kPhrase,   // `words`, one behind the other
+    kPrefix,   // this and the next three have their pattern in words[0]
     kSuffix,
     kInfix,
     kFuzzy,
@@ -69,14 +68,11 @@ struct SearchQuery {
   bool descends = false;
   std::vector<QueryColumn> returned;
   bool returns_whole_hash = false;
-  bool returns_arrays = false;  // DIALECT 3: all matches of a JSON path
 };
 
 struct QuerySettings {
   std::map<std::string_view, std::string_view> parameters;
   uint32_t dialect = 1;
-  bool verbatim = false;
-  std::shared_ptr<Language> language;
 };
 
 // Fills `root`, `distances` and `nearest`.

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "commands/json/path/path.h"
-#include "search/language.h"
 #include "search/option_words.h"
 #include "search/query.h"
 
@@ -48,7 +47,6 @@ void ParseSearchOption(OptionWords* words, SearchRequest* request, QuerySettings
   } else if (words->Take("SORTBY")) {
     columns->sort = words->Next();
     columns->descends = !words->Take("ASC") && words->Take("DESC");
-    words->Take("WITHCOUNT");
   } else if (words->Take("RETURN")) {
     columns->returned = words->List(kMostReturnWords);
     if (columns->returned.empty()) request->no_content = true;
@@ -57,16 +55,9 @@ void ParseSearchOption(OptionWords* words, SearchRequest* request, QuerySettings
   } else if (words->Take("PARAMS")) {
     ParseParameters(words, settings);
   } else if (words->Take("DIALECT")) {
-    settings->dialect = words->Count(1, 3);
-  } else if (words->Take("VERBATIM")) {
-    settings->verbatim = true;
-  } else if (words->Take("LANGUAGE")) {
-    const std::string name = LowerCase(words->Next());
-    settings->language = Language::Named(name, std::vector<std::string>());
-    if (!settings->language) words->Fail(NoStemmerFor(name));
+    settings->dialect = words->Count(1, 2);
   } else {
-    words->Refuse("option",
-                  "LIMIT, SORTBY, RETURN, NOCONTENT, PARAMS, DIALECT, VERBATIM or LANGUAGE");
+    words->Refuse("option", "LIMIT, SORTBY, RETURN, NOCONTENT, PARAMS or DIALECT");
   }
 }
 
@@ -126,7 +117,6 @@ SearchResult<SearchRequest> ParseSearchRequest(SharedDefinition definition,
   const std::string_view text = rest.Next();
   SearchRequest request;
   QuerySettings settings;
-  settings.language = definition->language;
   ColumnOptions columns;
   while (!rest.AtEnd()) ParseSearchOption(&rest, &request, &settings, &columns);
   if (!rest.error().empty()) return tl::make_unexpected(rest.error());
@@ -140,7 +130,6 @@ SearchResult<SearchRequest> ParseSearchRequest(SharedDefinition definition,
                 QuotedWord(sort.name));
   }
   query->descends = columns.descends;
-  query->returns_arrays = settings.dialect == 3;
   ChooseReturned(*definition, columns.returned, &*query, &rest);
   if (!rest.error().empty()) return tl::make_unexpected(rest.error());
   request.nearest = query->nearest;

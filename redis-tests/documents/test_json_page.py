@@ -7,7 +7,7 @@ import unittest
 from cluster import Connection
 from documented import PageTest, commands_of
 
-SCHEMA = ("name TEXT color TAG price NUMERIC shop GEO note TAG INDEXMISSING "
+SCHEMA = ("name TEXT color TAG price NUMERIC shop GEO "
           "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2")
 
 
@@ -40,12 +40,12 @@ class JsonPage(PageTest):
             self.assertTrue(any(map(json.loads, found)), path)
 
     def check_queries(self, client, queries):
-        self.assertGreaterEqual(len(queries), 19)
+        self.assertGreaterEqual(len(queries), 17)
         client.call("FT.CREATE", "table", "SCHEMA", *SCHEMA.split())
         client.call("HSET", "hit", "name", "Steel wheels", "color", "sky-blue", "price", 40,
                     "shop", "13.3,52.5", "v", bytes(8))
         client.call("HSET", "miss", "name", "Brass bell", "color", "gold", "price", -1,
-                    "shop", "2.3,48.9", "v", b"A" * 8, "note", "loud")
+                    "shop", "2.3,48.9", "v", b"A" * 8)
         for query in queries:
             found = client.call("FT.SEARCH", "table", query, "NOCONTENT", "DIALECT", 2,
                                 "PARAMS", 2, "point", bytes(8))

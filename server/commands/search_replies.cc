@@ -62,9 +62,7 @@ std::vector<std::string_view> FlagsOfIndexField(const IndexField& field) {
       {"SORTABLE", &IndexField::sortable},
       {"UNF", &IndexField::unnormalized},
       {"NOSTEM", &IndexField::no_stem},
-      {"NOINDEX", &IndexField::no_index},
-      {"INDEXEMPTY", &IndexField::index_empty},
-      {"INDEXMISSING", &IndexField::index_missing}};
+      {"NOINDEX", &IndexField::no_index}};
   std::vector<std::string_view> flags;
   for (const auto& [name, is_set] : kFieldFlags) {
     if (field.*is_set) flags.push_back(name);
@@ -99,7 +97,7 @@ void WriteIndexScope(ReplyWriter reply, const IndexDefinition& definition) {
   PairList pairs(reply.version());
   pairs.Add("key_type").Bulk(definition.on_json ? "JSON" : "HASH");
   pairs.AddTexts("prefixes", definition.prefixes);
-  pairs.Add("default_language").Bulk(definition.language_name);
+  pairs.Add("default_language").Bulk("english");
   pairs.AddNumber("default_score", definition.score);
   pairs.WriteTo(reply);
 }

@@ -44,7 +44,7 @@ inline Strings Definition(const std::string& name, const std::string& prefix, bo
   };
   add("t", {"TEXT"});
   add("g", {"TAG"});
-  add("n", {"NUMERIC", "INDEXMISSING"});
+  add("n", {"NUMERIC"});
   add("p", {"GEO"});
   add("v", {"VECTOR", "FLAT", "6", "TYPE", "FLOAT32", "DIM", "3", "DISTANCE_METRIC", "L2"});
   return words;
@@ -155,7 +155,7 @@ inline Condition RandomCondition(Random* random, const Vector& from, int depth) 
   const size_t b = random->Below(std::size(kTags));
   switch (random->Below(11)) {
     case 0: return {"*", [](const Document&) { return true; }};
-    case 1: return {"ismissing(@n)", [](const Document& d) { return !d.number; }};
+    case 1: return {"-@n:[-inf +inf]", [](const Document& d) { return !d.number; }};
     case 2:
       return {fmt::format("@n:[({} +inf]", x), [=](const Document& d) { return d.number > x; }};
     case 3:

@@ -38,7 +38,7 @@ class SearchRequestTest : public testing::Test {
     keys_.Run({"hset", "c", "t", R"({\"kind\"\:\"Größe\"})", "m.c", "ab", "hidden", "5"});
   }
   IndexedKeys keys_{
-      "i SCHEMA t TEXT SORTABLE u TEXT NOSTEM g TAG INDEXEMPTY m.c TAG CASESENSITIVE n NUMERIC "
+      "i SCHEMA t TEXT SORTABLE u TEXT NOSTEM g TAG m.c TAG CASESENSITIVE n NUMERIC "
       "hidden NUMERIC NOINDEX p GEO v VECTOR HNSW 8 TYPE FLOAT32 DIM 3 DISTANCE_METRIC COSINE M "
       "16"};
 };
@@ -56,7 +56,6 @@ TEST_F(SearchRequestTest, UnderstandsWhatClientsSend) {
       {"@g:{Mush*}", "a"},
       {"@g:{*head}", "a"},
       {"@g:{ *room* | y }", "a"},
-      {"@g:{\"\"}", "b"},
       {"@t:%buterfy%", ""},
       {"@t:(%%buterfy%%)", "b"},
       {"%grose%", ""},
@@ -65,17 +64,14 @@ TEST_F(SearchRequestTest, UnderstandsWhatClientsSend) {
       {"@m.c:{Ab}", "a"},
       {"@m\\.c:({Ab}|{ab})", "ac"},
       {"@u:story", ""},
-      {"@t|u:story", "ab"},
       {"e\\-mail", "b"},
       {"mail", ""},
       {"the", ""},
       {"(@t:(the)) (@g:{x})", "a"},
       {"(*) (@g:{x})", "a"},
       {"@g:{x} @t:beautiful @n:[1 +inf]", "a"},
-      {"@n:[0]", "b"},
+      {"@n:[0 0]", "b"},
       {"@n:[2 0]", ""},
-      {"@n>=0 @n<1", "b"},
-      {"@n!=1", "bc"},
       {"* => [KNN 5 @v $v EF_RUNTIME 10 AS d]", "ba"},
       {"@t:stor* @n:[1 1] => [KNN 1 @v $v]", "a"},
       {"*=>[KNN 0 @v $v]", ""},
@@ -84,7 +80,6 @@ TEST_F(SearchRequestTest, UnderstandsWhatClientsSend) {
     EXPECT_EQ(Asked(&keys_, query), expected) << query;
     EXPECT_EQ(Asked(&keys_, query, "RETURN 0 DIALECT 2"), expected) << query;
   }
-  EXPECT_EQ(Asked(&keys_, "story", "NOCONTENT VERBATIM"), "b");
 }
 
 TEST_F(SearchRequestTest, DialectsBindDifferently) {
@@ -112,9 +107,9 @@ TEST_F(SearchRequestTest, SortsAndReturns) {
   EXPECT_EQ(Asked(&keys_, "*=>[KNN 1 @v $v]", "RETURN 1 __v_score"), "b<__v_score=0.399999976158>");
   EXPECT_EQ(Asked(&keys_, "*=>[KNN 2 @v $v AS d]", "SORTBY d DESC LIMIT 0 1 RETURN 1 d"), "a<d=1>");
   keys_.Run({"hset", "d", "z", "1", "n", "7", "y", "2"});
-  EXPECT_EQ(Asked(&keys_, "@n==7", ""), "d<z=1><n=7><y=2>");
+  EXPECT_EQ(Asked(&keys_, "@n:[7 7]", ""), "d<z=1><n=7><y=2>");
   keys_.Run({"hset", "d", "z", std::string(21 << 20, 'x')});
-  EXPECT_TRUE(Asked(&keys_, "@n==7", "").starts_with("dERR the contents of 'd' are too large"));
+  EXPECT_TRUE(Asked(&keys_, "@n:[7 7]", "").starts_with("dERR the contents of 'd' are too large"));
 }
 
 TEST_F(SearchRequestTest, AnErrorNamesItsCause) {
@@ -124,8 +119,16 @@ TEST_F(SearchRequestTest, AnErrorNamesItsCause) {
                                   {"*", "LIMIT -1 2", "LIMIT needs"},
                                   {"*", "RETURN 3 a", "RETURN has fewer"},
                                   {"*", "SORTBY v", "SORTBY needs"},
-                                  {"*", "DIALECT 9", "DIALECT"},
-                                  {"*", "LANGUAGE x", "LANGUAGE 'x'"},
+                                  {"*", "DIALECT 3", "DIALECT"},
+                                  {"*", "LANGUAGE x", "'LANGUAGE'"},
+                                  {"*", "VERBATIM", "'VERBATIM'"},
+                                  {"*", "SORTBY n WITHCOUNT", "'WITHCOUNT'"},
+                                  {"@n>=0", "", "'>=0' is not"},
+                                  {"@t|u:x", "", "'|u:x' is not"},
+                                  {"@n:[0]", "", "two bounds"},
+                                  {"@g:{\"\"}", "", "empty tag"},
+                                  {"@t:\"\"", "", "empty phrase"},
+                                  {"@p:[0 0 inf yards]", "", "km"},
                                   {"", "", "Syntax error"},
                                   {"(a", "", "expected )"},
                                   {"\"beautiful sto*\"", "", "Syntax error"},
@@ -137,7 +140,7 @@ TEST_F(SearchRequestTest, AnErrorNamesItsCause) {
                                   {"@n:[1 nan]", "", "no number"},
                                   {"@p:[0 90 1 m]", "", "latitude"},
                                   {"$x", "", "parameter 'x'"},
-                                  {"ismissing(@n)", "", "INDEXMISSING"},
+                                  {"x ismissing(@n)", "", "ismissing is not"},
                                   {"*=>[KNN 1 @v $w]", "PARAMS 2 w abc", "has 3 bytes"},
                                   {Repeated("(", 60000), "", "too deep"},
                                   {Repeated("-", 60000), "", "too deep"},
@@ -207,7 +210,7 @@ TEST_F(SearchRequestTest, AConcurrentStringHidesAHashUntilItExpires) {
 
 TEST(SearchJsonTest, APathMayHaveSeveralValues) {
   IndexedKeys keys(
-      "i ON JSON STOPWORDS 0 LANGUAGE german SCHEMA $.t[*] AS t TEXT $..n AS n NUMERIC $.g AS g "
+      "i ON JSON STOPWORDS 0 SCHEMA $.t[*] AS t TEXT $..n AS n NUMERIC $.g AS g "
       "TAG $.v[*] AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC IP");
   keys.Run({"json.set", "a", "$", R"({"t":["the\nHäuser","x"],"n":[1,9],"g":[true,"p,q",null]})"});
   keys.Run({"json.set", "a", "$.v", "[[1,0,0],[3,0,0]]"});
@@ -215,11 +218,10 @@ TEST(SearchJsonTest, APathMayHaveSeveralValues) {
   keys.Run({"json.set", "c", "$", R"({"n":"5"})"});
   keys.Run({"hset", "d", "n", "5"});
   EXPECT_EQ(keys.index.counts().failed, 1U);
-  EXPECT_EQ(Asked(&keys, "haus @n:[9 9] @g:{true} @g:{p\\,q}"), "a");
+  EXPECT_EQ(Asked(&keys, "häuser @n:[9 9] @g:{true} @g:{p\\,q}"), "a");
   EXPECT_EQ(Asked(&keys, "\"häuser x\""), "");
   EXPECT_EQ(Asked(&keys, "@n:[2 8]", ""), R"(b<$={"o":{"n":5}}>)");
   EXPECT_EQ(Asked(&keys, "the", "RETURN 3 t $.n id"), "a<t=the\nHäuser><$.n=[1,9]>");
-  EXPECT_EQ(Asked(&keys, "x", "RETURN 1 t DIALECT 3"), R"(a<t=["the\nHäuser","x"]>)");
   EXPECT_EQ(Asked(&keys, "*=>[KNN 3 @v $v AS d]", "RETURN 1 d"), "a<d=-2>");
 }
 
@@ -245,7 +247,10 @@ TEST(IndexDefinitionTest, AnErrorNamesItsCause) {
                                   {"i SCHEMA t TEXT t TAG", "Duplicate"},
                                   {"i SCHEMA t TAG SEPARATOR ab", "SEPARATOR"},
                                   {"i ON JSON SCHEMA $[ TAG", "JSON path"},
-                                  {"i LANGUAGE chinese SCHEMA t TEXT", "'chinese'"},
+                                  {"i LANGUAGE chinese SCHEMA t TEXT", "'LANGUAGE'"},
+                                  {"i SCHEMA t TAG INDEXEMPTY", "INDEXEMPTY is not"},
+                                  {"i SCHEMA t TAG INDEXMISSING", "INDEXMISSING is not"},
+                                  {"i SCHEMA t TAG WITHSUFFIXTRIE", "WITHSUFFIXTRIE is not"},
                                   {"i SCHEMA v VECTOR FLAT 2 TYPE FLOAT64", "'FLOAT64'"},
                                   {"i SCHEMA v VECTOR FLAT 2 DIM 0", "DIM needs"},
                                   {"i SCHEMA v VECTOR FLAT 2 DIM 1", "needs TYPE"}};
