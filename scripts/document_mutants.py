@@ -34,7 +34,7 @@ DOCUMENT_MUTANTS: list[Mutant] = [
      "!index->IsCurrent()", "false", SEARCH),
     ("search: a flush keeps the rows", KEPT_INDEX,
      "view.flushed_before != view_.flushed_before", "false", SEARCH),
-    ("search: no row expires", KEPT_INDEX, "row->life.until_ms <= view_.wall_ms", "false", SEARCH),
+    ("search: no row expires", KEPT_INDEX, "row->until_ms <= view_.wall_ms", "false", SEARCH),
     ("search: refuted hits are not replaced", "cluster/search/candidates.cc",
      "wanted == 0", "true", story("EachReplicaHasAnOutdatedBest")),
     ("search: rights hide nothing", LOCAL_SEARCH, "!IsReadable(turn, row.key)", "false", SEARCH),

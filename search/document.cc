@@ -27,36 +27,33 @@ Collection ReadOnly(const IndexDefinition& definition, const Object& object, con
   return {IndexedKind(definition), view, const_cast<Object*>(&object)};
 }
 
-void NoteEnd(int64_t at_ms, const View& view, DocumentLife* life) {
-  if (at_ms > view.wall_ms && (life->until_ms == 0 || at_ms < life->until_ms))
-    life->until_ms = at_ms;
+void NoteEnd(int64_t at_ms, const View& view, int64_t* until_ms) {
+  if (at_ms > view.wall_ms && (*until_ms == 0 || at_ms < *until_ms)) *until_ms = at_ms;
 }
 
-DocumentLife LifeOf(const Object& object, const View& view) {
+void NoteExpiries(const Object& object, const View& view, int64_t* until_ms) {
   const Elements& elements = *object.elements;
-  DocumentLife life{0, std::max(elements.earliest(), view.flushed_before), elements.latest()};
   // A concurrent string hides the elements until it expires.
   for (const Sibling& sibling : object.siblings) {
-    if (sibling.kind == Kind::kValue) NoteEnd(object.ExpiryOf(sibling), view, &life);
+    if (sibling.kind == Kind::kValue) NoteEnd(object.ExpiryOf(sibling), view, until_ms);
   }
   if (elements.FindDeadlines() != nullptr)
     NoteEnd(Collection(ElementKind::kHash, view, const_cast<Object*>(&object)).FirstDeadline(),
-            view, &life);
-  if (!elements.MayExpire()) return life;
-  NoteEnd(KeyExpiryOf(elements), view, &life);
-  if (!SomeMayHaveEnded({view.wall_ms}, elements)) return life;
+            view, until_ms);
+  if (!elements.MayExpire()) return;
+  NoteEnd(KeyExpiryOf(elements), view, until_ms);
+  if (!SomeMayHaveEnded({view.wall_ms}, elements)) return;
   elements.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
-    for (const Entry& entry : element.entries) NoteEnd(entry.expires_at_ms, view, &life);
+    for (const Entry& entry : element.entries) NoteEnd(entry.expires_at_ms, view, until_ms);
   });
-  return life;
 }
 
 void ReadHashFields(const IndexDefinition& definition, const View& view, Collection* hash,
-                    CellWriter* writer, DocumentLife* life) {
+                    CellWriter* writer, int64_t* until_ms) {
   for (const IndexField& field : definition.fields) {
     const auto versions = hash->VersionsOf(field.identifier);
     // When one of several versions ends, the field shows another.
-    for (const Entry& version : versions) NoteEnd(version.deadline_ms, view, life);
+    for (const Entry& version : versions) NoteEnd(version.deadline_ms, view, until_ms);
     if (versions.size() == 1) {
       writer->Add(versions[0].value);
     } else if (!versions.empty()) {
@@ -70,13 +67,13 @@ DocumentState ReadCells(const IndexDefinition& definition, const Object& object,
                         JsonBudget* budget, SearchDocument* document) {
   const ElementKind kind = IndexedKind(definition);
   if (!HasCollection(object) || object.elements->Count(kind) == 0) return DocumentState::kAbsent;
-  document->life = LifeOf(object, view);
+  NoteExpiries(object, view, &document->until_ms);
   if (TypeOf(object, view) != static_cast<KeyType>(kind)) return DocumentState::kAbsent;
   Collection elements = ReadOnly(definition, object, view);
   CellWriter writer(definition, budget, &document->cells);
   budget->Spend(kReadElementWork * definition.fields.size());
   if (!definition.on_json) {
-    ReadHashFields(definition, view, &elements, &writer, &document->life);
+    ReadHashFields(definition, view, &elements, &writer, &document->until_ms);
     return DocumentState::kIndexable;
   }
   JsonDocument json(&elements, budget);
@@ -142,7 +139,7 @@ void ReadSearchDocument(const IndexDefinition& definition, const Object& object,
                         SearchDocument* document) {
   WorkMeter meter(kMostIndexingWork);
   JsonBudget budget(&meter);
-  document->life = {};
+  document->until_ms = 0;
   document->failure.clear();
   const bool is_whole = RunInterruptible(
       [&] { document->state = ReadCells(definition, object, view, &budget, document); });

@@ -15,18 +15,6 @@ namespace cartwheel {
 struct Object;
 struct View;
 
-// For how long a reading of an unchanged object stays true.
-struct DocumentLife {
-  int64_t until_ms = 0;      // the next expiry of the key or of a part; 0: never
-  uint64_t oldest_time = 0;  // no live part has an earlier hybrid time
-  uint64_t newest_time = 0;  // a flush behind this time ends the whole key
-
-  // If not, read the object again: a part of it may live on.
-  bool HoldsAt(int64_t wall_ms, uint64_t flushed_before) const {
-    return (until_ms == 0 || until_ms > wall_ms) && oldest_time >= flushed_before;
-  }
-};
-
 enum class DocumentState : uint8_t {
   kAbsent,       // the key is not live, or has another type
   kIndexable,    // `cells` has its fields
@@ -37,8 +25,8 @@ enum class DocumentState : uint8_t {
 // Use one again for the next key, which saves its allocations.
 struct SearchDocument {
   DocumentState state = DocumentState::kAbsent;
-  DocumentLife life;
-  std::string cells;  // search/cells.h
+  int64_t until_ms = 0;  // read the key again then, because it or a part expires; 0: never
+  std::string cells;     // search/cells.h
   std::string failure;
   uint64_t work = 0;  // what the reading has cost, in the units of base/work_meter.h
 };

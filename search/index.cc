@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <bitset>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -34,24 +35,12 @@ uint64_t SearchIndex::Put(const Position& position, std::string_view key,
   return tables_->Put(position, key, document);
 }
 
-uint64_t SearchIndex::Remove(const Position& position) {
-  return tables_->Remove(tables_->Find(position));
-}
-
 std::optional<IndexedKey> SearchIndex::Find(const Position& position) const {
   return KeyOfRow(tables_->Find(position));
 }
 
 std::optional<IndexedKey> SearchIndex::FirstToExpire() const {
   return KeyOfRow(tables_->FirstToExpire());
-}
-
-bool SearchIndex::Sweep(uint32_t* cursor, uint64_t budget, IndexedKeyFilter keep) {
-  for (uint64_t work = 0; *cursor < tables_->id_count() && work <= budget; work += kVisitWork) {
-    IndexRow* const row = tables_->RowAt((*cursor)++);
-    if (row != nullptr && !keep(row->indexed())) work += tables_->Remove(row);
-  }
-  return *cursor >= tables_->id_count();
 }
 
 bool SearchIndex::Dismantle(uint64_t budget) { return tables_->Dismantle(budget); }
@@ -63,12 +52,8 @@ size_t SearchIndex::bytes() const { return tables_->bytes(); }
 // a place that the candidates have passed. Rows that are younger than the search do not count.
 class IndexSearch::Run {
  public:
-  Run(std::shared_ptr<IndexTables> tables, SearchRequest request, size_t most,
-      std::optional<SearchHit> behind)
-      : tables_(std::move(tables)),
-        request_(std::move(request)),
-        most_(most),
-        behind_(std::move(behind)) {
+  Run(std::shared_ptr<IndexTables> tables, SearchRequest request, size_t most)
+      : tables_(std::move(tables)), request_(std::move(request)), most_(most) {
     CHECK(request_.definition->stored == tables_->definition()->stored);
     tables_->Watch(&watcher_);
   }
@@ -89,7 +74,6 @@ class IndexSearch::Run {
     return queue_.empty() && !candidates_;
   }
 
-  uint64_t total = 0;
   uint64_t work = 0;
   bool has_more = false;
   std::vector<SearchHit> best;  // a heap with the worst on top
@@ -125,23 +109,18 @@ class IndexSearch::Run {
     const IndexRow* const next = queue_.empty() ? nullptr : tables_->RowAt(queue_.front());
     if (evaluator_.Matches(row->cells(), next == nullptr ? "" : next->cells()) &&
         admit(row->indexed())) {
-      ++total;
-      Offer(most_ == 0 && !behind_ ? "" : evaluator_.Rank(), row->key());
+      Offer(most_ == 0 ? "" : evaluator_.Rank(), row->key());
     }
     work += evaluator_.TakeWork();
   }
 
   void Offer(std::string_view rank, std::string_view key) {
-    const auto is_behind = [&](const SearchHit& other) {
-      const int order = rank.compare(other.rank);
-      return order != 0 ? order > 0 : key > other.key;
-    };
-    if (behind_ && !is_behind(*behind_)) return;
     if (best.size() < most_) {
       best.emplace_back();
     } else {
       has_more = true;
-      if (best.empty() || is_behind(best.front())) return;
+      if (best.empty() || std::tie(rank, key) > std::tie(best.front().rank, best.front().key))
+        return;
       std::pop_heap(best.begin(), best.end());
     }
     best.back().rank = rank;
@@ -153,7 +132,6 @@ class IndexSearch::Run {
   const std::shared_ptr<IndexTables> tables_;
   const SearchRequest request_;
   const size_t most_;
-  const std::optional<SearchHit> behind_;
   const uint64_t began_ = tables_->rows_made();
   const IndexTables::Watcher watcher_ = [this](const IndexRow& row) { Enqueue(row); };
   QueryEvaluator evaluator_{request_};
@@ -163,15 +141,13 @@ class IndexSearch::Run {
   absl::flat_hash_map<uint32_t, std::bitset<kIdsPerPage>> queued_;
 };
 
-IndexSearch::IndexSearch(SearchIndex* index, const SearchRequest& request, size_t most,
-                         std::optional<SearchHit> behind)
-    : run_(std::make_unique<Run>(index->tables_, request, most, std::move(behind))) {}
+IndexSearch::IndexSearch(SearchIndex* index, const SearchRequest& request, size_t most)
+    : run_(std::make_unique<Run>(index->tables_, request, most)) {}
 IndexSearch::~IndexSearch() = default;
 
 bool IndexSearch::Step(uint64_t budget, IndexedKeyFilter admit) {
   return run_->Step(budget, admit);
 }
-uint64_t IndexSearch::total() const { return run_->total; }
 bool IndexSearch::has_more() const { return run_->has_more; }
 uint64_t IndexSearch::work() const { return run_->work; }
 

@@ -23,7 +23,7 @@ class IndexTables;
 struct IndexedKey {
   Position position;
   std::string_view key;
-  DocumentLife life;
+  int64_t until_ms = 0;
 };
 using IndexedKeyFilter = absl::FunctionRef<bool(const IndexedKey&)>;
 
@@ -44,16 +44,12 @@ class SearchIndex {
 
   // Adds or replaces the key's row. An absent document removes it, unless an expiry may uncover
   // one. No search finds such a row, or that of a failed document. The document must not be
-  // interrupted. Both return their work.
+  // interrupted. Returns its work.
   uint64_t Put(const Position& position, std::string_view key, const SearchDocument& document);
-  uint64_t Remove(const Position& position);
 
   std::optional<IndexedKey> Find(const Position& position) const;
   // The row with the earliest `until_ms`, if any has one.
   std::optional<IndexedKey> FirstToExpire() const;
-  // Visits rows, and removes those that `keep` refuses. Begin with a cursor of 0. Returns true
-  // once it has visited each row that was there all the time. `keep` must not change the index.
-  bool Sweep(uint32_t* cursor, uint64_t budget, IndexedKeyFilter keep);
   // Frees a part, and returns true once little is left. From the first call on, only bytes() and
   // Dismantle may be called, and no search may take a step.
   bool Dismantle(uint64_t budget);
@@ -72,17 +68,14 @@ class SearchIndex {
 // It may be destroyed before or after its index.
 class IndexSearch {
  public:
-  // Keeps the best `most` hits. With `behind`, it keeps only worse hits than that one.
-  IndexSearch(SearchIndex* index, const SearchRequest& request, size_t most,
-              std::optional<SearchHit> behind = {});
+  // Keeps the best `most` hits.
+  IndexSearch(SearchIndex* index, const SearchRequest& request, size_t most);
   ~IndexSearch();
 
   // Returns true at the end. It calls `admit` once for each match, so the caller can count them by
   // partition. A refused row is no match. `admit` must not change the index.
   bool Step(uint64_t budget, IndexedKeyFilter admit);
 
-  // All admitted matches, whatever `most`, `behind` and KNN's k are.
-  uint64_t total() const;
   // Whether it has left out a hit because of `most`.
   bool has_more() const;
   // The work of all steps.

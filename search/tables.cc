@@ -97,7 +97,7 @@ uint64_t IndexTables::Put(const Position& position, std::string_view key,
                           const SearchDocument& document) {
   CHECK(!is_dismantled_ && document.state != DocumentState::kInterrupted);
   IndexRow* row = Find(position);
-  if (document.state == DocumentState::kAbsent && document.life.until_ms == 0) return Remove(row);
+  if (document.state == DocumentState::kAbsent && document.until_ms == 0) return Remove(row);
   if (row == nullptr) row = AddRow(position);
   PrefetchWhole(row);
   PrefetchRange(row->data.data(),
@@ -110,7 +110,7 @@ uint64_t IndexTables::Put(const Position& position, std::string_view key,
   stem_cache_bytes_ = definition_->language->cache_bytes();
   const auto cells =
       document.state == DocumentState::kIndexable ? document.cells : std::string_view();
-  Change(row, document.state, document.life, cells);
+  Change(row, document.state, document.until_ms, cells);
   if (cells == row->cells() && key == row->key()) return work_;
   for (const Watcher* watcher : watchers_) (*watcher)(*row);
   const size_t size = key.size() + cells.size();
@@ -131,7 +131,7 @@ uint64_t IndexTables::Put(const Position& position, std::string_view key,
 
 uint64_t IndexTables::Remove(IndexRow* row) {
   if (row == nullptr) return kPostingWork;
-  Change(row, DocumentState::kAbsent, {}, {});
+  Change(row, DocumentState::kAbsent, 0, {});
   bytes_ -= row_bytes_ + AllocatedBy(row->data);
   by_position_.Remove(row);
   free_ids_.push_back(row->id);
@@ -140,19 +140,19 @@ uint64_t IndexTables::Remove(IndexRow* row) {
 }
 
 // Changes all but the row's data.
-void IndexTables::Change(IndexRow* row, DocumentState state, const DocumentLife& life,
+void IndexTables::Change(IndexRow* row, DocumentState state, int64_t until_ms,
                          std::string_view cells) {
   work_ = kRowWork + cells.size() + row->data.size() / 4;
   counts_.documents +=
       (state == DocumentState::kIndexable) - (row->state == DocumentState::kIndexable);
   counts_.failed += (state == DocumentState::kFailed) - (row->state == DocumentState::kFailed);
   row->state = state;
-  if (life.until_ms != row->life.until_ms) {
-    expiries_.erase(EntryOf(0, row->life.until_ms, row->id));
-    if (life.until_ms != 0) expiries_.insert(EntryOf(0, life.until_ms, row->id));
+  if (until_ms != row->until_ms) {
+    expiries_.erase(EntryOf(0, row->until_ms, row->id));
+    if (until_ms != 0) expiries_.insert(EntryOf(0, until_ms, row->id));
     work_ += kTreeWork;
   }
-  row->life = life;
+  row->until_ms = until_ms;
   std::vector<Posting>* postings = row->postings.get();
   for (size_t i = 0; i < definition_->fields.size(); ++i) {
     const IndexField& field = definition_->fields[i];

@@ -58,12 +58,12 @@ struct IndexRow {
   DocumentState state = DocumentState::kAbsent;
   IndexRow* next_in_bucket = nullptr;
   Position position;
-  DocumentLife life;
+  int64_t until_ms = 0;
   std::unique_ptr<std::vector<Posting>[]> postings;  // for each field with tokens
 
   std::string_view key() const { return {data.data(), key_bytes}; }
   std::string_view cells() const { return std::string_view(data).substr(key_bytes); }
-  IndexedKey indexed() const { return {position, key(), life}; }
+  IndexedKey indexed() const { return {position, key(), until_ms}; }
 };
 
 // Adds a container's blocks to a sum.
@@ -154,7 +154,7 @@ class IndexTables {
   void AddWord(IndexTerm* term);
   void RemoveWord(IndexTerm* term);
   IndexRow* AddRow(const Position& position);
-  void Change(IndexRow* row, DocumentState state, const DocumentLife& life, std::string_view cells);
+  void Change(IndexRow* row, DocumentState state, int64_t until_ms, std::string_view cells);
   void ChangeCodes(size_t field, uint32_t id, std::string_view old, std::string_view values);
   void ChangeTerms(size_t field, const IndexRow* row, std::string_view values,
                    std::vector<Posting>* postings);

@@ -92,7 +92,7 @@ void KeptIndex::Follow(const View& view, uint64_t room) {
 
 std::optional<IndexedKey> KeptIndex::ExpiredRow() const {
   const std::optional<IndexedKey> row = rows_->FirstToExpire();
-  return row && row->life.until_ms <= view_.wall_ms ? row : std::nullopt;
+  return row && row->until_ms <= view_.wall_ms ? row : std::nullopt;
 }
 
 void KeptIndex::Work(Turn* turn, const View& view, uint64_t room) {

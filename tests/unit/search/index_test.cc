@@ -77,20 +77,17 @@ TEST(SearchIndexTest, FindsEachLastingMatchOnceWhileRowsChange) {
   }
 }
 
-TEST(SearchIndexTest, ContinuesBehindAHitAmongAdmittedRows) {
+TEST(SearchIndexTest, KeepsTheBestOfTheAdmittedRows) {
   RandomKeys keys(3);
   const reference::Strings words = {"*", "SORTBY", "t", "DESC", "LIMIT", "0", "999"};
   auto expected = keys.Search(words).keys;
   std::erase_if(expected, [](const std::string& key) { return key[0] == '1'; });
   reference::Strings found;
-  std::optional<SearchHit> behind;
-  for (bool has_more = true; has_more;) {
-    IndexSearch search(&keys.index, keys.Parse(words).value(), 7, behind);
-    ASSERT_TRUE(search.Step(UINT64_MAX, [](const IndexedKey& row) { return row.key[0] != '1'; }));
-    EXPECT_EQ(search.total(), expected.size());
-    has_more = search.has_more();
-    for (const SearchHit& hit : search.TakeHits()) found.push_back(behind.emplace(hit).key);
-  }
+  IndexSearch search(&keys.index, keys.Parse(words).value(), 7);
+  ASSERT_TRUE(search.Step(UINT64_MAX, [](const IndexedKey& row) { return row.key[0] != '1'; }));
+  EXPECT_TRUE(search.has_more());
+  for (const SearchHit& hit : search.TakeHits()) found.push_back(hit.key);
+  expected.resize(7);
   EXPECT_EQ(found, expected);
 }
 
@@ -113,7 +110,8 @@ TEST(SearchIndexTest, TheWorkOfTenHitsDoesNotGrowWithTheIndex) {
                               "a_long_word_00002*", "@p:[0.505 1 5.5 km]"}) {
       IndexSearch search(&keys.index, keys.Parse({query}).value(), 10);
       search.Step(UINT64_MAX, IndexedKeys::All);
-      EXPECT_EQ(search.total(), 10U) << query;
+      EXPECT_EQ(search.TakeHits().size(), 10U) << query;
+      EXPECT_FALSE(search.has_more()) << query;
       all.push_back(search.work());
     }
     return all;
@@ -134,10 +132,7 @@ TEST(SearchIndexTest, CountsItsMemoryAndFreesItInSlices) {
   if (const size_t used = mallinfo2().uordblks - before; used != 0) {
     EXPECT_NEAR(static_cast<double>(bytes) / static_cast<double>(used), 1, 0.03);
   }
-  int sweeps = 0;
-  const auto is_even = [](const IndexedKey& row) { return row.key.back() % 2 == 0; };
-  for (uint32_t cursor = 0; !keys.index.Sweep(&cursor, 100'000, is_even);) ++sweeps;
-  EXPECT_GT(sweeps, 20);
+  for (int i = 1; i < 5000; i += 2) keys.Read(std::to_string(i));  // its object is gone
   EXPECT_EQ(keys.index.counts().documents, 2500U);
   EXPECT_EQ(keys.index.counts().terms, 2502U + 500);
   EXPECT_LT(keys.index.bytes(), bytes * 6 / 10);

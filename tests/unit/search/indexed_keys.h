@@ -47,7 +47,8 @@ struct IndexedKeys {
     const auto request = Parse(words);
     if (!request) return {0, {}, {}, request.error()};
     IndexSearch search(&index, *request, request->wanted());
-    while (!search.Step(1000, All)) {
+    uint64_t matches = 0;
+    while (!search.Step(1000, [&](const IndexedKey&) { return ++matches != 0; })) {
     }
     Page page;
     std::vector<SearchHit> hits;
@@ -58,11 +59,11 @@ struct IndexedKeys {
       hits.push_back(found.hit);
       page.found.push_back(std::move(found));
     }
-    CHECK(search.total() == hits.size() && search.has_more() == (hits.size() > request->wanted()));
+    CHECK(matches == hits.size() && search.has_more() == (hits.size() > request->wanted()));
     std::sort(hits.begin(), hits.end());
     if (search.has_more()) hits.resize(request->wanted());
     CHECK(search.TakeHits() == hits);
-    page.total = CutSearchPage(*request, search.total(), &page.found);
+    page.total = CutSearchPage(*request, matches, &page.found);
     for (const FoundDocument& found : page.found) page.keys.push_back(found.hit.key);
     return page;
   }

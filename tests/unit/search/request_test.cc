@@ -176,7 +176,7 @@ TEST_F(SearchRequestTest, AReadingEndsWithAFieldOrTheKey) {
   keys_.Run({"hpexpireat", "a", "500", "FIELDS", "1", "n"});
   for (const int64_t at_ms : {500, 900}) {
     EXPECT_EQ(Asked(&keys_, "@g:{x}"), "a");
-    EXPECT_EQ(keys_.index.FirstToExpire().value().life.until_ms, at_ms);
+    EXPECT_EQ(keys_.index.FirstToExpire().value().until_ms, at_ms);
     keys_.view.wall_ms = at_ms;
     keys_.Read("a");
     EXPECT_EQ(Asked(&keys_, "@n:[1 1]"), "");
@@ -189,9 +189,7 @@ TEST_F(SearchRequestTest, AFlushEndsOnlyEarlierFields) {
   keys_.sides["a"].clock = 3 << 20;
   keys_.Run({"hset", "a", "n", "4"});
   keys_.view.flushed_before = 2 << 20;
-  EXPECT_FALSE(keys_.last.life.HoldsAt(1, 2 << 20));
   for (const char* key : {"b", "c", "a"}) keys_.Read(key);
-  EXPECT_TRUE(keys_.last.life.HoldsAt(1, 2 << 20));
   EXPECT_EQ(Asked(&keys_, "*", ""), "a<n=4>");
 }
 
@@ -203,7 +201,7 @@ TEST_F(SearchRequestTest, AConcurrentStringHidesAHashUntilItExpires) {
                                                    .bytes = {}}));
   keys_.Read("a");
   EXPECT_EQ(Asked(&keys_, "*"), "bc");
-  keys_.view.wall_ms = keys_.index.FirstToExpire().value().life.until_ms;
+  keys_.view.wall_ms = keys_.index.FirstToExpire().value().until_ms;
   keys_.Read("a");
   EXPECT_EQ(Asked(&keys_, "*"), "abc");
 }
