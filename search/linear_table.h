@@ -11,10 +11,10 @@
 
 namespace cartwheel {
 
-template <typename Item, typename Allocator>
+template <typename Item>
 class LinearTable {
  public:
-  explicit LinearTable(const Allocator& allocator) : buckets_(1, nullptr, allocator) {}
+  size_t bucket_count() const { return buckets_.size(); }
 
   template <typename IsIt>
   Item* Find(uint32_t hash, IsIt is_it) const {
@@ -59,7 +59,7 @@ class LinearTable {
     }
   }
 
-  std::deque<Item*, Allocator> buckets_;
+  std::deque<Item*> buckets_ = {nullptr};
   size_t size_ = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/allocated.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/prefetch.h"
@@ -28,22 +29,24 @@ size_t TermBytes(const IndexTerm& term) {
 }  // namespace
 
 IndexTables::IndexTables(SharedDefinition definition)
-    : definition_(std::move(definition)),
-      rows_(allocator_),
-      free_ids_(allocator_),
-      by_position_(allocator_),
-      terms_(allocator_),
-      words_(allocator_),
-      unsorted_(definition_->fields.size(), UnsortedWords(allocator_)),
-      codes_(allocator_),
-      expiries_(allocator_),
-      noted_(allocator_) {
+    : definition_(std::move(definition)), unsorted_(definition_->fields.size()) {
   for (const IndexField& field : definition_->fields)
     token_fields_ += HasTokens(field.type) && !field.no_index ? 1 : 0;
   // An array begins with its length.
   row_bytes_ = AllocatedFor(sizeof(IndexRow)) +
                AllocatedFor(sizeof(size_t) + token_fields_ * sizeof(std::vector<Posting>));
-  bytes_ += AllocatedForShared(sizeof(*this)) + AllocatedBy(unsorted_);
+  constexpr size_t kEmptyDequeBytes = 608;
+  bytes_ = sizeof(*this) + AllocatedBy(unsorted_) + (4 + unsorted_.size()) * kEmptyDequeBytes;
+}
+
+size_t IndexTables::bytes() const {
+  const size_t pointers = rows_.size() + by_position_.bucket_count() + terms_.bucket_count() +
+                          counts_.terms - words_.size() + noted_.capacity();
+  const size_t in_trees =
+      (codes_.size() + expiries_.size()) * sizeof(CodeEntry) + words_.size() * sizeof(WordEntry);
+  // Entries fill about two thirds of a B-tree.
+  return bytes_ + pointers * sizeof(void*) + free_ids_.size() * sizeof(uint32_t) +
+         in_trees * 3 / 2 + definition_->language->cache_bytes();
 }
 
 IndexTables::~IndexTables() {
@@ -107,7 +110,6 @@ uint64_t IndexTables::Put(const Position& position, std::string_view key,
     counts_.last_failure = document.failure;
     counts_.last_failed_key = key.substr(0, kMostFailedKeyBytes);
   }
-  stem_cache_bytes_ = definition_->language->cache_bytes();
   const auto cells =
       document.state == DocumentState::kIndexable ? document.cells : std::string_view();
   Change(row, document.state, document.until_ms, cells);

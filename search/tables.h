@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/allocated.h"
 #include "search/index.h"
 #include "search/linear_table.h"
 
@@ -66,27 +65,6 @@ struct IndexRow {
   IndexedKey indexed() const { return {position, key(), until_ms}; }
 };
 
-// Adds a container's blocks to a sum.
-template <typename T>
-struct SummingAllocator {
-  using value_type = T;
-
-  explicit SummingAllocator(size_t* to) : sum(to) {}
-  template <typename Other>
-  SummingAllocator(const SummingAllocator<Other>& other) : sum(other.sum) {}
-  T* allocate(size_t count) {
-    *sum += AllocatedFor(count * sizeof(T[1]));
-    return std::allocator<T>().allocate(count);
-  }
-  void deallocate(T* block, size_t count) {
-    *sum -= AllocatedFor(count * sizeof(T[1]));
-    std::allocator<T>().deallocate(block, count);
-  }
-  bool operator==(const SummingAllocator&) const = default;
-
-  size_t* sum;
-};
-
 class IndexTables {
  public:
   // A field, a code and a row's id, in one number that orders by these.
@@ -95,12 +73,10 @@ class IndexTables {
     return CodeEntry{field} << 96 | CodeEntry{code} << 32 | id;
   }
   // A linear search loads the cache lines of a node together.
-  template <typename T>
-  struct Less : std::less<T> {
-    using absl_btree_prefer_linear_node_search = std::is_same<T, CodeEntry>;
+  struct CodeOrder : std::less<CodeEntry> {
+    using absl_btree_prefer_linear_node_search = std::true_type;
   };
-  template <typename T>
-  using Ordered = absl::btree_set<T, Less<T>, SummingAllocator<T>>;
+  using Codes = absl::btree_set<CodeEntry, CodeOrder>;
   using Watcher = std::function<void(const IndexRow&)>;
 
   explicit IndexTables(SharedDefinition definition);
@@ -119,7 +95,7 @@ class IndexTables {
   size_t id_count() const { return rows_.size(); }
   uint64_t rows_made() const { return rows_made_; }
   const IndexRow* FirstToExpire() const;
-  const Ordered<CodeEntry>& codes() const { return codes_; }
+  const Codes& codes() const { return codes_; }
 
   IndexTerm* FindTerm(size_t field, bool is_stem, std::string_view word) const;
   // Only patterns need a field's words in order, so a field sorts none before the first call.
@@ -136,7 +112,7 @@ class IndexTables {
 
   const SharedDefinition& definition() const { return definition_; }
   const IndexCounts& counts() const { return counts_; }
-  size_t bytes() const { return bytes_ + stem_cache_bytes_; }
+  size_t bytes() const;
   bool is_dismantled() const { return is_dismantled_; }
 
  private:
@@ -145,9 +121,7 @@ class IndexTables {
   static WordEntry EntryOf(size_t field, std::string_view word);
 
   struct UnsortedWords {
-    explicit UnsortedWords(const SummingAllocator<char>& allocator) : terms(allocator) {}
-
-    std::deque<IndexTerm*, SummingAllocator<IndexTerm*>> terms;
+    std::deque<IndexTerm*> terms;
     bool is_closed = false;  // new words are sorted at once
   };
 
@@ -162,20 +136,17 @@ class IndexTables {
 
   const SharedDefinition definition_;
   size_t token_fields_ = 0;
-  size_t row_bytes_ = 0;  // of a row without its data and postings
-  size_t bytes_ = 0;
-  size_t stem_cache_bytes_ = 0;
-  const SummingAllocator<char> allocator_{&bytes_};
-  std::deque<std::unique_ptr<IndexRow>, SummingAllocator<std::unique_ptr<IndexRow>>>
-      rows_;  // by id
-  std::deque<uint32_t, SummingAllocator<uint32_t>> free_ids_;
-  LinearTable<IndexRow, SummingAllocator<IndexRow*>> by_position_;
-  LinearTable<IndexTerm, SummingAllocator<IndexTerm*>> terms_;
-  Ordered<WordEntry> words_;
+  size_t row_bytes_ = 0;                        // of a row without its data and postings
+  size_t bytes_ = 0;                            // without the entries of the tables
+  std::deque<std::unique_ptr<IndexRow>> rows_;  // by id
+  std::deque<uint32_t> free_ids_;
+  LinearTable<IndexRow> by_position_;
+  LinearTable<IndexTerm> terms_;
+  absl::btree_set<WordEntry> words_;
   std::vector<UnsortedWords> unsorted_;  // by field; a word is either here or in `words_`
-  Ordered<CodeEntry> codes_;
-  Ordered<CodeEntry> expiries_;  // the code is `until_ms`
-  std::vector<IndexTerm*, SummingAllocator<IndexTerm*>> noted_;
+  Codes codes_;
+  Codes expiries_;  // the code is `until_ms`
+  std::vector<IndexTerm*> noted_;
   std::vector<const Watcher*> watchers_;
   IndexCounts counts_;
   uint64_t rows_made_ = 0;
