@@ -14,7 +14,7 @@
 #include "base/feature.h"
 #include "base/random.h"
 #include "base/text.h"
-#include "search/index.h"
+#include "search/index_search.h"
 #include "storage/collection/collection.h"
 
 namespace cartwheel {

@@ -16,57 +16,57 @@ using Source = std::unique_ptr<CandidateRows>;
 
 class AllRows : public CandidateRows {
  public:
-  explicit AllRows(const IndexTables* tables) : tables_(tables), end_(tables->id_count()) {}
+  explicit AllRows(const SearchIndex* index) : index_(index), end_(index->id_count()) {}
 
   bool Advance(CandidateBatch* batch) override {
     batch->work += kSeekWork;
     for (const size_t end = std::min(end_, id_ + 4 * kRowsPerTurn); id_ < end; ++id_) {
-      if (const IndexRow* row = tables_->RowAt(id_)) batch->rows.push_back(row);
+      if (const IndexRow* row = index_->RowAt(id_)) batch->rows.push_back(row);
     }
     return id_ < end_;
   }
 
  private:
-  const IndexTables* const tables_;
+  const SearchIndex* const index_;
   const size_t end_;
   size_t id_ = 0;
 };
 
 class RowsOfCodes : public CandidateRows {
  public:
-  RowsOfCodes(const IndexTables* tables, size_t field, uint64_t least, uint64_t most)
-      : next_(IndexTables::EntryOf(field, least, 0)),
-        last_(IndexTables::EntryOf(field, most, UINT32_MAX)),
-        tables_(tables) {}
+  RowsOfCodes(const SearchIndex* index, size_t field, uint64_t least, uint64_t most)
+      : next_(SearchIndex::EntryOf(field, least, 0)),
+        last_(SearchIndex::EntryOf(field, most, UINT32_MAX)),
+        index_(index) {}
 
   bool Advance(CandidateBatch* batch) override {
     batch->work += kSeekWork;
-    auto at = tables_->codes().lower_bound(next_);
-    for (size_t count = 0; at != tables_->codes().end() && *at <= last_; ++at, ++count) {
+    auto at = index_->codes().lower_bound(next_);
+    for (size_t count = 0; at != index_->codes().end() && *at <= last_; ++at, ++count) {
       next_ = *at;
       if (count == kRowsPerTurn) return true;
-      batch->rows.push_back(tables_->RowAt(static_cast<uint32_t>(*at)));
+      batch->rows.push_back(index_->RowAt(static_cast<uint32_t>(*at)));
       batch->work += kLinkWork;
     }
     return false;
   }
 
  private:
-  IndexTables::CodeEntry next_;
-  const IndexTables::CodeEntry last_;
-  const IndexTables* const tables_;
+  SearchIndex::CodeEntry next_;
+  const SearchIndex::CodeEntry last_;
+  const SearchIndex* const index_;
 };
 
 // Its bookmark in the list keeps its place, and keeps the term alive.
 class RowsOfTerm : public CandidateRows {
  public:
-  RowsOfTerm(IndexTables* tables, size_t field, bool is_stem, std::string_view word)
-      : tables_(tables), term_(tables->FindTerm(field, is_stem, word)) {
+  RowsOfTerm(SearchIndex* index, size_t field, bool is_stem, std::string_view word)
+      : index_(index), term_(index->FindTerm(field, is_stem, word)) {
     if (term_ != nullptr) bookmark_.LinkBehind(term_);
   }
   RowsOfTerm(const RowsOfTerm&) = delete;
   ~RowsOfTerm() override {
-    if (term_ != nullptr) tables_->Unlink(&bookmark_);
+    if (term_ != nullptr) index_->Unlink(&bookmark_);
   }
 
   bool Advance(CandidateBatch* batch) override {
@@ -80,13 +80,13 @@ class RowsOfTerm : public CandidateRows {
       batch->rows.push_back(at->row);
       ++count;
     }
-    tables_->Unlink(&bookmark_);
+    index_->Unlink(&bookmark_);
     bookmark_.LinkBehind(at);
     return true;
   }
 
  private:
-  IndexTables* const tables_;
+  SearchIndex* const index_;
   IndexTerm* const term_;
   Posting bookmark_;
 };
@@ -94,21 +94,21 @@ class RowsOfTerm : public CandidateRows {
 // Walks a field's words in their order. Only a prefix can skip most of them.
 class RowsOfPattern : public CandidateRows {
  public:
-  RowsOfPattern(IndexTables* tables, const QueryNode& node)
-      : tables_(tables), node_(node), from_(IsPrefix() ? node.words[0] : "") {}
+  RowsOfPattern(SearchIndex* index, const QueryNode& node)
+      : index_(index), node_(node), from_(IsPrefix() ? node.words[0] : "") {}
 
   bool Advance(CandidateBatch* batch) override {
-    if (tables_->SortOneWord(node_.field)) {
+    if (index_->SortOneWord(node_.field)) {
       batch->work += 3 * kSeekWork;
       return true;
     }
     if (!rows_) {
       batch->work += kSeekWork;
-      const auto word = tables_->WordFrom(node_.field, from_);
+      const auto word = index_->WordFrom(node_.field, from_);
       if (!word) return false;
       from_.assign(*word).push_back('\0');
       if (!FitsPattern(node_, *word, &batch->work)) return !IsPrefix();
-      rows_.emplace(tables_, node_.field, false, *word);
+      rows_.emplace(index_, node_.field, false, *word);
     }
     if (!rows_->Advance(batch)) rows_.reset();
     return true;
@@ -117,7 +117,7 @@ class RowsOfPattern : public CandidateRows {
  private:
   bool IsPrefix() const { return node_.kind == QueryNode::Kind::kPrefix; }
 
-  IndexTables* const tables_;
+  SearchIndex* const index_;
   const QueryNode& node_;
   std::string from_;
   std::optional<RowsOfTerm> rows_;
@@ -166,14 +166,14 @@ std::vector<GeoCodes> CodesOfCircle(const GeoShape& circle) {
 }
 
 // Returns nullptr if no list narrows the rows.
-Source SourceFor(const QueryNode& node, IndexTables* tables) {
+Source SourceFor(const QueryNode& node, SearchIndex* index) {
   using Node = QueryNode::Kind;
   std::vector<Source> parts;
   switch (node.kind) {
     case Node::kAnd:
     case Node::kOr:
       for (const QueryNode& child : node.children) {
-        Source part = SourceFor(child, tables);
+        Source part = SourceFor(child, index);
         if (!part && node.kind == Node::kOr) return nullptr;
         if (part) parts.push_back(std::move(part));
       }
@@ -181,21 +181,21 @@ Source SourceFor(const QueryNode& node, IndexTables* tables) {
     case Node::kAnyOf:
     case Node::kPhrase:
       for (const std::string& word : node.words)
-        parts.push_back(std::make_unique<RowsOfTerm>(tables, node.field, false, word));
+        parts.push_back(std::make_unique<RowsOfTerm>(index, node.field, false, word));
       if (!node.stem.empty())
-        parts.push_back(std::make_unique<RowsOfTerm>(tables, node.field, true, node.stem));
+        parts.push_back(std::make_unique<RowsOfTerm>(index, node.field, true, node.stem));
       break;
     case Node::kCircle:
       for (const GeoCodes& codes : CodesOfCircle(node.circle))
         parts.push_back(
-            std::make_unique<RowsOfCodes>(tables, node.field, codes.begin, codes.end - 1));
+            std::make_unique<RowsOfCodes>(index, node.field, codes.begin, codes.end - 1));
       break;
     case Node::kRange:
-      return std::make_unique<RowsOfCodes>(tables, node.field, node.least, node.most);
+      return std::make_unique<RowsOfCodes>(index, node.field, node.least, node.most);
     case Node::kPrefix:
     case Node::kSuffix:
     case Node::kInfix:
-    case Node::kFuzzy: return std::make_unique<RowsOfPattern>(tables, node);
+    case Node::kFuzzy: return std::make_unique<RowsOfPattern>(index, node);
     default: return nullptr;
   }
   if (parts.size() == 1) return std::move(parts[0]);
@@ -206,9 +206,9 @@ Source SourceFor(const QueryNode& node, IndexTables* tables) {
 
 }  // namespace
 
-std::unique_ptr<CandidateRows> CandidatesFor(const QueryNode& root, IndexTables* tables) {
-  Source source = SourceFor(root, tables);
-  return source ? std::move(source) : std::make_unique<AllRows>(tables);
+std::unique_ptr<CandidateRows> CandidatesFor(const QueryNode& root, SearchIndex* index) {
+  Source source = SourceFor(root, index);
+  return source ? std::move(source) : std::make_unique<AllRows>(index);
 }
 
 }  // namespace cartwheel

@@ -6,13 +6,13 @@
 #include <memory>
 #include <vector>
 
+#include "search/index.h"
 #include "search/query.h"
-#include "search/tables.h"
 
 namespace cartwheel {
 
 struct CandidateBatch {
-  std::vector<const IndexRow*> rows;  // they last until the tables change
+  std::vector<const IndexRow*> rows;  // they last until the index changes
   uint64_t work = 0;
 };
 
@@ -24,6 +24,6 @@ class CandidateRows {
 };
 
 // Both arguments must outlive the result.
-std::unique_ptr<CandidateRows> CandidatesFor(const QueryNode& root, IndexTables* tables);
+std::unique_ptr<CandidateRows> CandidatesFor(const QueryNode& root, SearchIndex* index);
 
 }  // namespace cartwheel

@@ -1,159 +1,305 @@
 #include "search/index.h"
 
-#include <absl/container/flat_hash_map.h>
-
 #include <algorithm>
-#include <bitset>
-#include <tuple>
-#include <utility>
 
+#include "base/allocated.h"
 #include "base/check.h"
+#include "base/hash.h"
 #include "base/prefetch.h"
 #include "base/work_meter.h"
-#include "search/candidates.h"
-#include "search/evaluator.h"
-#include "search/tables.h"
+#include "search/cells.h"
+#include "search/language.h"
 
 namespace cartwheel {
 namespace {
 
-constexpr uint64_t kVisitWork = 100;
-constexpr uint64_t kHitWork = 500;
+constexpr uint64_t kRowWork = 600;
+constexpr uint64_t kPostingWork = 100;
+constexpr uint64_t kTreeWork = 600;
+constexpr size_t kMostFailedKeyBytes = 1024;
 
-std::optional<IndexedKey> KeyOfRow(const IndexRow* row) {
-  return row == nullptr ? std::nullopt : std::optional(row->indexed());
+uint32_t TermHash(size_t field, bool is_stem, std::string_view word) {
+  return static_cast<uint32_t>(Hash64(word, 2 * field + (is_stem ? 1 : 0)));
+}
+
+size_t TermBytes(const IndexTerm& term) {
+  return AllocatedFor(sizeof(term)) + AllocatedBy(term.word);
 }
 
 }  // namespace
 
 SearchIndex::SearchIndex(SharedDefinition definition)
-    : tables_(std::make_shared<IndexTables>(std::move(definition))) {}
-SearchIndex::~SearchIndex() = default;
+    : definition_(std::move(definition)), unsorted_(definition_->fields.size()) {
+  for (const IndexField& field : definition_->fields)
+    token_fields_ += HasTokens(field.type) && !field.no_index ? 1 : 0;
+  // An array begins with its length.
+  row_bytes_ = AllocatedFor(sizeof(IndexRow)) +
+               AllocatedFor(sizeof(size_t) + token_fields_ * sizeof(std::vector<Posting>));
+  constexpr size_t kEmptyDequeBytes = 608;
+  bytes_ = sizeof(*this) + AllocatedBy(unsorted_) + (4 + unsorted_.size()) * kEmptyDequeBytes;
+}
 
-uint64_t SearchIndex::Put(const Position& position, std::string_view key,
-                          const SearchDocument& document) {
-  return tables_->Put(position, key, document);
+size_t SearchIndex::bytes() const {
+  const size_t pointers = rows_.size() + by_position_.bucket_count() + terms_.bucket_count() +
+                          counts_.terms - words_.size() + noted_.capacity();
+  const size_t in_trees =
+      (codes_.size() + expiries_.size()) * sizeof(CodeEntry) + words_.size() * sizeof(WordEntry);
+  // Entries fill about two thirds of a B-tree.
+  return bytes_ + pointers * sizeof(void*) + free_ids_.size() * sizeof(uint32_t) +
+         in_trees * 3 / 2 + definition_->language->cache_bytes();
+}
+
+SearchIndex::~SearchIndex() {
+  Dismantle(UINT64_MAX);
+  CHECK(counts_.documents == 0 && counts_.failed == 0 && counts_.records == 0);
+  CHECK(counts_.terms == 0 && words_.empty() && codes_.empty() && expiries_.empty());
+}
+
+bool SearchIndex::Dismantle(uint64_t budget) {
+  is_dismantled_ = true;
+  while (!watchers_.empty()) (*watchers_.back())(nullptr);
+  for (uint64_t work = 0; !rows_.empty() && work <= budget; work += kCompareWork) {
+    if (rows_.back()) work += Remove(rows_.back().get());
+    rows_.pop_back();
+    free_ids_.pop_back();
+  }
+  return rows_.empty();
+}
+
+// --- rows
+
+IndexRow* SearchIndex::FindRow(const Position& position) const {
+  return by_position_.Find(HashPosition()(position),
+                           [&](const IndexRow& row) { return row.position == position; });
 }
 
 std::optional<IndexedKey> SearchIndex::Find(const Position& position) const {
-  return KeyOfRow(tables_->Find(position));
+  const IndexRow* const row = FindRow(position);
+  return row == nullptr ? std::nullopt : std::optional(row->indexed());
 }
 
 std::optional<IndexedKey> SearchIndex::FirstToExpire() const {
-  return KeyOfRow(tables_->FirstToExpire());
+  if (expiries_.empty()) return std::nullopt;
+  return RowAt(static_cast<uint32_t>(*expiries_.begin()))->indexed();
 }
 
-bool SearchIndex::Dismantle(uint64_t budget) { return tables_->Dismantle(budget); }
-const SharedDefinition& SearchIndex::definition() const { return tables_->definition(); }
-const IndexCounts& SearchIndex::counts() const { return tables_->counts(); }
-size_t SearchIndex::bytes() const { return tables_->bytes(); }
-
-// A row enters the queue once: when it is proposed, or when it changes, since it may then move to
-// a place that the candidates have passed. Rows that are younger than the search do not count.
-class IndexSearch::Run {
- public:
-  Run(std::shared_ptr<IndexTables> tables, SearchRequest request, size_t most)
-      : tables_(std::move(tables)), request_(std::move(request)), most_(most) {
-    CHECK(request_.definition->stored == tables_->definition()->stored);
-    tables_->Watch(&watcher_);
+IndexRow* SearchIndex::AddRow(const Position& position) {
+  if (free_ids_.empty()) {
+    CHECK(rows_.size() < UINT32_MAX);
+    free_ids_.push_back(rows_.size());
+    rows_.emplace_back();
   }
-  Run(const Run&) = delete;
-  ~Run() { tables_->Unwatch(&watcher_); }
-
-  bool Step(uint64_t budget, IndexedKeyFilter admit) {
-    CHECK(!tables_->is_dismantled());
-    for (const uint64_t before = work; work - before <= budget;) {
-      if (queue_.size() < 2 && candidates_) {
-        Refill();
-      } else if (queue_.empty()) {
-        return true;
-      } else {
-        JudgeNext(admit);
-      }
-    }
-    return queue_.empty() && !candidates_;
-  }
-
-  uint64_t work = 0;
-  bool has_more = false;
-  std::vector<SearchHit> best;  // a heap with the worst on top
-
- private:
-  static constexpr size_t kIdsPerPage = 256;
-
-  void Enqueue(const IndexRow& row) {
-    if (row.born >= began_) return;
-    auto is_queued = queued_[row.id / kIdsPerPage][row.id % kIdsPerPage];
-    if (is_queued) return;
-    is_queued = true;
-    queue_.push_back(row.id);
-    PrefetchLine(row.data.data() + row.key_bytes);
-  }
-
-  void Refill() {
-    batch_.rows.clear();
-    if (!candidates_->Advance(&batch_)) {
-      candidates_.reset();
-      tables_->Unwatch(&watcher_);
-    }
-    work += std::exchange(batch_.work, 0);
-    for (const IndexRow* row : batch_.rows) PrefetchWhole(row);
-    for (const IndexRow* row : batch_.rows) Enqueue(*row);
-  }
-
-  void JudgeNext(IndexedKeyFilter admit) {
-    const IndexRow* const row = tables_->RowAt(queue_.front());
-    queue_.pop_front();
-    work += kVisitWork;
-    if (row == nullptr || row->born >= began_ || row->state != DocumentState::kIndexable) return;
-    const IndexRow* const next = queue_.empty() ? nullptr : tables_->RowAt(queue_.front());
-    if (evaluator_.Matches(row->cells(), next == nullptr ? "" : next->cells()) &&
-        admit(row->indexed())) {
-      Offer(most_ == 0 ? "" : evaluator_.Rank(), row->key());
-    }
-    work += evaluator_.TakeWork();
-  }
-
-  void Offer(std::string_view rank, std::string_view key) {
-    if (best.size() < most_) {
-      best.emplace_back();
-    } else {
-      has_more = true;
-      if (best.empty() || std::tie(rank, key) > std::tie(best.front().rank, best.front().key))
-        return;
-      std::pop_heap(best.begin(), best.end());
-    }
-    best.back().rank = rank;
-    best.back().key = key;
-    std::push_heap(best.begin(), best.end());
-    work += kHitWork + key.size();
-  }
-
-  const std::shared_ptr<IndexTables> tables_;
-  const SearchRequest request_;
-  const size_t most_;
-  const uint64_t began_ = tables_->rows_made();
-  const IndexTables::Watcher watcher_ = [this](const IndexRow& row) { Enqueue(row); };
-  QueryEvaluator evaluator_{request_};
-  std::unique_ptr<CandidateRows> candidates_ = CandidatesFor(request_.query->root, tables_.get());
-  CandidateBatch batch_;
-  std::deque<uint32_t> queue_;
-  absl::flat_hash_map<uint32_t, std::bitset<kIdsPerPage>> queued_;
-};
-
-IndexSearch::IndexSearch(SearchIndex* index, const SearchRequest& request, size_t most)
-    : run_(std::make_unique<Run>(index->tables_, request, most)) {}
-IndexSearch::~IndexSearch() = default;
-
-bool IndexSearch::Step(uint64_t budget, IndexedKeyFilter admit) {
-  return run_->Step(budget, admit);
+  const uint32_t id = free_ids_.back();
+  free_ids_.pop_back();
+  rows_[id] = std::make_unique<IndexRow>();
+  IndexRow* const row = RowAt(id);
+  row->id = id;
+  row->born = rows_made_++;
+  row->position = position;
+  row->hash = HashPosition()(position);
+  row->postings = std::make_unique<std::vector<Posting>[]>(token_fields_);
+  by_position_.Add(row);
+  bytes_ += row_bytes_;
+  return row;
 }
-bool IndexSearch::has_more() const { return run_->has_more; }
-uint64_t IndexSearch::work() const { return run_->work; }
 
-std::vector<SearchHit> IndexSearch::TakeHits() {
-  std::sort_heap(run_->best.begin(), run_->best.end());
-  return std::move(run_->best);
+uint64_t SearchIndex::Put(const Position& position, std::string_view key,
+                          const SearchDocument& document) {
+  CHECK(!is_dismantled_ && document.state != DocumentState::kInterrupted);
+  IndexRow* row = FindRow(position);
+  if (document.state == DocumentState::kAbsent && document.until_ms == 0) return Remove(row);
+  if (row == nullptr) row = AddRow(position);
+  PrefetchWhole(row);
+  PrefetchRange(row->data.data(),
+                row->data.data() + std::min(row->data.size(), 4 * kCacheLineBytes));
+  for (size_t i = 0; i < token_fields_; ++i) PrefetchLine(row->postings[i].data());
+  if (document.state == DocumentState::kFailed) {
+    counts_.last_failure = document.failure;
+    counts_.last_failed_key = key.substr(0, kMostFailedKeyBytes);
+  }
+  const auto cells =
+      document.state == DocumentState::kIndexable ? document.cells : std::string_view();
+  Change(row, document.state, document.until_ms, cells);
+  if (cells == row->cells() && key == row->key()) return work_;
+  for (const Watcher* watcher : watchers_) (*watcher)(row);
+  const size_t size = key.size() + cells.size();
+  if (size > row->data.capacity() || size < row->data.capacity() / 2) {
+    // The key may be a view of the old data.
+    std::string data;
+    data.reserve(size | 15);
+    data = key;
+    bytes_ += AllocatedBy(data) - AllocatedBy(row->data);
+    row->data.swap(data);
+  } else {
+    row->data = key;
+  }
+  row->data += cells;
+  row->key_bytes = key.size();
+  return work_;
+}
+
+uint64_t SearchIndex::Remove(IndexRow* row) {
+  if (row == nullptr) return kPostingWork;
+  Change(row, DocumentState::kAbsent, 0, {});
+  bytes_ -= row_bytes_ + AllocatedBy(row->data);
+  by_position_.Remove(row);
+  free_ids_.push_back(row->id);
+  rows_[row->id].reset();
+  return work_;
+}
+
+// Changes all but the row's data.
+void SearchIndex::Change(IndexRow* row, DocumentState state, int64_t until_ms,
+                         std::string_view cells) {
+  work_ = kRowWork + cells.size() + row->data.size() / 4;
+  counts_.documents +=
+      (state == DocumentState::kIndexable) - (row->state == DocumentState::kIndexable);
+  counts_.failed += (state == DocumentState::kFailed) - (row->state == DocumentState::kFailed);
+  row->state = state;
+  if (until_ms != row->until_ms) {
+    expiries_.erase(EntryOf(0, row->until_ms, row->id));
+    if (until_ms != 0) expiries_.insert(EntryOf(0, until_ms, row->id));
+    work_ += kTreeWork;
+  }
+  row->until_ms = until_ms;
+  std::vector<Posting>* postings = row->postings.get();
+  for (size_t i = 0; i < definition_->fields.size(); ++i) {
+    const IndexField& field = definition_->fields[i];
+    if (field.no_index || field.type == FieldType::kVector) continue;
+    const std::string_view old = CellOf(*definition_, row->cells(), i).values;
+    const std::string_view values = CellOf(*definition_, cells, i).values;
+    if (HasTokens(field.type)) {
+      if (old != values) ChangeTerms(i, row, values, postings);
+      ++postings;
+    } else if (old != values) {
+      ChangeCodes(i, row->id, old, values);
+    }
+  }
+}
+
+void SearchIndex::ChangeCodes(size_t field, uint32_t id, std::string_view old,
+                              std::string_view values) {
+  counts_.records -= codes_.size();
+  for (size_t at = 0; at < old.size(); at += sizeof(uint64_t))
+    codes_.erase(EntryOf(field, GetFixed64(&old[at]), id));
+  for (size_t at = 0; at < values.size(); at += sizeof(uint64_t))
+    codes_.insert(EntryOf(field, GetFixed64(&values[at]), id));
+  counts_.records += codes_.size();
+  work_ += (old.size() + values.size()) / sizeof(uint64_t) * kTreeWork;
+}
+
+// --- terms
+
+SearchIndex::WordEntry SearchIndex::EntryOf(size_t field, std::string_view word) {
+  char head[sizeof(uint64_t)] = {static_cast<char>(field)};
+  word.copy(head + 1, sizeof(head) - 1);
+  return {__builtin_bswap64(GetFixed64(head)), word};
+}
+
+void SearchIndex::AddWord(IndexTerm* term) {
+  ++counts_.terms;
+  UnsortedWords& unsorted = unsorted_[term->field];
+  term->unsorted_at = unsorted.terms.size();
+  unsorted.terms.push_back(term);
+  if (unsorted.is_closed) SortOneWord(term->field);
+}
+
+bool SearchIndex::SortOneWord(size_t field) {
+  unsorted_[field].is_closed = true;
+  auto& terms = unsorted_[field].terms;
+  if (terms.empty()) return false;
+  words_.insert(EntryOf(field, terms.back()->word));
+  terms.back()->unsorted_at = IndexTerm::kSorted;
+  terms.pop_back();
+  return true;
+}
+
+void SearchIndex::RemoveWord(IndexTerm* term) {
+  --counts_.terms;
+  if (term->unsorted_at == IndexTerm::kSorted) {
+    words_.erase(EntryOf(term->field, term->word));
+    return;
+  }
+  auto& terms = unsorted_[term->field].terms;
+  terms.back()->unsorted_at = term->unsorted_at;
+  terms[term->unsorted_at] = terms.back();
+  terms.pop_back();
+}
+
+std::optional<std::string_view> SearchIndex::WordFrom(size_t field, std::string_view from) const {
+  const auto found = words_.lower_bound(EntryOf(field, from));
+  if (found == words_.end() || found->first >> 56 != field) return std::nullopt;
+  return found->second;
+}
+
+IndexTerm* SearchIndex::FindTerm(size_t field, bool is_stem, std::string_view word) const {
+  return terms_.Find(TermHash(field, is_stem, word), [&](const IndexTerm& term) {
+    return term.field == field && term.is_stem == is_stem && term.word == word;
+  });
+}
+
+void SearchIndex::NoteTerm(size_t field, bool is_stem, std::string_view word) {
+  work_ += kPostingWork;
+  IndexTerm* term = FindTerm(field, is_stem, word);
+  if (term == nullptr) {
+    // Its list owns it.
+    term = new IndexTerm{{},
+                         nullptr,
+                         TermHash(field, is_stem, word),
+                         static_cast<uint8_t>(field),
+                         is_stem,
+                         false,
+                         std::string(word)};
+    term->previous = term->next = term;
+    terms_.Add(term);
+    if (!is_stem) AddWord(term);
+    bytes_ += TermBytes(*term);
+    work_ += 2 * kTreeWork;
+  }
+  PrefetchLine(term->next);
+  if (!std::exchange(term->is_noted, true)) noted_.push_back(term);
+}
+
+void SearchIndex::ChangeTerms(size_t field, const IndexRow* row, std::string_view values,
+                              std::vector<Posting>* postings) {
+  for (const Posting& old : *postings) {
+    PrefetchLine(old.previous);
+    PrefetchLine(old.next);
+  }
+  noted_.clear();
+  for (CellTokens token(values); token.Next();) {
+    NoteTerm(field, false, token.word);
+    if (!token.stem.empty()) NoteTerm(field, true, token.stem);
+  }
+  for (Posting& old : *postings) Unlink(&old);
+  counts_.records += noted_.size() - postings->size();
+  if (noted_.size() > postings->capacity() || 2 * noted_.size() < postings->capacity()) {
+    bytes_ -= AllocatedBy(*postings);
+    *postings = std::vector<Posting>(noted_.size());
+    bytes_ += AllocatedBy(*postings);
+  }
+  postings->resize(noted_.size());
+  // At the front of its list, a new posting cannot prolong a running search.
+  for (size_t i = 0; i < noted_.size(); ++i) {
+    (*postings)[i].row = row;
+    (*postings)[i].LinkBehind(noted_[i]);
+    noted_[i]->is_noted = false;
+  }
+}
+
+void SearchIndex::Unlink(Posting* posting) {
+  work_ += kPostingWork;
+  posting->previous->next = posting->next;
+  posting->next->previous = posting->previous;
+  if (posting->previous != posting->next) return;
+  auto* const term = static_cast<IndexTerm*>(posting->next);
+  CHECK(term->row == nullptr);
+  if (term->is_noted) return;
+  if (!term->is_stem) RemoveWord(term);
+  terms_.Remove(term);
+  bytes_ -= TermBytes(*term);
+  work_ += 2 * kTreeWork;
+  delete term;
 }
 
 }  // namespace cartwheel

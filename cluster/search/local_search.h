@@ -11,6 +11,7 @@
 
 #include "cluster/search/catalog.h"
 #include "cluster/search/question.h"
+#include "search/index_search.h"
 
 namespace cartwheel::searching {
 

@@ -91,6 +91,15 @@ TEST(SearchIndexTest, KeepsTheBestOfTheAdmittedRows) {
   EXPECT_EQ(found, expected);
 }
 
+TEST(SearchIndexTest, ASearchMayOutliveItsIndex) {
+  auto keys = std::make_unique<RandomKeys>(1);
+  IndexSearch search(&keys->index, keys->Parse({"run|cat"}).value(), 5);
+  ASSERT_FALSE(search.Step(0, IndexedKeys::All));
+  keys->index.Dismantle(UINT64_MAX);
+  EXPECT_EQ(keys->index.counts().terms, 0U);  // no bookmark keeps one
+  keys.reset();
+}
+
 constexpr std::string_view kNumberedSchema = "i SCHEMA t TEXT g TAG n NUMERIC p GEO";
 
 void AddNumbered(int begin, int end, IndexedKeys* keys) {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "search/index.h"
+#include "search/index_search.h"
 #include "tests/unit/commands/json/json_side.h"
 
 namespace cartwheel {

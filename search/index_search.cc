@@ -1,0 +1,98 @@
+#include "search/index_search.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/prefetch.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr uint64_t kVisitWork = 100;
+constexpr uint64_t kHitWork = 500;
+
+}  // namespace
+
+IndexSearch::IndexSearch(SearchIndex* index, SearchRequest request, size_t most)
+    : index_(index), request_(std::move(request)), most_(most) {
+  CHECK(request_.definition->stored == index_->definition()->stored);
+  watcher_ = [this](const IndexRow* row) {
+    if (row == nullptr) return Detach();
+    if (candidates_) Enqueue(*row);
+  };
+  index_->Watch(&watcher_);
+}
+
+void IndexSearch::Detach() {
+  candidates_.reset();
+  if (index_ != nullptr) std::exchange(index_, nullptr)->Unwatch(&watcher_);
+}
+
+bool IndexSearch::Step(uint64_t budget, IndexedKeyFilter admit) {
+  CHECK(index_ != nullptr);
+  for (const uint64_t before = work_; work_ - before <= budget;) {
+    if (queue_.size() < 2 && candidates_) {
+      Refill();
+    } else if (queue_.empty()) {
+      return true;
+    } else {
+      JudgeNext(admit);
+    }
+  }
+  return queue_.empty() && !candidates_;
+}
+
+// A row enters the queue once: when it is proposed, or when it changes, since it may then move to
+// a place that the candidates have passed. Rows that are younger than the search do not count.
+void IndexSearch::Enqueue(const IndexRow& row) {
+  if (row.born >= began_) return;
+  auto is_queued = queued_[row.id / kIdsPerPage][row.id % kIdsPerPage];
+  if (is_queued) return;
+  is_queued = true;
+  queue_.push_back(row.id);
+  PrefetchLine(row.data.data() + row.key_bytes);
+}
+
+void IndexSearch::Refill() {
+  batch_.rows.clear();
+  if (!candidates_->Advance(&batch_)) candidates_.reset();
+  work_ += std::exchange(batch_.work, 0);
+  for (const IndexRow* row : batch_.rows) PrefetchWhole(row);
+  for (const IndexRow* row : batch_.rows) Enqueue(*row);
+}
+
+void IndexSearch::JudgeNext(IndexedKeyFilter admit) {
+  const IndexRow* const row = index_->RowAt(queue_.front());
+  queue_.pop_front();
+  work_ += kVisitWork;
+  if (row == nullptr || row->born >= began_ || row->state != DocumentState::kIndexable) return;
+  const IndexRow* const next = queue_.empty() ? nullptr : index_->RowAt(queue_.front());
+  if (evaluator_.Matches(row->cells(), next == nullptr ? "" : next->cells()) &&
+      admit(row->indexed())) {
+    Offer(most_ == 0 ? "" : evaluator_.Rank(), row->key());
+  }
+  work_ += evaluator_.TakeWork();
+}
+
+void IndexSearch::Offer(std::string_view rank, std::string_view key) {
+  using Order = std::pair<std::string_view, std::string_view>;
+  if (best_.size() < most_) {
+    best_.emplace_back();
+  } else {
+    has_more_ = true;
+    if (best_.empty() || Order(rank, key) > Order(best_[0].rank, best_[0].key)) return;
+    std::pop_heap(best_.begin(), best_.end());
+  }
+  best_.back().rank = rank;
+  best_.back().key = key;
+  std::push_heap(best_.begin(), best_.end());
+  work_ += kHitWork + key.size();
+}
+
+std::vector<SearchHit> IndexSearch::TakeHits() {
+  std::sort_heap(best_.begin(), best_.end());
+  return std::move(best_);
+}
+
+}  // namespace cartwheel
