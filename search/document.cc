@@ -50,14 +50,20 @@ void NoteExpiries(const Object& object, const View& view, int64_t* until_ms) {
 
 void ReadHashFields(const IndexDefinition& definition, const View& view, Collection* hash,
                     CellWriter* writer, int64_t* until_ms) {
+  // If much of a small hash is indexed, one pass costs less than a search for each field.
+  Collection::Fields listed;
+  const bool is_listed =
+      hash->Count() <= std::min(2 * definition.fields.size(), listed.capacity()) &&
+      hash->ListByInsertion(&listed);
   for (const IndexField& field : definition.fields) {
-    const auto versions = hash->VersionsOf(field.identifier);
-    // When one of several versions ends, the field shows another.
-    for (const Entry& version : versions) NoteEnd(version.deadline_ms, view, until_ms);
-    if (versions.size() == 1) {
-      writer->Add(versions[0].value);
-    } else if (!versions.empty()) {
-      writer->Add(hash->Get(field.identifier).value_or(""));
+    const std::string_view name = field.identifier;
+    if (is_listed) {
+      const auto found = std::ranges::find(listed, name, &Collection::Field::name);
+      if (found != listed.end()) writer->Add(found->value);
+    } else if (const auto versions = hash->VersionsOf(name); !versions.empty()) {
+      // When one of several versions ends, the field shows another.
+      for (const Entry& version : versions) NoteEnd(version.deadline_ms, view, until_ms);
+      writer->Add(versions.size() == 1 ? versions[0].value : hash->Get(name).value_or(""));
     }
     writer->EndField();
   }

@@ -124,16 +124,11 @@ uint64_t SearchIndex::Put(const Position& position, std::string_view key,
   for (const Watcher* watcher : watchers_) (*watcher)(row);
   const size_t size = key.size() + cells.size();
   if (size > row->data.capacity() || size < row->data.capacity() / 2) {
-    // The key may be a view of the old data.
-    std::string data;
-    data.reserve(size | 15);
-    data = key;
-    bytes_ += AllocatedBy(data) - AllocatedBy(row->data);
-    row->data.swap(data);
-  } else {
-    row->data = key;
+    bytes_ -= AllocatedBy(row->data);
+    std::string(size | 15, '\0').swap(row->data);
+    bytes_ += AllocatedBy(row->data);
   }
-  row->data += cells;
+  row->data.assign(key).append(cells);
   row->key_bytes = key.size();
   return work_;
 }

@@ -105,7 +105,7 @@ class SearchIndex {
 
   // Adds or replaces the key's row. An absent document removes it, unless an expiry may uncover
   // one. No search finds such a row, or that of a failed document. The document must not be
-  // interrupted. Returns its work.
+  // interrupted, and the key must be no view of a row. Returns its work.
   uint64_t Put(const Position& position, std::string_view key, const SearchDocument& document);
 
   std::optional<IndexedKey> Find(const Position& position) const;

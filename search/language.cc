@@ -52,7 +52,7 @@ void FoldCase(std::string* text) {
   uint8_t all_bits = 0;
   for (char& byte : *text) {
     all_bits |= static_cast<uint8_t>(byte);
-    if (byte >= 'A' && byte <= 'Z') byte += 'a' - 'A';
+    if (byte >= 'A' && byte <= 'Z') byte = static_cast<char>(byte - 'A' + 'a');
   }
   if (all_bits >= 0x80) FoldUnicode(text);
 }
