@@ -62,7 +62,7 @@ struct SearchFindings {
   Outcome outcome = Outcome::kDone;
   std::string error;               // of kRefused: a whole line, without the leading '-'
   std::vector<std::string> names;  // of kList, sorted
-  std::shared_ptr<const IndexDefinition> definition;  // of kInfo and kQuery
+  std::shared_ptr<const IndexDefinition> definition;  // of the named index, unless the verb writes
   uint64_t total = 0;                                 // the matches; for kInfo, the documents
   bool no_content = false;
   std::vector<Hit> hits;

@@ -31,11 +31,12 @@ std::optional<Definitions> DefinitionsIn(const Turn& turn, Object* object, const
 }
 
 void Catalog::OnChange(const KeyRef& key) {
-  for (auto& [name, index] : indexes_) index.OnChange(key);
+  for (auto& [name, index] : indexes_) is_due_ = index.OnChange(key) || is_due_;
 }
 
 void Catalog::OnDrop(const Position& position) {
   for (auto& [name, index] : indexes_) index.OnDrop(position);
+  is_due_ = true;
 }
 
 void Catalog::Tell(const NodeStep& step, uint64_t version) const {
@@ -51,6 +52,7 @@ void Catalog::Tick(const NodeStep& step) {
   if (step.now.mono_us < look_us_ || !context_->state->Has(Feature::kSearch)) return;
   if (began_ms_ == INT64_MAX) began_ms_ = step.now.wall_ms;
   look_us_ = step.now.mono_us + kLookUs;
+  is_due_ = true;
   // The replicas fall silent when the last index is dropped.
   if (!indexes_.empty() && ++quiet_looks_ > kMostQuietLooks) wants_read_ = true;
   const KeyRef key = context_->Locate(kLibrariesDb, kIndexesKey);
@@ -108,6 +110,7 @@ void Catalog::Adopt(const Definitions& definitions, bool are_inherited) {
   }
   RecordWatcher* const watcher = this;
   context_->replica.set_watcher(indexes_.empty() ? nullptr : watcher);
+  is_due_ = true;
 }
 
 View Catalog::ViewOf(uint32_t db, const Now& now) const {
@@ -116,8 +119,17 @@ View Catalog::ViewOf(uint32_t db, const Now& now) const {
   return context_->state->ViewOf(db, home != nullptr ? home->time_ms : now.wall_ms);
 }
 
-void Catalog::Work(Turn* turn) {
+void Catalog::Work(Turn* turn, bool is_searched) {
   Read(turn);
+  if (!retired_.empty() && turn->MayWork()) {
+    if (retired_.back()->Dismantle(turn->work / 2 + 1)) retired_.pop_back();
+    turn->Spend(turn->work / 2 + 1);
+  }
+  if (std::exchange(is_due_, false) || is_searched) KeepIndexes(turn);
+  if (!retired_.empty()) turn->WakeIn(0);
+}
+
+void Catalog::KeepIndexes(Turn* turn) {
   // A cache that may evict any key makes room that way, which shrinks its indexes too.
   const uint64_t bound =
       context_->options.index_bytes == 0 || context_->options.evicts == Evicts::kAll
@@ -125,20 +137,17 @@ void Catalog::Work(Turn* turn) {
           : context_->options.index_bytes;
   uint64_t bytes = 0;
   for (const auto& [name, index] : indexes_) bytes += index.bytes();
-  // Builds come last, so that they hold up no search of another index.
-  for (const bool is_built : {true, false}) {
-    for (auto& [name, index] : indexes_) {
-      if (index.is_built() != is_built) continue;
-      bytes -= index.bytes();
-      index.Work(turn, ViewOf(name.db, turn->step.now), bound - std::min(bound, bytes));
-      bytes += index.bytes();
-    }
-    if (is_built && !retired_.empty() && turn->MayWork()) {
-      if (retired_.back()->Dismantle(turn->work / 2 + 1)) retired_.pop_back();
-      turn->Spend(turn->work / 2 + 1);
-    }
+  auto at = indexes_.upper_bound(served_);
+  for (size_t left = indexes_.size(); left > 0; --left, ++at) {
+    if (at == indexes_.end()) at = indexes_.begin();
+    auto& [name, index] = *at;
+    const uint64_t work = turn->work;
+    bytes -= index.bytes();
+    index.Work(turn, ViewOf(name.db, turn->step.now), bound - std::min(bound, bytes));
+    bytes += index.bytes();
+    if (turn->work != work) served_ = name;
+    is_due_ = is_due_ || !(index.IsCurrent() || index.is_past_memory());
   }
-  if (!retired_.empty()) turn->WakeIn(0);
 }
 
 KeptIndex* Catalog::Find(const Key& name) {

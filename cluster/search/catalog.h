@@ -34,7 +34,8 @@ class Catalog final : private RecordWatcher {
   // after that read.
   uint64_t Refresh(bool tells);
   uint64_t reads() const { return reads_; }
-  void Work(Turn* turn);
+  // Unless `is_searched`, expiries and flushes may wait for a second.
+  void Work(Turn* turn, bool is_searched);
 
   bool IsIdle() const { return indexes_.empty() && retired_.empty() && !wants_read_ && !read_; }
   KeptIndex* Find(const Key& name);
@@ -45,6 +46,7 @@ class Catalog final : private RecordWatcher {
   void OnDrop(const Position& position) override;
   void Tell(const NodeStep& step, uint64_t version) const;
   void Read(Turn* turn);
+  void KeepIndexes(Turn* turn);
   void Adopt(const Definitions& definitions, bool are_inherited);
   View ViewOf(uint32_t db, const Now& now) const;
 
@@ -52,6 +54,8 @@ class Catalog final : private RecordWatcher {
   const strict::Databases* const strict_;
   RetiredIndexes retired_;
   std::map<Key, KeptIndex> indexes_;
+  Key served_;            // the next slice begins behind this index, so that none starves
+  bool is_due_ = false;   // some index may have work
   uint64_t version_ = 0;  // the VersionHash of the last read
   Pending read_;
   uint64_t reads_ = 0;       // that have ended

@@ -102,6 +102,7 @@ void ClientSearch::OnDefinitions(Object* object) {
   if (operation_.verb == Verb::kList) {
     for (const auto& [other, stored] : *definitions) {
       if (other.db == name.db) findings_.names.push_back(other.bytes);
+      if (other == name) findings_.definition = DecodeIndexDefinition(stored).value_or(nullptr);
     }
     return End(Outcome::kDone);
   }
@@ -230,7 +231,7 @@ void ClientSearch::OnStalled(CoveringSet::State state) {
   if (state == State::kPastMemory) {
     return End(Outcome::kRefused,
                "OOM this index does not fit into half of 'maxmemory', which all indexes share: "
-               "raise maxmemory, delete keys, or drop an index");
+               "raise maxmemory, delete keys, or drop an index without DD");
   }
   if (state == State::kBuilds) {
     hoped_us_ = turn_->now_us;

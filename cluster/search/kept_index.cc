@@ -14,6 +14,8 @@ namespace {
 constexpr size_t kLongBacklog = 4096;
 // Only a frozen index or a slow disk gets so far. A new build then replaces the backlog.
 constexpr size_t kMostBacklog = 1 << 20;
+constexpr int64_t kLeastRetryPauseUs = 1'000'000;
+constexpr int64_t kMostRetryPauseUs = 60'000'000;
 constexpr size_t kKeysAtOnce = 128;
 constexpr size_t kWarmedBytes = 2 << 20;
 
@@ -37,11 +39,16 @@ KeptIndex::KeptIndex(NodeContext* context, RetiredIndexes* retired, uint32_t db,
 }
 
 void KeptIndex::Note(const Position& position, std::string_view key) {
-  if (backlog_.try_emplace(position, key).second) order_.push_back(position);
+  if (overflow_) {
+    overflow_->has_changed = true;
+  } else if (backlog_.try_emplace(position, key).second) {
+    order_.push_back(position);
+  }
 }
 
 void KeptIndex::OnDrop(const Position& position) {
   expired_.erase(position);
+  if (overflow_) overflow_->has_changed = true;
   if (const auto row = rows_->Find(position)) Note(position, row->key);
 }
 
@@ -63,22 +70,19 @@ void KeptIndex::Clear() {
   left_ = warm_bytes_ = warm_keys_ = 0;
 }
 
-uint64_t KeptIndex::CountKeys() const {
-  return context_->replica.sums().CountKeys(db_, 0, kSlotCount - 1).keys;
-}
-
 void KeptIndex::Rebuild() {
   Clear();
   const std::optional<uint16_t> slot = context_->state->settings.keys.SlotOfAll(db_);
   last_ = {slot.value_or(kSlotCount - 1), UINT64_MAX, UINT64_MAX};
-  if (CountKeys() != 0) next_ = Position{slot.value_or(0), 0, 0};
+  if (context_->replica.sums().CountKeys(db_, 0, kSlotCount - 1).keys != 0)
+    next_ = Position{slot.value_or(0), 0, 0};
 }
 
-void KeptIndex::Follow(const View& view, uint64_t room) {
-  // A new try needs a tenth more room, or a tenth fewer keys. Only a search makes it count them.
-  const bool may_fit =
-      overflow_ && (room - room / 10 > overflow_->room ||
-                    (std::exchange(is_awaited_, false) && CountKeys() * 10 < overflow_->keys * 9));
+void KeptIndex::Follow(const View& view, uint64_t room, int64_t now_us) {
+  // A new try needs a tenth more room, or a search after a change.
+  const bool may_fit = overflow_ && (room - room / 10 > overflow_->room ||
+                                     (std::exchange(is_awaited_, false) && overflow_->has_changed &&
+                                      now_us >= overflow_->retry_us));
   if (may_fit || view.flushed_before != view_.flushed_before || order_.size() > kMostBacklog) {
     CODE_PROBE(context_, "search/index-built-again");
     Rebuild();
@@ -96,9 +100,10 @@ std::optional<IndexedKey> KeptIndex::ExpiredRow() const {
 }
 
 void KeptIndex::Work(Turn* turn, const View& view, uint64_t room) {
-  Follow(view, room);
+  Follow(view, room, turn->step.now.mono_us);
   CHECK(order_.size() == backlog_.size());
-  const size_t most = is_awaited_ ? left_ : std::max(left_, kLongBacklog);
+  // A search and a build both go on only when the backlog is empty.
+  const size_t most = is_awaited_ || !is_built_ ? left_ : std::max(left_, kLongBacklog);
   size_t owed = order_.size() - std::min(order_.size(), most);
   while (!overflow_ && freezing_.use_count() == 1 && !IsCurrent() &&
          (owed > 0 || turn->MayWork())) {
@@ -118,7 +123,8 @@ void KeptIndex::Work(Turn* turn, const View& view, uint64_t room) {
     }
     if (bytes() <= room) continue;
     Clear();
-    overflow_ = {room, CountKeys()};
+    overflow_ = {room, turn->step.now.mono_us + retry_pause_us_};
+    retry_pause_us_ = std::clamp(2 * retry_pause_us_, kLeastRetryPauseUs, kMostRetryPauseUs);
     turn->step.effects->log.push_back(
         {LogLevel::kWarning, "a search index of database " + std::to_string(db_) +
                                  " has outgrown its memory: raise maxmemory, or drop an index"});
@@ -126,6 +132,7 @@ void KeptIndex::Work(Turn* turn, const View& view, uint64_t room) {
   left_ = order_.size();
   if (!IsCurrent()) return;
   is_built_ = true;
+  retry_pause_us_ = 0;
   is_awaited_ = false;
 }
 

@@ -35,9 +35,11 @@ class KeptIndex {
   KeptIndex(const KeptIndex&) = delete;
   KeptIndex& operator=(const KeptIndex&) = delete;
 
-  void OnChange(const KeyRef& key) {
-    if (key.db == db_ && !overflow_ && definition_->Covers(key.bytes))
-      Note(key.position, key.bytes);
+  // Returns whether the index covers the key.
+  bool OnChange(const KeyRef& key) {
+    if (key.db != db_ || !definition_->Covers(key.bytes)) return false;
+    Note(key.position, key.bytes);
+    return true;
   }
   void OnDrop(const Position& position);
   // Indexes some keys, as they are in that view. The index may take `room` bytes.
@@ -68,14 +70,14 @@ class KeptIndex {
   // How the node stood when the index outgrew its room.
   struct Overflow {
     uint64_t room = 0;
-    uint64_t keys = 0;
+    int64_t retry_us = 0;
+    bool has_changed = false;
   };
 
   void Note(const Position& position, std::string_view key);
   void Clear();
   void Rebuild();
-  void Follow(const View& view, uint64_t room);
-  uint64_t CountKeys() const;
+  void Follow(const View& view, uint64_t room, int64_t now_us);
   std::optional<IndexedKey> ExpiredRow() const;
   // These return false if they must wait for the disk.
   bool WalkOn(Turn* turn);
@@ -93,6 +95,7 @@ class KeptIndex {
   View view_ = {};
   std::map<uint16_t, uint64_t> failures_;
   std::optional<Overflow> overflow_;
+  int64_t retry_pause_us_ = 0;  // grows with each overflow, until a build ends
 
   absl::flat_hash_map<Position, std::string, HashPosition> backlog_;  // the keys
   std::deque<Position> order_;                                        // the same positions

@@ -10,6 +10,7 @@ namespace {
 
 // If writes keep changing the hits at a home, the next pass runs in one turn.
 constexpr int kMostSlicedPasses = 3;
+constexpr uint64_t kEarlyWork = 1'000'000;
 
 }  // namespace
 
@@ -59,13 +60,14 @@ MatchesStatus LocalSearch::Advance(Turn* turn) {
     if (!turn->MayWork()) return MatchesStatus::kWorks;
     auto request = question_.Parse(index->definition());
     if (!request) return MatchesStatus::kRefused;
-    pass_ = Pass();
+    const Pass last = std::exchange(pass_, Pass());
     ++passes_;
     request_ = *std::move(request);
     pass_.lease = index->Lend(question_.is_strict);
     pass_.view = index->view();
     pass_.search = std::make_unique<IndexSearch>(index->rows(), *request_, question_.most);
     pass_.tallies.resize(turn->context->ring->partition_count());
+    LoadEarly(turn, last.matches.hits);
   }
   if (pass_.search) {
     if (!Search(turn)) return MatchesStatus::kWorks;
@@ -112,7 +114,9 @@ void LocalSearch::Conclude(const NodeContext& context, const KeptIndex& index) {
     pass_.bytes += BytesOf(matches.hits.back());
   }
   pass_.search.reset();
-  pass_.loaded = FirstShown(*request_);
+  // KNN needs its documents for their final order.
+  const bool needs_documents = !request_->no_content || request_->nearest;
+  pass_.loaded = needs_documents ? FirstShown(*request_) : matches.hits.size();
   const bool may_be_behind = !question_.is_strict && context.catch_up.may_have_lost();
   for (uint32_t partition = 0; partition < pass_.tallies.size(); ++partition) {
     if (pass_.tallies[partition].matches != 0)
@@ -144,6 +148,25 @@ bool LocalSearch::IsInMemory(NodeContext* context, const Position& position) {
   return is_read;
 }
 
+std::optional<FoundDocument> LocalSearch::Load(Turn* turn, const KeyRef& key) const {
+  StoredVersion version;
+  if (!turn->context->replica.Load(key, &version)) return std::nullopt;
+  turn->Spend(kWriteElementWork + ByteSize(version.object));
+  FoundDocument found;
+  const auto test = TestSearchDocument(*request_, key.bytes, version.object, pass_.view, &found);
+  return test == DocumentTest::kMatch ? std::optional(std::move(found)) : std::nullopt;
+}
+
+// Most hits of the last pass are hits again. Once they are loaded, a write cannot spoil this pass.
+void LocalSearch::LoadEarly(Turn* turn, const std::vector<FoundDocument>& likely) {
+  Turn extra{.context = turn->context, .work = kEarlyWork};
+  for (size_t i = 0; i < likely.size() && extra.work > 0; ++i) {
+    const KeyRef key = turn->context->Locate(question_.db, likely[i].hit.key);
+    if (turn->context->replica.IsCold(key.position, Reach::kOutline)) continue;
+    if (auto found = Load(&extra, key)) pass_.early.emplace(key.bytes, *std::move(found));
+  }
+}
+
 MatchesStatus LocalSearch::LoadContents(Turn* turn, const KeptIndex& index) {
   NodeContext* const context = turn->context;
   for (auto& hits = pass_.matches.hits; pass_.loaded < hits.size(); ++pass_.loaded) {
@@ -153,22 +176,21 @@ MatchesStatus LocalSearch::LoadContents(Turn* turn, const KeptIndex& index) {
       turn->WakeIn(ReadTicket::kPollUs);
       return MatchesStatus::kWorks;
     }
-    if (index.HasChanged(key.position)) {
+    auto early = pass_.early.extract(hits[pass_.loaded].hit.key);
+    if (!early && index.HasChanged(key.position)) {
       CODE_PROBE(context, "search/hit-changes-at-home");
-      pass_ = Pass();
+      std::ranges::partition(hits, [&](const FoundDocument& one) {
+        return index.HasChanged(context->Locate(question_.db, one.hit.key).position);
+      });
+      pass_.lease.reset();
       turn->WakeIn(0);
       return MatchesStatus::kWorks;
     }
-    StoredVersion version;
-    FoundDocument found;
-    if (!context->replica.Load(key, &version) ||
-        TestSearchDocument(*request_, key.bytes, version.object, pass_.view, &found) !=
-            DocumentTest::kMatch)
-      return MatchesStatus::kRefused;
-    turn->Spend(kWriteElementWork + ByteSize(version.object));
-    pass_.bytes += BytesOf(found);
+    auto found = early ? std::optional(std::move(early.mapped())) : Load(turn, key);
+    if (!found) return MatchesStatus::kRefused;
+    pass_.bytes += BytesOf(*found);
     if (pass_.bytes > kMostFoundBytes) return MatchesStatus::kTooLarge;
-    hits[pass_.loaded] = std::move(found);
+    hits[pass_.loaded] = *std::move(found);
   }
   pass_.lease.reset();
   barrier_ = turn->StartBarrier(question_.db);

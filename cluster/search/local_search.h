@@ -5,6 +5,7 @@
 // batches. They leave after a barrier in the same tenure.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -33,6 +34,7 @@ class LocalSearch {
     std::unique_ptr<IndexSearch> search;  // nullptr once it has ended
     std::vector<Tally> tallies;           // by partition
     Matches matches;
+    std::map<std::string, FoundDocument> early;  // by key, loaded as the pass began
     size_t loaded = 0;  // the hits before this index have the contents that they need
     size_t warm = 0;    // the same for records in memory
     size_t bytes = 0;
@@ -45,6 +47,8 @@ class LocalSearch {
   bool Search(Turn* turn);
   void Conclude(const NodeContext& context, const KeptIndex& index);
   bool IsInMemory(NodeContext* context, const Position& position);
+  std::optional<FoundDocument> Load(Turn* turn, const KeyRef& key) const;
+  void LoadEarly(Turn* turn, const std::vector<FoundDocument>& likely);
   MatchesStatus LoadContents(Turn* turn, const KeptIndex& index);
 
   Catalog* const catalog_;

@@ -90,11 +90,12 @@ std::vector<ClientOp> RingSearch::Work(const NodeStep& step) {
   Parts& parts = *parts_;
   parts.turn.wait_us = INT64_MAX;
   parts.exchange.Repeat();
-  parts.WorkOn(&parts.upkeep_work, [&] { parts.catalog.Work(&parts.turn); });
+  const bool is_searched = !parts.exchange.IsIdle() || !parts.clients.empty();
+  parts.WorkOn(&parts.upkeep_work, [&] { parts.catalog.Work(&parts.turn, is_searched); });
   // The node must first learn that it has lost a record.
   if (parts.turn.context->replica.HasSetAside()) {
     parts.turn.WakeIn(0);
-  } else if (!parts.exchange.IsIdle() || !parts.clients.empty()) {
+  } else if (is_searched) {
     do {
       parts.WorkOn(&parts.search_work, [&] { parts.exchange.RunSearches(); });
       parts.WorkOn(&parts.client_work, [&] {

@@ -153,6 +153,31 @@ TEST(RingSearch, AnIndexPastItsMemorySaysSoUntilItHasRoom) {
   EXPECT_EQ(ring.Send(0, SearchOperation::Verb::kInfo).figures.failures, 1);
 }
 
+TEST(RingSearch, AnIndexPastItsMemoryReturnsWhenItsKeysShrink) {
+  SearchedRing ring(1);
+  const uint64_t bytes = ring.world.node(0).Indexes()[0].figures.bytes;
+  ring.world.Reconfigure(0, [&](LiveOptions* options) { options->index_bytes = bytes + 5000; });
+  const std::string long_key = "hash" + std::string(20'000, 'x');
+  ring.Do(0, {"hset", long_key, "n", "1"});
+  EXPECT_TRUE(ring.Find(0).error.starts_with("OOM"));
+  ring.Do(0, {"del", long_key});
+  EXPECT_EQ(ring.Find(0).total, SearchedRing::kDocuments);
+}
+
+TEST(RingSearch, SteadyWritesStarveNoBuild) {
+  SearchedRing ring(1);
+  ring.Send(0, SearchOperation::Verb::kDrop);
+  for (const bool on_json : {false, true}) ring.Begin(0, {0, CreationOfIndex(0, on_json)});
+  for (int i = 0; i < 20'000; ++i) {
+    const std::string key = "hash" + std::to_string(i % 100);
+    ring.Begin(0, {0, MakeProgram({0, key}, {"hset", key, "n", std::to_string(i)})});
+    if (i % 10 == 0) ring.world.RunUntil(ring.world.now_us() + 100);
+  }
+  const auto indexes = ring.world.node(0).Indexes();
+  ASSERT_EQ(indexes.size(), 2);
+  for (const auto& index : indexes) EXPECT_EQ(index.figures.built_permille, 1000) << index.name;
+}
+
 TEST(RingSearch, AStrictQuerySeesNoHalfOfATransaction) {
   SearchedRing ring(3, true);
   const int home = ring.Home();
