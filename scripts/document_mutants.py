@@ -29,7 +29,7 @@ DOCUMENT_MUTANTS: list[Mutant] = [
     ("listings: a copy with gaps decides", "cluster/requests/ranges/listed_key.cc",
      "rest.applied.Subtract(others_lack_);", "", story("GotOnlyARemoval")),
     ("search: one replica covers a partition", "cluster/search/covering_set.cc",
-     "ring().r()", "1", SEARCH),
+     "clamp<size_t>(replicas, 1, r_)", "clamp<size_t>(replicas, 1, 1)", SEARCH),
     ("search: a query does not wait for the index", LOCAL_SEARCH,
      "!index->IsCurrent()", "false", SEARCH),
     ("search: a flush keeps the rows", KEPT_INDEX,

@@ -136,6 +136,21 @@ class OnOneNode(unittest.TestCase):
         self.assertEqual(self.other.call("FT.SEARCH", "books", "*"), [0])
         self.assertRegex(self.refusal("FT.DROPINDEX", "books"), "^NOPERM")
 
+    def test_a_user_creates_and_drops_only_indexes_of_its_keys(self):
+        self.become("+@all", "~mine:*")
+        for line in ("FT.DROPINDEX books", "FT.CREATE i SCHEMA a TAG",
+                     "FT.CREATE i PREFIX 2 mine: book: SCHEMA a TAG"):
+            self.assertRegex(self.refusal(*line.split()), "^NOPERM")
+        self.other.call(*"FT.CREATE i PREFIX 1 mine: SCHEMA a TAG".split())
+        self.other.call("FT.DROPINDEX", "i")
+        self.assertEqual(self.call("FT._LIST"), [b"books"])
+
+    def test_a_flush_drops_an_index_that_another_node_has_just_made(self):
+        for _ in range(5):
+            self.call(*"FT.CREATE i SCHEMA a TAG".split())
+            self.other.call("FLUSHDB")
+            self.assertEqual(self.call("FT._LIST"), [])
+
     def test_dd_needs_the_right_to_delete_each_key_of_the_prefixes(self):
         for rules in ("+@all ~book:1*", "+@all %R~*", "+@all ~book:?", "+@all ~book:\\*",
                       "+@search ~*"):

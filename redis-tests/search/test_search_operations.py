@@ -72,6 +72,16 @@ class Operations(unittest.TestCase):
         client.call("CONFIG", "SET", "maxmemory", "128mb")
         self.assertEqual(len(found(client)), 50)
 
+    def test_a_refused_flush_keeps_the_index(self):
+        ring = self.enterContext(Cluster(3, r=1, w=1))
+        client = self.connect(ring.nodes[0])
+        fill(client, 0)
+        wait_until(lambda: client.call("FT._LIST"), "this node has the index")
+        for node in ring.nodes[1:]:
+            node.kill()
+        self.assertIn("NOQUORUM", str(client.ask("FLUSHALL")))
+        self.assertEqual(client.call("FT._LIST"), [b"books"])
+
     def test_each_site_searches_its_own_copies(self):
         ring = Cluster(2, site=["a", "b"], bootstrap=["yes", "no"], n=1, r=1, w=1)
         near, far = map(self.connect, self.enterContext(ring).nodes)

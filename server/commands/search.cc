@@ -20,6 +20,8 @@ namespace {
 
 using SearchVerb = SearchOperation::Verb;
 
+constexpr const char* kUnknownIndex = "Unknown index name";
+
 // The call's scratch holds the index's name.
 SearchOperation OnIndex(const Call& call, SearchVerb verb, std::vector<std::string> words = {}) {
   return {verb, call.r(), call.w(), call.db(), call.scratch, std::move(words)};
@@ -36,7 +38,7 @@ SearchFindings* ExpectFindings(Call& call, Answer& answer) {
     case SearchFindings::Outcome::kNoIndex:
       call.Error(call.command().name == "ft.search"
                      ? fmt::format("{}: no such index", Shown(call.scratch))
-                     : "Unknown index name");
+                     : kUnknownIndex);
   }
   return nullptr;
 }
@@ -45,13 +47,6 @@ void ReplyIndexChanged(Call& call, Answer& answer) {
   if (ExpectFindings(call, answer) == nullptr) return;
   ++call.server().counters.changes;
   call.Reply().Ok();
-}
-
-void FtCreate(Call& call) {
-  const auto definition = ParseIndexDefinition(call.args().subspan(1));
-  if (!definition) return call.Error(definition.error());
-  call.scratch = call.arg(1);
-  call.Start(OnIndex(call, SearchVerb::kCreate, {(*definition)->stored}), ReplyIndexChanged);
 }
 
 void FtList(Call& call) {
@@ -91,6 +86,27 @@ bool MayReadAllDocuments(const Call& call, const IndexDefinition& definition) {
     return std::ranges::any_of(
         patterns, [&prefix](const std::string& pattern) { return CoversPrefix(pattern, prefix); });
   });
+}
+
+// Otherwise a user could drop the index of another, or fill the memory with copies of its keys.
+constexpr std::string_view kForeignPrefixes =
+    "NOPERM this needs the right to read every key with the index's prefixes";
+
+void FtCreate(Call& call) {
+  const auto definition = ParseIndexDefinition(call.args().subspan(1));
+  if (!definition) return call.Error(definition.error());
+  call.scratch = call.arg(1);
+  if (!MayReadAllDocuments(call, **definition)) return call.Error(kForeignPrefixes);
+  call.Start(OnIndex(call, SearchVerb::kCreate, {(*definition)->stored}), ReplyIndexChanged);
+}
+
+void DropIndexIfAllowed(Call& call, Answer& answer) {
+  const SearchFindings* const found = ExpectFindings(call, answer);
+  if (found == nullptr) return;
+  if (std::ranges::count(found->names, call.scratch) == 0) return call.Error(kUnknownIndex);
+  if (found->definition && !MayReadAllDocuments(call, *found->definition))
+    return call.Error(kForeignPrefixes);
+  call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
 }
 
 void FtInfo(Call& call) {
@@ -176,7 +192,7 @@ void FtDropIndex(Call& call) {
         fmt::format("ERR unknown argument '{}': send FT.DROPINDEX index [DD]", Shown(option)));
   }
   call.scratch = call.arg(1);
-  if (option.empty()) return call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
+  if (option.empty()) return call.Start(OnIndex(call, SearchVerb::kList), DropIndexIfAllowed);
   call.state = std::make_unique<DocumentDeletion>();
   FindDocumentsToDelete(call);
 }

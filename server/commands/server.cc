@@ -51,15 +51,14 @@ void AwaitStrictHomes(Call& call, Answer& answer) {
   for (const auto& [db, entry] : strict) call.Join(CountOperation{db, true}, ReplyAllFlushed);
 }
 
-// The keys go even if the client has left while the indexes were dropped.
+// The indexes go even if the client has left during the flush.
 struct FlushState : CallState {
   bool OutlivesClient() const override { return true; }
 };
 
-void FlushKeys(Call& call) {
-  call.state.reset();
-  if (call.command().name == "flushall") return call.Start(FlushOperation{}, AwaitStrictHomes);
-  call.Start(FlushOperation{call.db()}, ReplyFlushed);
+void EndFlush(Call& call, Answer& answer) {
+  if (call.is_abandoned()) return;
+  call.command().name == "flushall" ? AwaitStrictHomes(call, answer) : ReplyFlushed(call, answer);
 }
 
 bool KnowsFlushedIndex(const Call& call) {
@@ -68,28 +67,33 @@ bool KnowsFlushedIndex(const Call& call) {
   });
 }
 
-void FlushAfterIndexes(Call& call, Answer& answer) {
+void EndFlushOfIndexes(Call& call, Answer& answer) {
   const auto* const search = std::get_if<SearchAnswer>(&answer.result);
-  const bool has_dropped = search != nullptr && search->findings->error.empty();
-  if (has_dropped || call.is_abandoned() || !KnowsFlushedIndex(call)) return FlushKeys(call);
-  search != nullptr ? call.Error(search->findings->error) : call.ReplyFailure(answer);
+  if ((search == nullptr || !search->findings->error.empty()) && KnowsFlushedIndex(call)) {
+    ++call.server().save.flushes;
+    return call.Error("ERR the keys are flushed, but their search indexes may remain: try again");
+  }
+  answer.result = Done{};
+  EndFlush(call, answer);
 }
 
-// As in Redis, a flush also drops search indexes.
+// As in Redis, a flush also drops search indexes. This node may not have heard of one yet.
+void DropFlushedIndexes(Call& call, Answer& answer) {
+  call.state.reset();
+  if (!std::holds_alternative<Done>(answer.result) ||
+      !call.server().node->state().Has(Feature::kSearch))
+    return EndFlush(call, answer);
+  const uint32_t db = call.command().name == "flushall" ? kAllDbs : call.db();
+  call.Start(SearchOperation{.verb = SearchOperation::Verb::kDropAll, .db = db}, EndFlushOfIndexes);
+}
+
 void Flush(Call& call, std::optional<uint32_t> db) {
   const bool known = call.arg_count() == 2 && (EqualsIgnoreCase(call.arg(1), "ASYNC") ||
                                                EqualsIgnoreCase(call.arg(1), "SYNC"));
   if (call.arg_count() > 1 && !known) return call.Error("ERR syntax error");
   db ? LogFlushOfDatabase(call.session()) : LogFlush(call.session(), "FLUSHALL");
-  // A node learns of the indexes some moments after its start.
-  constexpr int64_t kLearnsIndexesUs = 5'000'000;
-  const bool is_new = call.now().mono_us - call.server().started.mono_us < kLearnsIndexesUs;
-  if (!call.server().node->state().Has(Feature::kSearch) || !(is_new || KnowsFlushedIndex(call)))
-    return FlushKeys(call);
   call.state = std::make_unique<FlushState>();
-  call.Start(
-      SearchOperation{SearchOperation::Verb::kDropAll, call.r(), call.w(), db.value_or(kAllDbs)},
-      FlushAfterIndexes);
+  call.Start(FlushOperation{db}, DropFlushedIndexes);
 }
 
 // The databases that INFO is counting, in the order of its answers.
