@@ -104,7 +104,7 @@ std::vector<std::string> SearchReference::Document::Words() const {
   const std::string tag(1, versions.back().tag);
   if (number == 0) return {"del", key};
   if (!is_json())
-    return {"hset", key, "n", std::to_string(number), "t", tag, "v", VectorOfOne(number)};
+    return {"hset", key, "n", std::to_string(number), "t", tag, "v", VectorOfOne(number), "x", ""};
   return {"json.set", key, "$", fmt::format(R"({{"n":{0},"t":"{1}","v":[{0}]}})", number, tag)};
 }
 

@@ -165,8 +165,9 @@ void SearchRun::Write(int node) {
   if (number != 0 && random_.Chance(1, 8)) {
     life_ms = 1 + static_cast<int64_t>(random_.Below(2000));
     std::vector<std::string> expiry{"pexpire", key.bytes, std::to_string(life_ms)};
+    // If one indexed field expired alone, a concurrent version of it could show beside the others.
     if (!document->is_json() && random_.Chance(1, 2))
-      expiry = {"hpexpire", key.bytes, std::to_string(life_ms), "fields", "1", "n"};
+      expiry = {"hpexpire", key.bytes, std::to_string(life_ms), "fields", "3", "n", "t", "v"};
     program = MakeTransaction(key, {words, expiry});
     document->versions.push_back({.from_us = world_.now_us() + life_ms * kMs - kClockMarginUs});
     document->is_in_doubt =
