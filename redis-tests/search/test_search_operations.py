@@ -102,7 +102,7 @@ class Operations(unittest.TestCase):
         self.assertEqual(client.ft("books").search("@shelf:{odd}").total, 15)
         for node in ring.nodes:
             self.assertEqual(found(self.connect(node)), list(range(30)))
-        wait_until(lambda: all(node["index_bytes"] > 0 and node["indexes_building"] == 0
+        wait_until(lambda: all(node.get("index_bytes") and node["indexes_building"] == 0
                                for node in ctl_json("-p", port, "status")["nodes"]), "all tell")
         self.assertIn("Search indexes take up to", run_ctl("-p", port, "status").stdout)
         self.assertIn(b"cartwheel_search_indexes:1\r\n", self.connect(ring.nodes[0]).call("INFO"))
