@@ -73,7 +73,6 @@ void JsonMSet(Execution& x) {
 }
 
 void JsonMerge(JsonCommand& c) {
-  if (c.x.word_count() > 4) c.Fail("ERR syntax error");
   const CompactText patch = c.TextAt(3);
   bool has_match = false;
   if (c.root) {
@@ -139,7 +138,7 @@ constexpr CommandRow kJsonWritePrograms[] = {
      "after a network partition, writes to different paths all hold; there is no FPHA"},
     {"json.mset", -4, kJsonWrite, KeyRange{1, -1, 3, kChangesKey}, JsonMSet, "8.0.0",
      "Sets values in several documents.", "triplet:(key path value) ...", kManySlots},
-    {"json.merge", -4, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonMerge>, "8.0.0",
+    {"json.merge", 4, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonMerge>, "8.0.0",
      "Applies a merge patch (RFC 7396) at a path.", "key path value"},
     {"json.del", -2, kJsonRemoval, OneKey(kChangesKey), OnJsonKey<JsonDel>, "8.0.0",
      "Deletes the values at a path.", "key [path]"},

@@ -202,7 +202,7 @@ constexpr uint32_t kOnIndexes = kAllKeys | kNoScript | kNoMulti | kFromLevel3;
 constexpr CommandRow kSearchCommands[] = {
     {"ft._list", 1, kReadonly | kOnIndexes, kNoKeys, FtList, "8.0.0",
      "Lists the search indexes of the database.", "", "not in scripts or MULTI"},
-    {"ft.create", -2, kValueWrite | kOnIndexes, kNoKeys, FtCreate, "8.0.0",
+    {"ft.create", -4, kValueWrite | kOnIndexes, kNoKeys, FtCreate, "8.0.0",
      "Creates a search index over hashes or JSON documents.",
      "index:string [option ...] SCHEMA field ...",
      "a subset of the options; works in every database; not in scripts or MULTI"},
