@@ -179,7 +179,7 @@ MatchesStatus LocalSearch::LoadContents(Turn* turn, const KeptIndex& index) {
     auto early = pass_.early.extract(hits[pass_.loaded].hit.key);
     if (!early && index.HasChanged(key.position)) {
       CODE_PROBE(context, "search/hit-changes-at-home");
-      std::ranges::partition(hits, [&](const FoundDocument& one) {
+      std::partition(hits.begin(), hits.end(), [&](const FoundDocument& one) {
         return index.HasChanged(context->Locate(question_.db, one.hit.key).position);
       });
       pass_.lease.reset();
