@@ -28,7 +28,10 @@ add_executable(ring_lab ring_lab.cc ring_lab_efficiency.cc ring_lab_movement.cc 
 target_link_libraries(ring_lab cluster)
 # One search index without a server (docs/internals/search-index.md).
 add_executable(search_lab search_lab.cc)
-target_link_libraries(search_lab search $<$<NOT:$<BOOL:${SANITIZE}>>:PkgConfig::JEMALLOC>)
+target_link_libraries(search_lab search)
+if(NOT SANITIZE)
+  target_link_libraries(search_lab PkgConfig::JEMALLOC)
+endif()
 compile_as(hot load_generator queue_load ring_lab search_lab)
 
 # A file system with slow reads, for bench/run_cold.
