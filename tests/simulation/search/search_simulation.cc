@@ -51,6 +51,7 @@ class SearchRun : public WorldObserver {
   void AwaitAnswers();
   void AwaitRest();
   void Write(int node);
+  bool MissesAFlush(int node);
   void Query(int node, const DrawnQuery& query);
   void Act(int node);
   void Prepare();
@@ -194,8 +195,21 @@ void SearchRun::Write(int node) {
   });
 }
 
+// Such a node still shows its flushed versions, to a GET as well. Later writes cannot end them,
+// because the other replicas have dropped their records.
+bool SearchRun::MissesAFlush(int node) {
+  const auto flushed = [this](int one) {
+    const bool serves = world_.IsUp(one) && world_.node(one).serves();
+    return serves ? world_.node(one).state().FlushedBefore(kSearchedDb) : 0;
+  };
+  for (int other = 0; other < world_.size() && !is_strict_; ++other) {
+    if (flushed(other) > flushed(node)) return true;
+  }
+  return false;
+}
+
 void SearchRun::Query(int node, const DrawnQuery& query) {
-  const int64_t from_us = is_final_ || IsNear(node) ? world_.now_us() : 0;
+  const int64_t from_us = is_final_ || (IsNear(node) && !MissesAFlush(node)) ? world_.now_us() : 0;
   Ask(node, query.Operation(kSearchedDb), [=, this](const Answer& answer) {
     const auto* const found = std::get_if<SearchAnswer>(&answer.result);
     std::optional<std::string> wrong;
