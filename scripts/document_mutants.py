@@ -15,7 +15,7 @@ DOCUMENT_MUTANTS: list[Mutant] = [
      "return HasRootedKind(object) &&", "return false &&", DOCUMENTS),
     ("documents: only the newest entry shows", COLLECTION,
      "HideEnded(view_", "element.entries.resize(1); HideEnded(view_", DOCUMENTS),
-    ("documents: a tombstone spares nothing", ROOTS, "if (spared.empty())", "if (true)",
+    ("documents: a tombstone spares nothing", ROOTS, "!can_spare", "true",
      ("unit_storage", "--gtest_filter=Roots.*")),
     ("documents: the sweep takes an early patch", COLLECTION,
      "return DeleteEmpty(object_, events_);", "return Purge();",

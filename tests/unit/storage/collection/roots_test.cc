@@ -78,6 +78,17 @@ TEST_F(Roots, ATombstoneSparesThePatchesOfAMissingRoot) {
   EXPECT_EQ(Read(&a_).Count(), 2);
 }
 
+TEST_F(Roots, ASparingTombstoneNamesNoEventWithAMissingCause) {
+  b_ = Put(1, &a_, kRootName, "old");
+  Put(1, &a_, kRootName, "new");
+  MergeInto(&b_, Put(1, &a_, kPatch));
+  const CausalContext before = SparingContextOf(b_).value();
+  MergeInto(&b_, Write(1, &a_, [](Collection& elements) { elements.SetExpiry(9'000'000); }));
+  EXPECT_EQ(SparingContextOf(b_), before);
+  MergeInto(&b_, Write(1, &a_, [](Collection& elements) { elements.Remove(kPatch); }));
+  EXPECT_FALSE(SparingContextOf(b_));
+}
+
 TEST_F(Roots, ALatePatchOutlivesNeitherAnExpiryNorAFlush) {
   b_ = Put(1, &a_, kRootName);
   const int64_t end_ms = view_.wall_ms + 1500;
