@@ -59,7 +59,7 @@ Result<void> SkipModuleFields(RdbInput* input) {
   return {};
 }
 
-// RediSearch's note begins with two numbers, of which the second counts the indexes. The rest
+// RediSearch's note begins with two numbers. The second counts the indexes. The rest
 // differs between versions. But each index begins with its name and a NUL, its flags, the number
 // of its fields, and a field's name.
 Result<std::vector<std::string>> FindIndexNames(RdbInput* input) {

@@ -16,8 +16,8 @@
 namespace cartwheel {
 namespace {
 
-// At worst a byte runs the whole program. A class such as \pL has a long one, of which a byte runs
-// little. So without a count such as {9}, the pattern's length gives a closer bound.
+// At worst RE2 runs the whole program for each byte, but it skips most of a class such as \pL.
+// So without a count such as {9}, the pattern's length gives a closer bound.
 uint64_t StepsForEachByte(const RE2& regex) {
   constexpr uint64_t kStepsOfALetter = 16;
   const std::string& pattern = regex.pattern();
