@@ -169,9 +169,14 @@ instructions:
 	@$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null
 	@exec bench/instructions $(BUILD) $(ARGS)
 
+# clang has one runtime for both sanitizers, so UBSan's reports reach scripts/run-tests, too.
+# CMake forgets all options when a directory's compiler changes, so such a directory must go.
 asan:
 	@scripts/install-deps
-	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=address,undefined > /dev/null
+	@grep -qs '^CMAKE_CXX_COMPILER:.*clang' build-asan/CMakeCache.txt || rm -rf build-asan
+	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++ \
+	  -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_FLAGS_RELWITHDEBINFO='-O1 -g1 -DNDEBUG' \
+	  -DSANITIZE=address,undefined > /dev/null
 	@exec scripts/run-tests build-asan -LE 'soak|rules'
 
 # Tests only the code with threads: the engine with its log and checkpoints, and the processes,
