@@ -171,7 +171,8 @@ void LayoutRun::PlayChange() {
   const bool writes = random_.Chance(Flushes(driver) ? 2 : 3, 4);
   for (int moment = 0; moment < 16; ++moment) {
     Pass(1 + static_cast<int64_t>(random_.Below(4 * kMs)));
-    Act(AnyNode(), writes && random_.Chance(3, 4) ? 0 : 1);
+    const uint32_t db = writes && random_.Chance(3, 4) ? 0 : 1;
+    Act(AnyNode(), db);
     const int node = random_.Chance(1, 2) ? driver : AnyNode();
     if (!Serves(node) || !random_.Chance(1, 50)) continue;
     if (is_calm_ || random_.Chance(1, 3)) {

@@ -98,8 +98,9 @@ class Run : public WorldObserver {
         world_(world_options_, this),
         keepers_(&world_),
         nemesis_(&world_, faults_, world_options_, random_.Next()),
+        keys_rest_(TombstonesGo() && random_.Chance(2, 3)),
         workload_(&world_, &checker_, options.ops_per_second, random_.Next(),
-                  4 * world_options_.max_sync_us, TombstonesGo() && random_.Chance(2, 3)),
+                  4 * world_options_.max_sync_us, keys_rest_),
         carts_(&world_, random_.Next()),
         feeds_(&world_, random_.Next()),
         queues_(&world_, random_.Next(),
@@ -481,6 +482,7 @@ class Run : public WorldObserver {
   World world_;
   Keepers keepers_;
   Nemesis nemesis_;
+  const bool keys_rest_;
   Workload workload_;
   Carts carts_;
   Feeds feeds_;
