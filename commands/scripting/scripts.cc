@@ -104,8 +104,8 @@ constexpr uint32_t kEvaluatesRo = kNoScript | kSkipMonitor | kNoMandatoryKeys | 
 constexpr KeyRange kScriptKeys = CountedKeys(2, kChangesKey);
 constexpr KeyRange kScriptKeysRo = CountedKeys(2, kReadsKey);
 constexpr std::string_view kFailsWhole =
-    "a script that fails leaves no writes behind; its keys must share a slot; it can list keys "
-    "only in a database that stays together";
+    "a script that raises an error leaves no writes behind; its keys must share a slot; it can "
+    "list keys only in an unsharded database";
 
 constexpr CommandRow kScriptPrograms[] = {
     {"eval", -3, kEvaluates, kScriptKeys, Eval, "2.6.0", "Runs a script.",

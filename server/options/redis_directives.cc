@@ -47,9 +47,8 @@ constexpr auto kRefuse = Treatment::Kind::kRefused;
 
 constexpr ForeignDirective kForeignDirectives[] = {
     {"loadmodule", kRefuse,
-     "Cartwheel has no modules but JSON and Bloom filters, which are built in: remove the line, "
-     "and "
-     "keep other modules' data in Redis"},
+     "Cartwheel has no modules but JSON, Bloom filters and search, which are built in: remove the "
+     "line, and keep other modules' data in Redis"},
     {"replicaof slaveof", kRefuse,
      "a node follows no primary: remove the line, and copy that server with `cartwheelctl import "
      "redis://HOST:PORT --follow`; nodes of one ring find each other by `seeds`",
