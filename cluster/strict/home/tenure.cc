@@ -38,7 +38,8 @@ bool Tenure::HandsOver() const {
 // An unfit node wins only if the others have failed without it. They would soon fail again.
 bool Tenure::GivesWay() const {
   constexpr int64_t kTimeoutsBetweenTries = 10;
-  if (was_unfit_ && group_->now_us() < since_us_ + kTimeoutsBetweenTries * group_->NodeTimeoutUs())
+  if (is_last_resort_ &&
+      group_->now_us() < since_us_ + kTimeoutsBetweenTries * group_->NodeTimeoutUs())
     return false;
   return feed_.HasFitterMajority();
 }
@@ -166,6 +167,10 @@ void Tenure::Answer(const NodeStep& step, Deliver deliver) {
 void Tenure::Work(const NodeStep& step, Deliver deliver) {
   CHECK(copy_->serial().ballot == feed_.ballot() && copy_->chosen() <= copy_->serial());
   CHECK(news_.receipts.empty() && successor_ != group_->self());
+  if (is_last_resort_) {
+    if (group_->IsUnfit()) fit_since_us_ = group_->now_us();
+    is_last_resort_ = group_->now_us() < fit_since_us_ + group_->NodeTimeoutUs();
+  }
   if (feed_.TakesBatch() && clock_.IsReady(step.now) && !HandsOver() && successor_ == 0)
     RunRound(step);
   for (auto& [node, inlet] : inlets_) inlet.MarkReceipts(&feed_);

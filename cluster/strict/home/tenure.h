@@ -51,7 +51,8 @@ class Tenure {
   const int64_t since_us_;
   const bool was_ending_;
   const bool had_room_;
-  const bool was_unfit_ = group_->IsUnfit();
+  bool is_last_resort_ = group_->IsUnfit();  // it has won while unfit, and has not recovered
+  int64_t fit_since_us_ = since_us_;
   NodeId successor_ = 0;
   Feed feed_;
   Ledger news_;  // of the next batch

@@ -194,6 +194,22 @@ TEST(ClosedPort, TheHomeServesAgainIfTheOthersCannotElect) {
   EXPECT_EQ(ring.Elections(), before);
 }
 
+TEST(ClosedPort, AHomeThatWonWhileUnfitGivesWayAtItsNextFault) {
+  SickRing ring;
+  for (const size_t node : {size_t{1}, size_t{2}}) {
+    ring.Close(node, 0);
+    ring.Close(node, 3 - node);
+  }
+  ring.Run(6000);
+  EXPECT_EQ(ring.Incr(0), "1");
+  ring.world().network().Heal();
+  ring.Run(10'000);
+  ASSERT_EQ(ring.StatusAt(1).home, ring.id(0));
+  ring.Close(1, 0);
+  ring.Close(2, 0);
+  EXPECT_EQ(ring.Incr(1), "2");
+}
+
 TEST(ChosenHome, AnyNodeMovesItToAnyReplicaByOneElection) {
   SickRing ring(SickRing::Options(true, 4));
   const uint64_t before = ring.Elections();
