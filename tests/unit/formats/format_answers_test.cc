@@ -7,10 +7,13 @@
 #include <string>
 
 #include "base/coding.h"
+#include "base/hash.h"
 #include "cluster/messages/messages.h"
 #include "cluster/node/node.h"
 #include "cluster/replica/strict_records.h"
 #include "cluster/requests/waiting/waiting_room.h"
+#include "cluster/sites/link/partition_set.h"
+#include "cluster/sites/unchanged_keys.h"
 #include "cluster/strict/shared/calls.h"
 #include "commands/notification.h"
 #include "storage/memory/memory_engine.h"
@@ -257,6 +260,14 @@ TEST_F(FormatOfAnswers, OfAStrictCopyStayAsFrozen) {
   ASSERT_EQ(response.serial.number, 300U) << "the node has not read its notes";
   Check(&samples, "piece", request);
   Check(&samples, "piece_with_hole", PieceRequest{kName, kSettledEpoch, 0, hole});
+
+  state.level = LevelOf(Feature::kForcedBackups);
+  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
+  Samples level3(3, "answers_of_strict");
+  Check(
+      &level3, "rank",
+      BackupRequest{
+          .backup = 1, .epoch = kSettledEpoch, .number = 1, .scope = BackupScope::kRank, .db = 1});
 }
 
 TEST_F(FormatOfAnswers, OfAStrictHomeStayAsFrozen) {
@@ -310,6 +321,34 @@ TEST_F(FormatOfAnswers, ToAResetOfUsersStayAsFrozen) {
   ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
   const UserTable users = {{" reset", {1, 400, 0, "host:7001"}}, {"old", {2, 300, 200, "on"}}};
   Check(&samples, "reset", UsersPush{.epoch = kSettledEpoch, .knows = true, .table = users});
+}
+
+TEST_F(FormatOfAnswers, ToSegmentsStayAsFrozen) {
+  Samples samples(3, "answers_to_segments");
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kSegments);
+  Fill();
+  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
+  std::string frame;
+  Encode(ReadRequest{.request = 9, .epoch = kSettledEpoch, .db = 1, .key = "string"}, &frame);
+  const FrameReader read(frame);
+  constexpr std::string_view kFirst = "$6\r\nstr";
+  Check(&samples, "first", FrameSegment{1, kSettledEpoch, kSent, 0, 7, 12, 0, 0, {}, kFirst});
+  Check(&samples, "last",
+        FrameSegment{2, kSettledEpoch, kSent, 0, 7, 12, kFirst.size(), Hash64(kFirst, 0),
+                     read.fields()[0], "ing\r\n"});
+}
+
+TEST(FormatOfSiteFields, LostPartitionsAndUnchangedKeysStayAsFrozen) {
+  Samples samples(3, "site_fields");
+  sites::PartitionSet lost;
+  lost.Add(0);
+  lost.Add(17);
+  samples.Check("partitions", lost.bytes(), [](const std::string& bytes) {
+    const sites::PartitionSet read(bytes);
+    return read.Has(0) && !read.Has(16) && read.Has(17);
+  });
+  samples.Check("unchanged_keys", sites::UnchangedKeys({300, "key"}, {}, false));
 }
 
 }  // namespace

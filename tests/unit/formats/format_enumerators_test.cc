@@ -38,5 +38,19 @@ TEST(FormatOfMessages, EnumeratorsKeepTheirNumbers) {
         kNotifySortedSet, kNotifyExpired, kNotifyEvicted, kNotifyStream, kNotifyMiss, kNotifyNew);
 }
 
+TEST(FormatOfMessages, EnumeratorsOfLevel3KeepTheirNumbers) {
+  Samples samples(3, "enumerators");
+  const auto check = [&samples](const std::string& name, auto... values) {
+    samples.Check(name, BytesOfNumbers({static_cast<uint64_t>(values)...}));
+  };
+  check("BackupScope", BackupScope::kAll, BackupScope::kNotStrict, BackupScope::kRank,
+        BackupScope::kCopy);
+  check("MatchesStatus", MatchesStatus::kDone, MatchesStatus::kWorks, MatchesStatus::kBuilds,
+        MatchesStatus::kRefused, MatchesStatus::kPastMemory, MatchesStatus::kTooLarge);
+  check("SwitchStep", SwitchStep::kTellMode, SwitchStep::kFindKey, SwitchStep::kDrain,
+        SwitchStep::kSendOn, SwitchStep::kSeal);
+  check("Notification", kNotifyModule);
+}
+
 }  // namespace
 }  // namespace cartwheel::frozen

@@ -11,24 +11,33 @@
 #include "storage/sibling_copy.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
+#include "values/rdb/dump_writer.h"
+#include "values/rdb/module_value.h"
 
 namespace cartwheel::frozen {
 namespace {
 
-std::string DumpOf(Copy copy) {
-  const std::string bulk = copy.Run({"dump", "k"});
-  const size_t begin = bulk.find('\n') + 1;
-  return bulk.substr(begin, bulk.size() - begin - 2);
+// The only string of a reply, which ends with it.
+std::string BulkAtEndOf(const std::string& reply) {
+  const size_t begin = reply.find('\n', reply.find('$')) + 1;
+  return reply.substr(begin, reply.size() - begin - 2);
+}
+
+std::string DumpOf(Copy copy) { return BulkAtEndOf(copy.Run({"dump", "k"})); }
+
+void CheckDump(Samples* samples, const std::string& name, Copy copy, const CommandWords& read) {
+  samples->Check(name, DumpOf(copy), [&](const std::string& dump) {
+    Copy restored{.level = copy.level};
+    return restored.Run({"restore", "k", "0", dump}) == "+OK\r\n" &&
+           restored.Run(read) == copy.Run(read);
+  });
 }
 
 TEST(FormatOfDumps, StaysAsFrozen) {
   Samples samples(0, "dumps");
-  const auto check = [&samples](const std::string& name, Copy copy, const CommandWords& read) {
-    samples.Check(name, DumpOf(copy), [&](const std::string& dump) {
-      Copy restored;
-      return restored.Run({"restore", "k", "0", dump}) == "+OK\r\n" &&
-             restored.Run(read) == copy.Run(read);
-    });
+  const auto check = [&samples](const std::string& name, const Copy& copy,
+                                const CommandWords& read) {
+    CheckDump(&samples, name, copy, read);
   };
   check("string", {.object = StringOf("value")}, {"get", "k"});
   check("integer", {.object = StringOf("-70000")}, {"get", "k"});
@@ -39,6 +48,33 @@ TEST(FormatOfDumps, StaysAsFrozen) {
         {"zrange", "k", "0", "-1", "withscores"});
   check("list", After({{"rpush", "k", "a", "b", "a"}}), {"lrange", "k", "0", "-1"});
   check("stream", BusyStream(), {"xinfo|stream", "stream", "k", "full"});
+}
+
+TEST(FormatOfDumps, OfLevel3StaysAsFrozen) {
+  Samples samples(3, "dumps");
+  CheckDump(&samples, "document",
+            After({{"json.set", "k", "$", R"({"a":[1,-2.5,"b",null]})"}}, {.level = 3}),
+            {"json.get", "k"});
+  CheckDump(&samples, "released_entry",
+            After({{"xadd", "k", "1-0", "f", "v"},
+                   {"xgroup|create", "create", "k", "group", "$"},
+                   {"xnack", "k", "group", "fail", "ids", "1", "1-0", "force"}},
+                  {.level = 3}),
+            {"xinfo|stream", "stream", "k", "full"});
+  Copy filter =
+      After({{"bf.reserve", "k", "0.001", "1"}, {"bf.madd", "k", "a", "b"}}, {.level = 3});
+  const CommandWords read = {"bf.mexists", "k", "a", "b", "c"};
+  CheckDump(&samples, "filter", filter, read);
+
+  // The part has the head of BF.SCANDUMP, and the bits of the first layer.
+  const auto chain = DecodeBloomHead(BulkAtEndOf(filter.Run({"bf.scandump", "k", "0"})));
+  ASSERT_TRUE(chain);
+  DumpWriter part(kDumpedModule);
+  WriteBloomPart(*chain, 0, BulkAtEndOf(filter.Run({"bf.scandump", "k", "1"})), &part);
+  samples.CheckCompressed("part_of_filter", part.Finish(), [&read](const std::string& dump) {
+    return After({{"restore", "k", "0", dump}}, {.level = 3}).Run(read) ==
+           "*3\r\n:1\r\n:0\r\n:0\r\n";
+  });
 }
 
 std::string BytesOfCall(const ProgramCall& call) {

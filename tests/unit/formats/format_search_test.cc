@@ -1,9 +1,11 @@
-// The questions and matches of search, which level 3 adds.
+// The definitions, questions and matches of search, which level 3 adds.
 #include <gtest/gtest.h>
 
 #include <string>
 
+#include "base/text.h"
 #include "cluster/search/question.h"
+#include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
 
 namespace cartwheel::frozen {
@@ -35,6 +37,38 @@ TEST(FormatOfRingSearch, StaysAsFrozen) {
   matches.hits.push_back({{"rank", "key"}, "final", {{"name", "value"}}, {}});
   check("matches.more", matches);
   samples.Check("place_of_definition", std::string(kIndexesKey) + " " + FieldOfIndex(12, "index"));
+}
+
+// Nodes compare the hashes of their definitions, and the ranks of their hits.
+TEST(FormatOfRingSearch, DefinitionsAndRanksStayAsFrozen) {
+  Samples samples(3, "search_ranks");
+  constexpr std::string_view kWords =
+      "index SCHEMA text TEXT SORTABLE tag TAG number NUMERIC missing NUMERIC "
+      "v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2";
+  const SharedDefinition definition = ParseIndexDefinition(SplitAt(kWords, " ")).value();
+  samples.Check("definition", definition->stored, [](const std::string& bytes) {
+    const auto decoded = DecodeIndexDefinition(bytes);
+    return decoded && (*decoded)->FindField("v") == size_t{4};
+  });
+  samples.Check("definition.hash", BytesOfNumbers({definition->hash}));
+
+  constexpr std::string_view kFloat2("\0\0\0\x40", 4);
+  constexpr std::string_view kFloat0("\0\0\0\0", 4);
+  const Copy hash = After(
+      {{"hset", "k", "text", "Wheel", "tag", "Red", "number", "-1.5", "v", kFloat2}}, {.level = 3});
+  const auto check = [&](const std::string& name, const CommandWords& words) {
+    FoundDocument found;
+    ASSERT_EQ(TestSearchDocument(ParseSearchRequest(definition, words).value(), "k", hash.object,
+                                 View{kWallMs, 0}, &found),
+              DocumentTest::kMatch);
+    samples.Check(name, found.hit.rank + found.final_rank);
+  };
+  for (const char* field : {"text", "tag", "number", "missing"}) {
+    check(std::string(field) + ".ascending", {"*", "SORTBY", field});
+    check(std::string(field) + ".descending", {"*", "SORTBY", field, "DESC"});
+  }
+  check("nearest",
+        {"*=>[KNN 1 @v $p]", "SORTBY", "tag", "PARAMS", "2", "p", kFloat0, "DIALECT", "2"});
 }
 
 }  // namespace
