@@ -110,7 +110,8 @@ def shape_of(reply, path=""):
     """The type of each part of a reply, with the names and places that lead to it."""
     if isinstance(reply, dict) and reply:
         for key, value in pairs(reply).items():
-            yield from shape_of(value, path + "/" + re.sub("^[0-9a-f]{40}$", "NODE", str(key)))
+            name = re.sub("^[0-9a-f]{40}$", "NODE", str(key)).replace(" ", "_")
+            yield from shape_of(value, path + "/" + name)
     elif isinstance(reply, list) and reply:
         is_tuple = len({type(element) for element in reply}) > 1
         for index, element in enumerate(reply):
@@ -121,9 +122,11 @@ def shape_of(reply, path=""):
         yield "%s:%s" % (path, type(reply).__name__)
 
 
-def replies(client):
+def replies(ring, client):
     node = client.call("CLUSTER", "MYID")
     for line in lines_of("calls.txt"):
+        if line.startswith("DYN.PLAN"):
+            ring.wait_ready()  # an earlier call may have set the ring in motion
         reply = client.ask(*[node if word == "NODE" else word for word in shlex.split(line)])
         if isinstance(reply, ReplyError):
             continue
@@ -167,7 +170,7 @@ def offered():
         client.call("HELLO", "3")
         rows = commands(client.call("COMMAND"), client.call("COMMAND", "DOCS"))
         lists["commands.txt"] = by_subject(rows)
-        lists["replies.txt"] = by_subject(replies(client))
+        lists["replies.txt"] = by_subject(replies(ring, client))
         lists["http.txt"] = by_subject(pages(ring.nodes[0]))
     return lists
 
