@@ -5,7 +5,7 @@
 
 For each engine, one node stops cleanly and one is killed. Beside each archive, a JSON file has what
 that node answered before its end. parted_sites.py adds a whole ring. The script never overwrites a
-file. It needs level 2 or more."""
+file. It needs level 3 or more, and waits a minute for a checkpoint."""
 
 import json
 import pathlib
@@ -21,7 +21,7 @@ from samples import Call
 FAR_MS = 32_503_680_000_000  # the year 3000
 SCRIPT = "return {KEYS[1], ARGV[1]}"
 LIBRARY = "#!lua name=sample\nredis.register_function('echo', function(_, args) return args[1] end)"
-DUMPED = ["string", "hash", "set", "zset", "list", "stream"]
+DUMPED = ["string", "hash", "set", "zset", "list", "stream", "doc:1", "filter", "released"]
 PAGED = 1500  # so many elements fill several pages
 PASSWORD = "of the reader"
 
@@ -167,6 +167,77 @@ def change_level2(call: Call) -> None:
     call("SELECT", 0)
 
 
+def write_documents(call: Call) -> None:
+    """Writes JSON documents, Bloom filters, and an index."""
+    call("JSON.SET", "doc:1", "$", '{"name":"Steel wheels","n":1,"gone":null,"list":[1,2,3]}')
+    call("JSON.MERGE", "doc:1", "$", '{"v":[3,4],"inner":{"on":true}}')
+    call("JSON.DEL", "doc:1", "$.gone")
+    call("JSON.SET", "doc:2", "$", '{"name":"Carbon wheel","n":-0.5,"v":[1,2]}')
+    call("JSON.SET", "scalar", "$", r'"caf\u00e9\n"')
+    call("BF.RESERVE", "filter", 0.001, 2, "EXPANSION", 3)
+    call("BF.MADD", "filter", "a", "b")
+    call("BF.INSERT", "fixed filter", "CAPACITY", 1, "NONSCALING", "ITEMS", "a")
+    call(*"""FT.CREATE docs ON JSON PREFIX 1 doc: SCHEMA $.name AS name TEXT $.n AS n NUMERIC
+             $.v AS v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 16""".split())
+
+
+def change_documents(call: Call) -> None:
+    """Changes what write_documents wrote."""
+    call("JSON.NUMINCRBY", "doc:1", "$.n", 41)
+    call("JSON.SET", "doc:1", "$.list[1]", '"two"')
+    call("JSON.ARRPOP", "doc:1", "$.list", 0)
+    call("JSON.ARRINSERT", "doc:1", "$.list", 1, 2.5)
+    call("JSON.TOGGLE", "doc:1", "$.inner.on")
+    call("PEXPIREAT", "doc:2", FAR_MS + 6)
+    call("BF.ADD", "filter", "c")  # opens a second layer
+    call("PEXPIREAT", "fixed filter", FAR_MS + 7)
+
+
+def write_level3(call: Call) -> None:
+    """Writes the forms that level 3 has added to a ring of one. Database 3 is strict."""
+    call("DYN.LAYOUT", 5, "SPREAD")
+    for db in (5, 3, 0):
+        call("SELECT", db)
+        write_documents(call)
+    call("JSON.SET", "paged document", "$", json.dumps({"span": [7] * 3000, "items": []}))
+    call("JSON.ARRAPPEND", "paged document", "$.items", *range(PAGED))
+    call("BF.RESERVE", "paged filter", 0.01, 100_000)
+    call("BF.MADD", "paged filter", *range(200))
+    for number in (1, 2):
+        call("XADD", "released", f"{number}-1", "n", number)
+    call("XGROUP", "CREATE", "released", "group", 0)
+    call("XREADGROUP", "GROUP", "group", "reader", "STREAMS", "released", ">")
+    call("XNACK", "released", "group", "FAIL", "IDS", 1, "1-1")
+    call("HSET", "shop:1", "name", "the wheels", "tags", "Red;a,b", "place", "13.4,52.5")
+    call("FT.CREATE", "dropped", "PREFIX", 1, "shop:", "SCHEMA", "name", "TEXT")
+    call("SET", "changing", "the first words " * 100)
+    call("DYN.SETTINGS", "PLACEMENT", "arcs")
+
+
+def change_level3(call: Call) -> None:
+    """Changes what write_level3 wrote."""
+    for db in (5, 3, 0):
+        call("SELECT", db)
+        change_documents(call)
+    call("JSON.DEL", "paged document", "$.span[1:2999]")
+    call("JSON.SET", "paged document", "$.items[700]", "{}")
+    call("BF.ADD", "paged filter", "late")
+    call("XNACK", "released", "group", "SILENT", "IDS", 1, "2-1")
+    call("FT.DROPINDEX", "dropped")
+    call(*"""FT.CREATE shops PREFIX 1 shop: STOPWORDS 0 SCHEMA name TEXT NOSTEM SORTABLE
+             tags TAG SEPARATOR ; CASESENSITIVE place GEO""".split())
+
+
+def write_plain_row(call: Call, tree: pathlib.Path) -> None:
+    """Lets the tree list a record that keeps changing. The checkpoint of a stop lists none."""
+    call("SET", "changing", "the next words " * 100)
+    deadline = time.monotonic() + 300
+    while b"plain" not in tree.read_bytes():
+        if time.monotonic() > deadline:
+            sys.exit("no checkpoint has listed a plain row: it needs 1 GiB of free disk")
+        time.sleep(1)
+
+
 def write_first(call: Call) -> None:
     call("SELECT", 2)
     call("SET", "flushed", "v")
@@ -186,6 +257,7 @@ def write_second(call: Call) -> dict[str, Any]:
         change(call)
     change_level1(call)
     change_level2(call)
+    change_level3(call)
     call("SET", "in parts", "abcdefghij" * 500_000)  # too large for one record of the log
     return {
         "script": samples.plain(call("SCRIPT", "LOAD", SCRIPT)),
@@ -195,6 +267,7 @@ def write_second(call: Call) -> dict[str, Any]:
         "keys": samples.read_keys(call),
         "level1": samples.read_level1(call),
         "level2": samples.read_level2(call),
+        "level3": samples.read_level3(call),
     }
 
 
@@ -206,12 +279,16 @@ def make(folder: pathlib.Path, engine: str, end: str) -> None:
             write_first(connection.call)
             write_level1(connection.call)
             write_level2(connection.call)
+            write_level3(connection.call)
+        ring.wait_ready()
         if engine == "lmdb":
             # The first writes are then in the tree, and the second ones in the log.
             node.stop()
             node.start()
             ring.wait_ready()
         with node.connect() as connection:
+            if (engine, end) == ("lmdb", "killed"):
+                write_plain_row(connection.call, pathlib.Path(node.directory, "store/tree.mdb"))
             answers = write_second(connection.call)
         if end == "killed":
             node.kill()

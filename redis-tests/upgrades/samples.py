@@ -5,6 +5,7 @@ docs/internals/formats.md describes the samples."""
 import hashlib
 import pathlib
 import subprocess
+import tempfile
 from typing import Any, Callable
 
 FORMATS = pathlib.Path(__file__).resolve().parents[2] / "tests" / "formats"
@@ -17,10 +18,12 @@ Call = Callable[..., Any]
 
 def pack(directory: pathlib.Path, archive: pathlib.Path) -> None:
     """Writes a new .tar.xz. The zeros of preallocated files become holes."""
-    with archive.open("xb") as out:
+    with archive.open("xb") as out, tempfile.TemporaryDirectory(prefix="cartwheel-test-") as copy:
+        # tar looks for zeros only in files that have holes already.
+        subprocess.run(["cp", "--archive", "--sparse=always", f"{directory}/.", copy], check=True)
         subprocess.run(["tar", "--create", "--xz", "--sparse", "--hole-detection=raw",
                         "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
-                        "--directory", str(directory), "."], stdout=out, check=True)
+                        "--directory", copy, "."], stdout=out, check=True)
 
 
 def unpack(archive: pathlib.Path, directory: str | pathlib.Path) -> None:
@@ -56,6 +59,14 @@ def read_stream(call: Call, key: bytes) -> list[Any]:
     return [call("XRANGE", key, "-", "+"), groups]
 
 
+def read_filter(call: Call, key: bytes) -> list[Any]:
+    """The head of a Bloom filter, and all its bits."""
+    chunks = [call("BF.SCANDUMP", key, 0)]
+    while chunks[-1][0] != 0:
+        chunks.append(call("BF.SCANDUMP", key, chunks[-1][0]))
+    return [chunks[0][1], b"".join(bits for _, bits in chunks[1:-1])]
+
+
 def read_value(call: Call, key: bytes, kind: str) -> Any:
     """The whole value of a key, in an order that no release may change."""
     if kind == "string":
@@ -71,6 +82,10 @@ def read_value(call: Call, key: bytes, kind: str) -> Any:
         return call("LRANGE", key, 0, -1)
     if kind == "stream":
         return read_stream(call, key)
+    if kind == "ReJSON-RL":
+        return call("JSON.GET", key)
+    if kind == "MBbloom--":
+        return read_filter(call, key)
     raise ValueError(f"{key!r} has the unknown type {kind}")
 
 
@@ -92,13 +107,25 @@ def read_level1(call: Call) -> dict[str, Any]:
     return found
 
 
+def columns(call: Call, command: str, *names: str) -> list[list[Any]]:
+    """Those fields of each row in the command's reply."""
+    rows = (dict(zip(row[::2], row[1::2])) for row in plain(call(command)))
+    return [[row[name] for name in names] for row in rows]
+
+
 def read_level2(call: Call) -> dict[str, Any]:
     """What level 2 adds to the cluster state of a ring of one: strict databases and imports."""
-    def columns(command: str, *names: str) -> list[list[Any]]:
-        rows = (dict(zip(row[::2], row[1::2])) for row in plain(call(command)))
-        return [[row[name] for name in names] for row in rows]
-    return {"strict": columns("DYN.STRICT", "db"),
-            "imports": columns("DYN.IMPORT", "name", "owner", "source", "databases")}
+    return {"strict": columns(call, "DYN.STRICT", "db"),
+            "imports": columns(call, "DYN.IMPORT", "name", "owner", "source", "databases")}
+
+
+def read_level3(call: Call) -> dict[str, Any]:
+    """What level 3 adds to the cluster state: the placement, layouts, and the sites' copies."""
+    settings = plain(call("DYN.SETTINGS"))
+    layouts = columns(call, "DYN.LAYOUT", "db", "layout")
+    return {"placement": settings[settings.index("placement") + 1],
+            "spread": [db for db, layout in layouts if layout == "spread"],
+            "copies": dict(columns(call, "DYN.SITES", "name", "copies"))}
 
 
 def read_keys(call: Call) -> dict[str, str]:

@@ -7,6 +7,8 @@ import contextlib
 import json
 import pathlib
 import re
+import shlex
+import shutil
 import unittest
 
 import parted_sites
@@ -24,8 +26,33 @@ def highest_layout(node):
     return max(found[0] for found in re.findall(rb"format(.).\0{6}", tree, re.DOTALL))
 
 
+def replies(client, commands):
+    return {command: samples.plain(client.ask(*shlex.split(command))) for command in commands}
+
+
 class ReleasedDirectories(unittest.TestCase):
     maxDiff = None
+    DOCUMENTS = {
+        "JSON.GET doc:1":
+            '{"name":"Steel wheels","n":42,"list":["two",2.5,3],"v":[3,4],"inner":{"on":false}}',
+        "FT.SEARCH docs wheel SORTBY n NOCONTENT": [2, "doc:2", "doc:1"],
+        "FT.SEARCH docs '*=>[KNN 1 @v $p AS d]' RETURN 1 d DIALECT 2 PARAMS 2 p " + "\0" * 8:
+            [1, "doc:2", ["d", "5"]],
+        "JSON.NUMINCRBY doc:1 $.n 1": "[43]",
+        "FT.SEARCH docs '@n:[43 43]' NOCONTENT": [1, "doc:1"],
+        "BF.MADD filter a b c d": [0, 0, 0, 1],
+        "BF.INFO filter CAPACITY": [8],
+    }
+    LEVEL3 = {
+        "JSON.GET 'paged document' $.span": "[[7,7]]",
+        "JSON.GET 'paged document' $.items[699:702]": "[699,{},701]",
+        "JSON.ARRAPPEND 'paged document' $.items 0": [1501],
+        "BF.MADD 'paged filter' 0 199 late later": [0, 0, 0, 1],
+        "XCLAIM released group next 0 1-1 2-1 JUSTID": ["1-1", "2-1"],
+        "FT._LIST": ["docs", "shops"],
+        r"FT.SEARCH shops 'the @tags:{a\,b} @place:[13.4 52.5 1 km]' NOCONTENT": [1, "shop:1"],
+        "FT.SEARCH shops '(@name:wheel) | (@tags:{red})'": [0],
+    }
 
     @contextlib.contextmanager
     def opened(self, level, engine, end):
@@ -81,6 +108,13 @@ class ReleasedDirectories(unittest.TestCase):
         self.assertIsNone(call("SET", "lock", "yours", "NX"))
         self.assertEqual(call("LPOP", "list"), b"a")
 
+    def check_level3(self, client, answers):
+        self.assertEqual(samples.read_level3(client.call), answers["level3"])
+        for db in (5, 3, 0):
+            client.call("SELECT", db)
+            self.assertEqual(replies(client, self.DOCUMENTS), self.DOCUMENTS, db)
+        self.assertEqual(replies(client, self.LEVEL3), self.LEVEL3)
+
     def check_lmdb(self, end):
         for level in LEVELS:
             with self.subTest(level.name), self.opened(level, "lmdb", end) as (ring, answers):
@@ -95,6 +129,8 @@ class ReleasedDirectories(unittest.TestCase):
                         self.check_level1(node, answers)
                     if "level2" in answers:
                         self.check_level2(connection.call, answers)
+                    if "level3" in answers:
+                        self.check_level3(connection, answers)
                     written = samples.read_keys(connection.call)
                 node.kill()
                 node.start()
@@ -110,6 +146,8 @@ class ReleasedDirectories(unittest.TestCase):
                     self.check_token_and_dumps(connection.call, answers)
                     if "level2" in answers:
                         self.assertEqual(samples.read_level2(connection.call), answers["level2"])
+                    if "level3" in answers:
+                        self.assertEqual(samples.read_level3(connection.call), answers["level3"])
                 if level.name != "level0":
                     self.check_users(ring.nodes[0], answers)
 
@@ -165,25 +203,56 @@ class PartedSites(unittest.TestCase):
         "SMEMBERS set": ["new"],
         "XRANGE stream - +": [["1-1", ["by", "both"]], ["2-1", ["by", "b"]], ["3-1", ["by", "a"]]],
     }
+    MERGED_AT_LEVEL3 = {
+        "HGET removed n": "2",
+        "ZSCORE ranks a": "2",
+        "SMEMBERS renewed": ["new"],
+        "PEXPIRETIME renewed": -1,
+        "JSON.GET doc": '{"n":111,"list":[1,2]}',
+        "TYPE rootless": "none",
+        "BF.MEXISTS filter both a b c": [1, 1, 1, 0],
+        "BF.CARD filter": 3,
+        "FT.SEARCH docs * RETURN 1 n": [1, "doc", ["n", "111"]],
+    }
+    BACKED_UP = {
+        "JSON.GET doc": '{"n":1,"gone":0,"list":[1]}',
+        "BF.MEXISTS filter both a": [1, 0],
+        "FT.SEARCH docs '@n:[1 1]' NOCONTENT": [1, "doc"],
+    }
 
-    def check_node(self, node):
+    def check_node(self, node, level):
+        merged = self.MERGED | (self.MERGED_AT_LEVEL3 if level in LEVELS[3:] else {})
         with node.connect() as client:
-            def found():
-                return {read: samples.plain(client.ask(*read.split())) for read in self.MERGED}
-            wait_until(lambda: found() == self.MERGED, lambda: f"the sites merge: {found()}")
+            wait_until(lambda: replies(client, merged) == merged,
+                       lambda: f"the sites merge: {replies(client, merged)}")
             client.call("SELECT", parted_sites.STRICT_DB)
             self.assertIsNone(client.call("SET", "lock", "yours", "NX"))
             self.assertEqual(client.call("LRANGE", "jobs", 0, -1), [b"2", b"3", b"4"])
+            if level in LEVELS[3:]:
+                self.assertEqual(client.call("GET", "published"), b"2")
+                client.call("SELECT", parted_sites.SPREAD_DB)
+                self.assertEqual(client.call("GET", "spread"), b"v")
+                self.assertEqual(samples.read_level3(client.call), {
+                    "placement": "arcs", "spread": [0, 2], "copies": {"a": 3, "b": 3, "c": 1}})
+
+    def check_backup(self, file):
+        ring = Cluster(1)
+        pathlib.Path(ring.nodes[0].directory).mkdir()
+        shutil.copy(file, ring.nodes[0].directory)
+        with ring, ring.nodes[0].connect() as client:
+            self.assertEqual(replies(client, self.BACKED_UP), self.BACKED_UP)
 
     def test_they_merge_and_the_strict_database_moves_whole(self):
         for level in LEVELS[2:]:
             archive = level / parted_sites.ARCHIVE
             with self.subTest(level.name), parted_sites.unpacked(archive) as ring:
                 for node in ring.nodes:
-                    self.check_node(node)
+                    self.check_node(node, level)
                 parted_sites.send(ring.nodes[3], 0, f"DYN.SITES HOME {parted_sites.STRICT_DB} b")
                 parted_sites.kill(ring.nodes[:3])
-                self.check_node(ring.nodes[3])
+                self.check_node(ring.nodes[3], level)
+                if level in LEVELS[3:]:
+                    self.check_backup(pathlib.Path(ring.directory, parted_sites.BACKUP))
 
 
 if __name__ == "__main__":
