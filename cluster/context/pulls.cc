@@ -45,7 +45,7 @@ bool Pulls::HasOffered(const KeyRef& key, const Offer& offer, Purpose purpose, O
   if (version.hash == offer.hash) return true;
   // A cache takes the later version, whatever the contexts say.
   return purpose == Purpose::kMerge && !context_->replica.is_cache() &&
-         !offer.outline.elements->MayHaveStrays() && LacksNothing(*own, offer.outline);
+         !offer.outline.elements->MayHaveStrays() && NeedsNoMerge(*own, offer.outline);
 }
 
 // A malformed offer is ready, so that Decode refuses it.

@@ -12,7 +12,7 @@ void Replica::AddColdPages(const KeyRef& key, const Object& delta, std::vector<S
   if (!delta.elements || !MayOpen(key) || !MayBeCold()) return;
   const OpenRecord* const open = engine_->FindOpen(key.place());
   if (open == nullptr || FileOf(*open) == nullptr) return;
-  if (!delta.context.empty() && LacksNothing(open->object, delta)) return;
+  if (!delta.context.empty() && NeedsNoMerge(open->object, delta)) return;
   for (const Stretch& page : open->object.elements->ColdPagesFor(*delta.elements)) {
     cold->push_back(page);
   }

@@ -214,13 +214,28 @@ bool LacksNothing(const Object& object, const Object& other) {
   return object.context.Covers(other.context) && object.context.Covers(SeenIn(other));
 }
 
+// A tombstone's context may name an event without its cover. The receiver then keeps the entry that
+// this event has ended, and only a merge with another copy removes it.
+bool NeedsNoMerge(const Object& object, const Object& other) {
+  if (!LacksNothing(object, other)) return false;
+  if (!object.elements || other.context.empty()) return true;
+  const Elements& elements = *object.elements;
+  if (other.elements && other.elements->Hash() == elements.Hash()) return true;
+  if (object.context == other.context) return false;
+  // Such an entry is older than the tombstone.
+  if (object.siblings.empty() || elements.earliest() >= object.siblings.front().time) return true;
+  // A late delta must not cost a walk over a large collection.
+  constexpr size_t kManyElements = 1024;
+  return elements.size() > kManyElements && !LacksNothing(other, other);
+}
+
 void MergeCollections(Object* mine, Object&& theirs) {
   MergeCollections(mine, std::move(theirs), nullptr);
 }
 
 void MergeCollections(Object* mine, Object&& theirs, Elements* merged) {
-  const bool mine_is_enough = LacksNothing(*mine, theirs);
-  const bool theirs_is_enough = !mine_is_enough && LacksNothing(theirs, *mine);
+  const bool mine_is_enough = NeedsNoMerge(*mine, theirs);
+  const bool theirs_is_enough = !mine_is_enough && NeedsNoMerge(theirs, *mine);
   const uint64_t latest = std::max(mine->elements ? mine->elements->latest() : 0,
                                    theirs.elements ? theirs.elements->latest() : 0);
   Elements elements = TakeElements(mine);

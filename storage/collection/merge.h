@@ -13,8 +13,11 @@ void MergeCollections(Object* mine, Object&& theirs);
 CausalContext SeenIn(const Object& object);
 // How many elements differ between two copies of a key.
 size_t DifferentElements(const Boxed<Elements>& a, const Boxed<Elements>& b);
-// Whether a merge of the other object would change nothing in the elements. The home of a key asks
-// this before it runs a program.
+// Whether the object's context has all events that the other object has seen. The home of a key
+// asks this before it runs a program.
 bool LacksNothing(const Object& object, const Object& other);
+// Whether a merge of the two may just take the object's elements. It reads no element of a copy
+// without strays.
+bool NeedsNoMerge(const Object& object, const Object& other);
 
 }  // namespace cartwheel

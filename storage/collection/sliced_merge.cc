@@ -9,7 +9,7 @@ namespace cartwheel {
 
 bool SlicedMerge::Applies(const Object& mine, const Object& theirs) {
   return (mine.elements || theirs.elements) && !IsChunked(mine) && !IsChunked(theirs) &&
-         !LacksNothing(mine, theirs) && !LacksNothing(theirs, mine);
+         !NeedsNoMerge(mine, theirs) && !NeedsNoMerge(theirs, mine);
 }
 
 bool SlicedMerge::ReachesFar(const Object& mine, const Object& theirs) {

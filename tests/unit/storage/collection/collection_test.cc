@@ -66,6 +66,42 @@ struct Node {
   uint64_t time = 0;
 };
 
+// DYN.DEL, or a DEL whose minter has no copy, after a read of only this delta.
+Object TombstoneOver(const Object& read, uint64_t time) {
+  Sibling tombstone;
+  tombstone.dot = {{9, 1}, 1};
+  tombstone.time = time;
+  tombstone.kind = Kind::kTombstone;
+  return DeltaOf(read.context, std::move(tombstone));
+}
+
+TEST(Collection, ReplicasConvergeAfterADeletionOfACopyWithGaps) {
+  Node a(1);
+  Node b(2);
+  b.Receive(a.Put("other", "1"));
+  b.Receive(a.Put("field", "old"));
+  const Object tombstone = TombstoneOver(a.Put("field", "new"), 0);
+  a.Receive(tombstone);
+  b.Receive(tombstone);
+  ASSERT_EQ(a.object.context, b.object.context);
+  a.Receive(b.object);
+  b.Receive(a.object);
+  EXPECT_EQ(a.Show(), "other=1 ");
+  EXPECT_EQ(b.Show(), "other=1 ");
+}
+
+TEST(Collection, ADeletionOfACopyWithGapsBringsNoReplacedEntryBack) {
+  Node a(1);
+  Node b(2);
+  b.Receive(a.Put("field", "old"));
+  b.Receive(TombstoneOver(a.Put("field", "new"), 9));
+  const Object before = a.object;
+  a.Receive(b.object);
+  b.Receive(before);
+  EXPECT_EQ(a.Show(), "");
+  EXPECT_EQ(b.Show(), "");
+}
+
 TEST(Collection, BothSidesOfAPartitionAddToOneCart) {
   Node a(1);
   Node b(2);
