@@ -12,7 +12,8 @@ KEPT_INDEX = "cluster/search/kept_index.cc"
 
 DOCUMENT_MUTANTS: list[Mutant] = [
     ("documents: a flushed root stays", ROOTS,
-     "return HasRootedKind(object) &&", "return false &&", DOCUMENTS),
+     "flushed_before && HasRootedKind(object)", "flushed_before && false",
+     ("unit_cluster", "--gtest_filter=FlushSweepTest.*")),
     ("documents: only the newest entry shows", COLLECTION,
      "HideEnded(view_", "element.entries.resize(1); HideEnded(view_", DOCUMENTS),
     ("documents: a tombstone spares nothing", ROOTS, "!can_spare", "true",

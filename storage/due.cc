@@ -7,6 +7,7 @@
 #include "storage/collection/liveness.h"
 #include "storage/collection/paged_record.h"
 #include "storage/collection/removal.h"
+#include "storage/collection/roots.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
 
@@ -52,6 +53,8 @@ void DueTimes::Lower(const DueTimes& other) {
     NoteEnd(KeyExpiryOf(*object.elements), &times);
     if (!object.siblings.empty()) NoteEnd(RemnantsEndOf(object), &times);
     NoteFirstDeadline(object.elements->FirstDeadline(), &times);
+    const int64_t from_ms = object.elements->CoversNothing() ? 0 : AwaitsRootFrom(object);
+    if (from_ms != 0) times[DueKind::kReaping] = RoundedUp(from_ms);
   }
   bool may_go = object.context.size() > kLongContext;
   int64_t last_ms = 0;

@@ -255,9 +255,6 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
     if (!sites.is_in_use() || sites.AllowsRuns(key.db)) coordinator.RemoveExpiredFields(step, key);
   }
   flushes.Tick(step.now);
-  for (const Key& key : flushes.FlushedRoots(step.now)) {
-    if (!sites.is_in_use() || sites.AllowsRuns(key.db)) coordinator.DeleteFlushed(step, key);
-  }
   census.Tick(step.now);
   scrub.Tick(step.now, step.effects);
   if (step.now.mono_us >= prober.NextDeadline()) Probe(step);

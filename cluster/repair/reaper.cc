@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
+#include "storage/collection/roots.h"
 
 namespace cartwheel {
 namespace {
@@ -87,8 +88,14 @@ std::optional<std::vector<Reaper::Entry>> Reaper::Decode(std::string_view bytes)
 bool Reaper::MayGo(const Now& now, uint32_t db, const Object& object) const {
   const View view = context_->ViewOf(db, now);
   const int64_t before_ms = now.wall_ms - context_->options.tombstone_min_age_ms;
-  // The home deletes a collection by an event, which leaves only a tombstone.
-  if (object.siblings.empty() || object.elements) return false;
+  if (object.elements) {
+    // The home deletes any other collection by an event, which leaves only a tombstone. A cold
+    // page could hide a live element.
+    const int64_t from_ms = object.elements->file() == nullptr ? AwaitsRootFrom(object) : 0;
+    if (from_ms == 0 || from_ms > before_ms || IsAlive(object, view)) return false;
+  } else if (object.siblings.empty()) {
+    return false;
+  }
   for (const Sibling& sibling : object.siblings) {
     if (HybridClock::ToWall(sibling.time) > before_ms) return false;
     if (sibling.EndMs() > before_ms) return false;

@@ -65,16 +65,17 @@ void FlushSweep::Slice() {
     // A strict database wipes its own slot, but not those of an earlier layout.
     return keys_.SlotOfAll(met.LeafShare().db).value_or(position.slot) != position.slot;
   };
+  std::vector<Position> roots;
   const auto on_kept = [&](const Position& position, ScannedRecord& met) {
-    if (!IsHint(position) && HasFlushedRoot(*met.Outline(), sweep.flushed_before) &&
+    if (!IsHint(position) && MayHaveFlushedRoot(*met.Outline(), sweep.flushed_before) &&
         !replica_->IsStrict(met))
-      roots_.push_back({position, sweep.flushed_before});
+      roots.push_back(position);
   };
-  if (SweepFlushed(replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
-                   sweep.last, SliceTimer(stopwatch_), before_drop,
-                   sweep.had_other_layout ? &keys_ : nullptr, on_kept)) {
-    return;
-  }
+  const bool has_more = SweepFlushed(
+      replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from, sweep.last,
+      SliceTimer(stopwatch_), before_drop, sweep.had_other_layout ? &keys_ : nullptr, on_kept);
+  for (const Position& position : roots) DropRootAt(position, sweep.flushed_before);
+  if (has_more) return;
   replica_->since_flush()->End(sweep.db);
   // Hints for a node that is full or away would keep their room.
   if (!IsHint(sweep.last) && replica_->hints().records() != 0) {
@@ -83,37 +84,18 @@ void FlushSweep::Slice() {
     return;
   }
   sweeps_.pop_back();
-  NoteIfDone();
+  if (sweeps_.empty()) replica_->engine_->NoteSweptFlushes(HashOfFlushes(known_));
 }
 
-void FlushSweep::NoteIfDone() {
-  if (sweeps_.empty() && roots_.empty()) replica_->engine_->NoteSweptFlushes(HashOfFlushes(known_));
-}
-
-std::vector<Key> FlushSweep::FlushedRoots(const Now& now) {
-  constexpr size_t kMostRoots = 256;
-  constexpr int64_t kRootsPauseUs = 500'000;
-  if (roots_.empty() || now.mono_us < roots_us_) return {};
-  const size_t count = std::min(roots_.size(), kMostRoots);
-  const bool is_read = roots_ticket_.IsReady(replica_->disk_reads(), [&] {
-    std::vector<Stretch> stretches;
-    for (size_t i = 0; i < count; ++i)
-      stretches.push_back({roots_[i].position, roots_[i].position});
-    return stretches;
-  });
-  roots_us_ = now.mono_us + (is_read ? kRootsPauseUs : ReadTicket::kPollUs);
-  std::vector<Key> keys;
-  for (size_t i = 0; is_read && i < count; ++i) {
-    const FlushedRoot root = roots_.front();
-    roots_.pop_front();
-    auto record = replica_->RecordAt(root.position);
-    if (!record || replica_->IsStrict(record->key.db)) continue;
-    if (!HasFlushedRoot(record->object, root.flushed_before)) continue;
-    keys.push_back(std::move(record->key));
-    roots_.push_back(root);
-  }
-  NoteIfDone();
-  return keys;
+void FlushSweep::DropRootAt(const Position& position, uint64_t flushed_before) {
+  const auto record = replica_->RecordAt(position);
+  if (!record) return;
+  const KeyRef key{position, record->key.db, record->key.bytes};
+  StoredVersion version;
+  if (!replica_->Load(key, &version) || version.hash == 0) return;
+  if (!DropFlushedRoot(flushed_before, &version.object)) return;
+  const uint64_t hash = VersionHash(position, version.object);
+  if (hash != version.hash) replica_->Store(key, version.object, hash, version.mark, version);
 }
 
 }  // namespace cartwheel

@@ -3,9 +3,7 @@
 // Meanwhile DBSIZE counts the writes since the flush (cluster/replica/values_since_flush.h).
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <limits>
 #include <map>
 #include <vector>
@@ -29,14 +27,10 @@ class FlushSweep {
   void SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before, const KeyPlacement& keys,
                   const std::map<uint32_t, uint64_t>& changed_layouts = {});
   void Tick(const Now& now);
-  // A node that had not heard of a flush may have written into a flushed document or filter. Only
-  // an event can delete such a key. Returns some of them, again and again until that has happened.
-  std::vector<Key> FlushedRoots(const Now& now);
   bool IsSweeping() const { return !sweeps_.empty(); }
   // In mono_us; INT64_MAX while there is nothing to drop.
   int64_t NextDeadline() const {
-    constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
-    return std::min(sweeps_.empty() ? kNever : next_us_, roots_.empty() ? kNever : roots_us_);
+    return sweeps_.empty() ? std::numeric_limits<int64_t>::max() : next_us_;
   }
 
  private:
@@ -50,17 +44,12 @@ class FlushSweep {
     bool had_other_layout;
   };
 
-  struct FlushedRoot {
-    Position position;
-    uint64_t flushed_before;
-  };
-
   static constexpr uint32_t kSliceRecords = 10'000;
   static constexpr uint64_t kSliceBytes = 4 << 20;  // to read ahead
 
   void Slice();
-  // Until this note, a restart sweeps again, and so finds `roots_` again.
-  void NoteIfDone();
+  // A node that had not heard of the flush may have written into a flushed document or filter.
+  void DropRootAt(const Position& position, uint64_t flushed_before);
 
   Replica* replica_;
   Stopwatch stopwatch_;
@@ -70,9 +59,6 @@ class FlushSweep {
   std::vector<Sweep> sweeps_;
   bool started_ = false;
   int64_t next_us_ = 0;
-  std::deque<FlushedRoot> roots_;
-  ReadTicket roots_ticket_;
-  int64_t roots_us_ = 0;
 };
 
 }  // namespace cartwheel

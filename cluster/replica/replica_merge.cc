@@ -5,6 +5,7 @@
 #include "cluster/replica/ends.h"
 #include "cluster/replica/replica.h"
 #include "storage/collection/parts.h"
+#include "storage/collection/roots.h"
 #include "storage/collection/sliced_merge.h"
 
 namespace cartwheel {
@@ -79,6 +80,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   }
   if (Caches(key.db)) {
     current.mark = mark;
+    if (incoming.elements && !DropFlushedRoot(view.flushed_before, &incoming)) return LostPage();
     return KeepLatest(key, std::move(current), std::move(incoming));
   }
   // Most writes replace all that was there. Then there is nothing to merge or to encode.
@@ -87,6 +89,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   Object& merged = is_all ? incoming : current.object;
   const bool is_merged = is_all || (!merges_.empty() && FinishMerge(key, incoming, &merged));
   if (!is_merged && !TryMergeInto(&merged, std::move(incoming))) return LostPage();
+  if (merged.elements && !IsStrict(key.db) && !DropFlushedRoot(view.flushed_before, &merged))
+    return LostPage();
   if (EmptyDead(&merged, view) || !is_all || IsOffer(encoded)) encoded = {};
   const uint64_t hash = VersionHash(key.position, merged);
   if (hash == current.hash && mark == current.mark) {

@@ -21,11 +21,6 @@ void Coordinator::DeleteEnded(const NodeStep& step, const EndedKey& ended) {
   if (deletion) forwarder_.Start(step, kNobody, *std::move(deletion));
 }
 
-void Coordinator::DeleteFlushed(const NodeStep& step, const Key& key) {
-  CODE_PROBE(context_, "requests/flushed-root-deleted");
-  forwarder_.Start(step, kNobody, DeletionIfOver(key, context_->ring->n()));
-}
-
 void Coordinator::RemoveExpiredFields(const NodeStep& step, const Key& key) {
   forwarder_.Start(step, kNobody, RemovalOfExpiredFields(*context_, key));
 }

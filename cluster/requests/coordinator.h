@@ -65,8 +65,6 @@ class Coordinator {
   }
   // If this node is the home of the ended collection, deletes it. No client waits for the answer.
   void DeleteEnded(const NodeStep& step, const EndedKey& ended);
-  // Asks the home to delete a key whose root is flushed.
-  void DeleteFlushed(const NodeStep& step, const Key& key);
   void RemoveExpiredFields(const NodeStep& step, const Key& key);
 
   // Prefetches the operation, because an answer to this request comes next.

@@ -58,6 +58,23 @@ struct OwnExpiry {
   }
 };
 
+// 0: never.
+int64_t EndOfLastEntry(const Elements& elements, const OwnExpiry& own, bool counts_hanging) {
+  int64_t latest_ms = own.at_ms;
+  bool ends = true;
+  elements.ForEachWhileReadable(
+      [&](ElementKind kind, const ElementKey& key, const Element& element) {
+        if (HangsOnRoot(kind, key) && !counts_hanging) return;
+        for (const Entry& entry : element.entries) {
+          if (entry.is_tombstone() || (kind == ElementKind::kExpiry && !entry.value.empty()))
+            continue;
+          ends = ends && own.EndOf(entry) != 0;
+          latest_ms = std::max(latest_ms, own.EndOf(entry));
+        }
+      });
+  return ends ? latest_ms : 0;
+}
+
 // Decides whether single entries have ended.
 class Endings {
  public:
@@ -103,20 +120,14 @@ std::optional<int64_t> OwnExpiryOf(const Elements::Ends& ends) {
   if (!elements.MayExpire()) return 0;
   const OwnExpiry own(elements);
   if (!own.LeavesItToEntries()) return own.at_ms;
-  int64_t latest_ms = own.at_ms;
-  bool ends = true;
-  elements.ForEachWhileReadable(
-      [&](ElementKind kind, const ElementKey& key, const Element& element) {
-        // A cover may name another root, which is on its way.
-        if (HangsOnRoot(kind, key) && elements.CoversNothing()) return;
-        for (const Entry& entry : element.entries) {
-          if (entry.is_tombstone() || (kind == ElementKind::kExpiry && !entry.value.empty()))
-            continue;
-          ends = ends && own.EndOf(entry) != 0;
-          latest_ms = std::max(latest_ms, own.EndOf(entry));
-        }
-      });
-  return ends ? latest_ms : 0;
+  // A cover may name another root, which is on its way.
+  return EndOfLastEntry(elements, own, !elements.CoversNothing());
+}
+
+int64_t RootExpiryOf(const Elements& elements) {
+  if (!elements.MayExpire()) return 0;
+  const OwnExpiry own(elements);
+  return own.LeavesItToEntries() ? EndOfLastEntry(elements, own, false) : own.at_ms;
 }
 
 bool SurelyAllLive(const View& view, const Elements& elements) {

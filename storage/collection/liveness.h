@@ -40,7 +40,9 @@ inline bool IsAlive(const Object& object, const View& view) {
 // When the last element ends, 0: never. Among concurrent EXPIREs the latest expiry wins. Any expiry
 // beats none.
 int64_t KeyExpiryOf(const Elements& elements);
-// The same for encoded elements, if the key's own expiry decides. That needs no other element.
+// The same if no missing event ever arrives: elements that hang on a root do not count.
+int64_t RootExpiryOf(const Elements& elements);
+// KeyExpiryOf for encoded elements, if the key's own expiry decides. That needs no other element.
 std::optional<int64_t> OwnExpiryOf(const Elements::Ends& ends);
 // The same for a collection, or for a string's newest version.
 inline int64_t KeyExpiryOf(const Object& object) {

@@ -1,5 +1,7 @@
 #include "storage/collection/roots.h"
 
+#include <algorithm>
+
 #include "storage/collection/liveness.h"
 
 namespace cartwheel {
@@ -32,8 +34,40 @@ bool HasRootedKind(const Object& object) {
   return context;
 }
 
-[[gnu::noinline]] bool HasFlushedRoot(const Object& object, uint64_t flushed_before) {
-  return HasRootedKind(object) && HoldsValue(object) && !IsAlive(object, {0, flushed_before});
+[[gnu::noinline]] bool MayHaveFlushedRoot(const Object& object, uint64_t flushed_before) {
+  return object.elements && object.elements->earliest() < flushed_before && HasRootedKind(object);
+}
+
+[[gnu::noinline]] bool DropFlushedRoot(uint64_t flushed_before, Object* object) {
+  if (!MayHaveFlushedRoot(*object, flushed_before)) return true;
+  Elements& elements = *object->elements;
+  const auto is_flushed = [&](const Entry& entry) { return entry.time < flushed_before; };
+  const bool is_whole = RunInterruptible([&] {
+    for (const ElementKind kind : {ElementKind::kExpiry, ElementKind::kJson, ElementKind::kBloom}) {
+      Element element = elements.Get(kind, {});
+      auto& entries = element.entries;
+      const auto flushed = std::remove_if(entries.begin(), entries.end(), is_flushed);
+      if (flushed == entries.end()) continue;
+      // The expiry of a replaced value must not outlast the entry that overrules it.
+      if (kind == ElementKind::kExpiry && flushed != entries.begin()) continue;
+      entries.erase(flushed, entries.end());
+      elements.Set(kind, {}, element);
+    }
+  });
+  if (elements.empty()) object->elements = {};
+  return is_whole;
+}
+
+[[gnu::noinline]] int64_t AwaitsRootFrom(const Object& object) {
+  if (!object.elements || object.elements->CoversNothing()) return 0;
+  const Elements& elements = *object.elements;
+  if (elements.Find(ElementKind::kJson) == nullptr && elements.Find(ElementKind::kBloom) == nullptr)
+    return 0;
+  if (KeyExpiryOf(elements) != 0) return 0;
+  const auto latest_ms = static_cast<int64_t>(object.LatestTime() >> 16);
+  if (!HoldsValue(object)) return latest_ms;
+  const int64_t end_ms = RootExpiryOf(elements);
+  return end_ms != 0 ? std::max(end_ms, latest_ms) : 0;
 }
 
 }  // namespace cartwheel

@@ -19,7 +19,14 @@ inline bool HangsOnRoot(ElementKind kind, const ElementKey& key) {
 // That root would survive the tombstone, and show without them. It is never interrupted.
 std::optional<CausalContext> SparingContextOf(const Object& deleted);
 
-// Whether a flush has ended the key's root, which is still stored.
-bool HasFlushedRoot(const Object& object, uint64_t flushed_before);
+// A quick test of whether DropFlushedRoot may find something.
+bool MayHaveFlushedRoot(const Object& object, uint64_t flushed_before);
+// Drops the flushed entries of a root, and a flushed expiry beside it. That needs no event, because
+// every replica drops the same. Returns false if a page is lost.
+[[nodiscard]] bool DropFlushedRoot(uint64_t flushed_before, Object* object);
+
+// If a key lacks events and has no live root, a root may be on its way. Only the reaper can rule
+// that out. Returns the wall time from which the key awaits its root, and 0 for any other key.
+int64_t AwaitsRootFrom(const Object& object);
 
 }  // namespace cartwheel

@@ -23,10 +23,7 @@ std::optional<ProgramOperation> DeletionOf(const NodeContext& context, const End
     return node == context.self() || context.liveness.IsAlive(node);
   };
   if (asks_all && !std::ranges::all_of(replicas, is_alive)) return std::nullopt;
-  return DeletionIfOver(key, asks_all ? context.ring->n() : 0);
-}
-
-ProgramOperation DeletionIfOver(const Key& key, uint8_t r) {
+  const uint8_t r = asks_all ? context.ring->n() : 0;
   ProgramCall call;
   call.commands.push_back({key.db, &kExpireKey, {kExpireKey.name, key.bytes}});
   std::string bytes;

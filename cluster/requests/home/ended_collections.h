@@ -12,8 +12,6 @@ namespace cartwheel {
 // Returns the program that deletes the collection, if this node is its home and may do so now.
 std::optional<ProgramOperation> DeletionOf(const NodeContext& context, const EndedKey& ended,
                                            const Now& now);
-// The same program for any node. The home first asks `r` replicas, or R for 0.
-ProgramOperation DeletionIfOver(const Key& key, uint8_t r);
 
 // Returns the program that removes some expired fields of a hash.
 ProgramOperation RemovalOfExpiredFields(const NodeContext& context, const Key& key);

@@ -8,6 +8,7 @@
 
 #include "cluster/messages/messages.h"
 #include "storage/collection/liveness.h"
+#include "storage/collection/merge.h"
 #include "tests/simulation/checks/stored_copies.h"
 #include "tests/simulation/documents/document_history.h"
 #include "tests/simulation/faults/faults.h"
@@ -51,7 +52,7 @@ class DocumentRun : public WorldObserver {
   DocumentHistory* DrawKey();
   void Ask(int node, DocumentHistory* history, decltype(ClientOp::operation) operation);
   void Act(int node);
-  std::optional<std::string> WhyRestless() const;
+  std::optional<std::string> WhyRestless(bool has_reaped) const;
   void AwaitRest();
   void ReadAll();
 
@@ -166,7 +167,7 @@ void DocumentRun::Act(int node) {
   Ask(node, history, history->DrawRequest(&random_));
 }
 
-std::optional<std::string> DocumentRun::WhyRestless() const {
+std::optional<std::string> DocumentRun::WhyRestless(bool has_reaped) const {
   // A cache's replicas may differ, and eviction takes what they have left.
   if (layout_ == Layout::kEvicting) return world_.Unreached();
   if (auto why = WhySitesDiffer(world_)) return why;
@@ -176,6 +177,7 @@ std::optional<std::string> DocumentRun::WhyRestless() const {
       const Key& key = history.key();
       Object object;
       Comparable(world_.engine(node), world_.node(node).Place(key), &object);
+      if (!has_reaped && !LacksNothing(object, object)) continue;
       const View view = world_.node(node).ViewOf(key.db, world_.NowOf(node));
       if (object.elements && object.elements->HasEntries() && !IsAlive(object, view))
         return key.bytes + ": nobody removes its elements from node " + std::to_string(node + 1);
@@ -188,9 +190,11 @@ void DocumentRun::AwaitRest() {
   const int64_t until_us = world_.now_us() + 180 * kSecond;
   while (IsWell()) {
     Pass(5 * kSecond);
-    auto why = WhyRestless();
-    if (!why) return;
-    if (world_.now_us() > until_us) failure_ = std::move(why);
+    if (!WhyRestless(true)) return;
+    if (world_.now_us() <= until_us) continue;
+    // Elements that await a lost root stay as long as a tombstone.
+    const bool has_reaped = world_.now_us() > until_us + shape_.tombstone_min_age_ms * kMs;
+    if (auto why = WhyRestless(has_reaped)) failure_ = std::move(why);
   }
 }
 

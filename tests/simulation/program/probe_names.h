@@ -55,7 +55,6 @@ inline constexpr std::string_view kProbeNames[] = {
     "requests/denied-program-refused",
     "requests/far-answers-differ",
     "requests/far-read-awaits-earlier",
-    "requests/flushed-root-deleted",
     "requests/gate-without-ticket",
     "requests/home-returns-unconfirmed",
     "requests/lone-home-yields",

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/requests/replica_service.h"
+#include "storage/collection/collection.h"
 #include "tests/unit/cluster/membership/peer_network.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
 #include "tests/unit/cluster/ring/ring_states.h"
@@ -143,6 +144,27 @@ TEST_F(ReaperTest, ARepairBetweenTheDropsDoesNotBringATombstoneBack) {
   Run(1000);
   EXPECT_EQ(Dropped(), 3U);
   for (NodeId id = 1; id <= 3; ++id) EXPECT_EQ(ContextOf(id), 0U);
+}
+
+TEST_F(ReaperTest, APatchGoesOnlyWhenNoNodeHasItsRoot) {
+  Object document;
+  const auto put = [&](uint64_t counter, std::string_view name) {
+    Events events{.next = {{9, 1}, counter}, .time = HybridClock::FromWall(kWallMs), .level = 3};
+    Collection(ElementKind::kJson, {kWallMs, 0}, &document, &events).Put(name, "1");
+    return events.delta;
+  };
+  const Object root = put(1, kRootName);
+  const Object patch = put(2, "12345678m");
+  for (NodeId id = 1; id <= 3; ++id) Merge(id, patch);
+  Replica& fallback = (*this)[3].context.replica;
+  KeyRef hint = At("k");
+  hint.hint_for = 2;
+  const auto head = fallback.Merge(hint, Object(root), {kWallMs, 0});
+  ASSERT_TRUE(head);
+  Run(10 * kAgeMs);
+  EXPECT_EQ(Dropped(), 0U);
+  ASSERT_TRUE(fallback.Drop(hint, head->hash));
+  EXPECT_TRUE(RunUntil(10 * kAgeMs, [&] { return Dropped() == 3; }));
 }
 
 TEST_F(ReaperTest, AValueThatIsNotHereIsTakenThoughItWasReaped) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/collection/collection.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/times.h"
 
@@ -23,6 +24,14 @@ class FlushSweepTest : public testing::Test {
                        .bytes = kind == Kind::kValue ? "v" : ""};
     const KeyRef ref{PositionOf(db, key, placement_), db, key, hint_for};
     ASSERT_TRUE(replica_.Mint(ref, std::move(version), {wall_ms_, 0}));
+  }
+  // Another node's document "k" of database 1 arrives.
+  void MergeRoot(int64_t written_ms) {
+    Object object;
+    Events events{.next = {{9, 1}, 1}, .time = HybridClock::FromWall(written_ms), .level = 3};
+    Collection(ElementKind::kJson, {written_ms, 0}, &object, &events).Put(kRootName, "1");
+    const KeyRef ref{PositionOf(1, "k", placement_), 1, "k"};
+    ASSERT_TRUE(replica_.Merge(ref, std::move(object), {wall_ms_, flushed_[1]}));
   }
   void Flush(uint32_t db) {
     flushed_[db] = HybridClock::FromWall(++wall_ms_);
@@ -46,6 +55,24 @@ class FlushSweepTest : public testing::Test {
   Replica replica_{7, &engine_, &clock_, Births(0, kWall), {}, &counters_};
   FlushSweep sweep_{&replica_};
 };
+
+TEST_F(FlushSweepTest, AFlushedRootBesideALaterTombstoneIsSwept) {
+  wall_ms_ = kWall + 100;
+  Set(1, "k", Kind::kTombstone);
+  MergeRoot(kWall);
+  ASSERT_EQ(ValuesOf(1), 1U);
+  wall_ms_ = kWall;
+  Flush(1);
+  EXPECT_EQ(ValuesOf(1), 0U);
+}
+
+TEST_F(FlushSweepTest, AFlushedRootThatArrivesAfterTheSweepIsNoKey) {
+  Flush(1);
+  SweepAll();
+  Set(1, "k", Kind::kTombstone);
+  MergeRoot(kWall);
+  EXPECT_EQ(ValuesOf(1), 0U);
+}
 
 TEST_F(FlushSweepTest, ADatabaseThatStaysTogetherIsSweptWithoutTheOthers) {
   uint32_t last = 1;  // the database that a walk over all keys comes to last

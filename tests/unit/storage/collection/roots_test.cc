@@ -95,8 +95,35 @@ TEST_F(Roots, ALatePatchOutlivesNeitherAnExpiryNorAFlush) {
   Write(1, &a_, [&](Collection& elements) { elements.SetExpiry(end_ms); });
   MergeInto(&a_, Put(2, &b_, kPatch));
   EXPECT_EQ(KeyExpiryOf(a_), end_ms);
-  EXPECT_FALSE(HasFlushedRoot(b_, 1));
-  EXPECT_TRUE(HasFlushedRoot(b_, static_cast<uint64_t>(end_ms) << 16));
+  ASSERT_TRUE(DropFlushedRoot(1, &b_));
+  EXPECT_TRUE(HoldsValue(b_));
+  ASSERT_TRUE(DropFlushedRoot(static_cast<uint64_t>(end_ms) << 16, &b_));
+  EXPECT_FALSE(HoldsValue(b_));
+}
+
+TEST_F(Roots, ALaterRootOutlivesAFlushedRootAndItsExpiry) {
+  Put(1, &a_, kRootName, "old");
+  Write(1, &a_, [](Collection& elements) { elements.SetExpiry(9'000'000); });
+  Put(2, &b_, kRootName, "new");
+  MergeInto(&b_, a_);
+  a_ = b_;
+  ASSERT_TRUE(DropFlushedRoot(b_.LatestTime(), &b_));
+  EXPECT_EQ(Read(&b_).Get(kRootName), "new");
+  EXPECT_EQ(b_.elements->Get(ElementKind::kJson, {}).entries.size(), 1U);
+  EXPECT_EQ(KeyExpiryOf(b_), 0);
+  MergeInto(&a_, b_);
+  EXPECT_EQ(VersionHash({}, a_), VersionHash({}, b_));
+}
+
+TEST_F(Roots, AKeyWithGapsIsDueForTheReaperOnceItsRootHasExpired) {
+  Put(1, &a_, kRootName);
+  Put(2, &b_, kRootName);
+  MergeInto(&b_, Put(1, &a_, kPatch));
+  EXPECT_EQ(DueOf(b_)[DueKind::kReaping], kNotDue);
+  Write(2, &b_, [&](Collection& elements) { elements.SetExpiry(view_.wall_ms + 500); });
+  MergeInto(&b_, Put(1, &a_, kPatch));
+  ASSERT_EQ(DueOf(b_)[DueKind::kExpiry], kNotDue);
+  EXPECT_EQ(DueOf(b_)[DueKind::kReaping], view_.wall_ms);
 }
 
 TEST_F(Roots, AMergedSumOfFloatsStaysAFloat) {
