@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "cluster/messages/site_messages.h"
+#include "cluster/ring/sites.h"
+#include "cluster/sites/link/partition_set.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/times.h"
 
@@ -16,6 +19,31 @@ bool LagCheck::OnAnswer(const Answer& answer) {
   return true;
 }
 
+void LagCheck::OnFrame(const Delivery& delivery, Fields fields) {
+  SiteMarks marks;
+  if (!delivery.Is(SiteMarks::kType) || !Decode(fields, &marks)) return;
+  const Node& receiver = world_->node(delivery.to);
+  const Site* const site = SiteNumbered(receiver.whole_state(), marks.site);
+  if (site == nullptr || !receiver.ready()) return;
+  const sites::PartitionSet partitions(marks.partitions);
+  const int64_t age_ms = world_->NowOf(delivery.to).wall_ms - static_cast<int64_t>(marks.began_ms);
+  const int64_t began_us = world_->now_us() - age_ms * kMs;
+  for (auto& [id, marker] : markers_) {
+    if (marker.site != world_->SiteOf(delivery.from) || marker.was_everywhere ||
+        began_us + kMs < marker.written_us ||
+        !partitions.Has(receiver.ring().PartitionOf(marker.position.slot))) {
+      continue;
+    }
+    const auto copy = marker.stored_us.find(delivery.from);
+    const int64_t since_us = copy != marker.stored_us.end() ? copy->second : marker.spread_us;
+    if (since_us != 0 && since_us + kMs < began_us) {
+      marker.overlooked_for.erase(site->name[0] - 'a');
+    } else {
+      marker.overlooked_for.insert(site->name[0] - 'a');
+    }
+  }
+}
+
 bool LagCheck::Has(int site, const Marker& marker) const {
   for (int node = 0; node < world_->size(); ++node) {
     if (world_->SiteOf(node) == site && !world_->engine(node).Written(marker.position).empty())
@@ -24,7 +52,13 @@ bool LagCheck::Has(int site, const Marker& marker) const {
   return false;
 }
 
-// A comparison speaks only for the replica that runs it (docs/internals/sites.md).
+void LagCheck::NoteCopies(Marker* marker) const {
+  for (const int node : NodesOfSite(*world_, marker->site)) {
+    if (!world_->engine(node).Written(marker->position).empty())
+      marker->stored_us.try_emplace(node, world_->now_us());
+  }
+}
+
 bool LagCheck::IsSpread(const Marker& marker) const {
   const auto has = [&](NodeId id) {
     return !world_->engine(world_->IndexOf(id)).Written(marker.position).empty();
@@ -39,7 +73,7 @@ int64_t LagCheck::TrueLagMs(int from, int to) const {
   int64_t oldest_us = world_->now_us();
   for (const auto& [id, marker] : markers_) {
     if (marker.site != from || marker.spread_us == 0 || marker.spread_us >= oldest_us) continue;
-    if (!Has(to, marker)) oldest_us = marker.spread_us;
+    if (!marker.overlooked_for.contains(to) && !Has(to, marker)) oldest_us = marker.spread_us;
   }
   return (world_->now_us() - oldest_us) / kMs;
 }
@@ -66,6 +100,9 @@ std::optional<std::string> LagCheck::CheckNode(int node) const {
 }
 
 std::optional<std::string> LagCheck::Look() {
+  for (auto& [id, marker] : markers_) {
+    if (marker.is_answered && marker.spread_us == 0) NoteCopies(&marker);
+  }
   if (world_->now_us() < next_us_) return std::nullopt;
   next_us_ = world_->now_us() + 300 * kMs;
   for (auto& [id, marker] : markers_) {
@@ -82,13 +119,16 @@ std::optional<std::string> LagCheck::Look() {
   if (!serves(node)) return std::nullopt;
   const uint64_t id = kFirstId + markers_.size();
   const std::string key = fmt::format("marker:{}", markers_.size());
-  markers_[id] = {world_->SiteOf(node), world_->node(node).Place({0, key})};
+  markers_[id] = {world_->SiteOf(node), world_->node(node).Place({0, key}), world_->now_us()};
   world_->Submit(node, {id, PutOperation{{0, key}, {}, Kind::kValue, key}});
   return std::nullopt;
 }
 
 void LagCheck::NoteRest(int site) {
-  for (auto& [id, marker] : markers_) marker.was_everywhere = Has(site, marker);
+  for (auto& [id, marker] : markers_) {
+    marker.was_everywhere = Has(site, marker);
+    marker.overlooked_for.clear();
+  }
 }
 
 std::optional<std::string> LagCheck::CheckEmptied(int site, bool is_cut_off) const {

@@ -389,6 +389,7 @@ SimulationResult SiteRun::Play() {
   world_.set_on_frame([this](const Delivery& delivery, Fields fields) {
     NoteCopying(delivery, fields);
     subscribers_.OnFrame(delivery);
+    lags_.OnFrame(delivery, fields);
   });
   DrawLinkSpeeds(options_.seed, sites_, &world_);
   const int first_sites = plot_ == SitePlot::kJoinsLate ? last_ : sites_;
