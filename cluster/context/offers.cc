@@ -143,6 +143,11 @@ bool Offers::StillHolds(uint64_t hash, const Offered& offered) const {
          open->object.context.Covers(offered.object.context);
 }
 
+bool Offers::StillHolds(std::string_view offer) const {
+  const auto offered = offers_.find(Reader(offer.substr(kOfferMagic.size())).Fixed64());
+  return offered != offers_.end() && StillHolds(offered->first, offered->second);
+}
+
 bool Offers::Work(const NodeStep& step, Answer* answer) {
   next_slice_us_ = step.now.mono_us + Slicer::kPauseUs;
   if (!answer->giver.Work()) return false;

@@ -41,6 +41,8 @@ class Offers {
 
   // The offer still waits in a queue, so it must not end.
   void Keep(std::string_view offer, int64_t mono_us);
+  // Whether this node's copy still has the offered version. The offer is then as good as a new one.
+  bool StillHolds(std::string_view offer) const;
 
   // Returns true once for a key and a peer, while a repair that begins now may be under way.
   bool BeginsRepair(const Position& position, NodeId peer, size_t bytes, const Now& now);

@@ -41,6 +41,14 @@ void DropReplaced(std::string* writes) {
   *writes = std::move(kept);
 }
 
+bool AreHeldOffers(const Offers& offers, std::string_view writes) {
+  bool are_held = true;
+  ForEachWritten(writes, [&](const Written& write) {
+    are_held = are_held && IsOffer(write.encoded) && offers.StillHolds(write.encoded);
+  });
+  return are_held;
+}
+
 }  // namespace
 
 Queue::Queue(NodeContext* context, const FarSite* site, Compressor* compressor, int64_t mono_us)
@@ -289,6 +297,11 @@ void Queue::Transmit(const NodeStep& step, NodeId to, Line* line, Parcel parcel)
     bytes_ += parcel.writes.size();
   }
   SiteWrites message{parcel.request, context_->epoch(), context_->StampOf({parcel.first_us, 0})};
+  // The receiver begins no pull for an old offer.
+  if (parcel.offered_bytes > 0 && IsOld(parcel, step.now.mono_us) &&
+      AreHeldOffers(context_->offers, parcel.writes.tail_view())) {
+    message.stamp = context_->StampOf(step.now);
+  }
   const std::string_view packed =
       compresses ? compressor_->Compress(parcel.writes.tail_view()) : "";
   message.is_compressed = compresses && packed.size() < parcel.writes.size();

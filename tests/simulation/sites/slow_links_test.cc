@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "cluster/messages/part_messages.h"
+#include "cluster/messages/site_messages.h"
 #include "tests/simulation/sites/link_speeds.h"
 #include "tests/simulation/sites/two_sites.h"
 #include "tests/times.h"
@@ -150,6 +152,41 @@ TEST_F(SlowLinkAndShortAge, AValueThatArrivesTooLateDoesNotCrossAgain) {
   StartB();
   ExpectCrossesOnce();
   EXPECT_GT(Sum(&StatusCounters::merges_too_late), 0U);
+}
+
+// The first pull breaks, and the offer is old at its next try. No later comparison helps.
+class OldOffer : public SlowLink {
+ protected:
+  OldOffer() : SlowLink(1500) {
+    StartB();
+    Rest();
+    Cut();
+    world_.set_tamper([this](Delivery* delivery) {
+      if (world_.SiteOf(delivery->from) == world_.SiteOf(delivery->to)) return;
+      if (delivery->Is(SiteQuestion::kType) && questions_ > 0) delivery->Lose();
+      if (delivery->Is(PartsRequest::kType) && ++questions_ == 1) delivery->Lose();
+    });
+    std::vector<std::string> words{"sadd", "k"};
+    while (words.size() < 502) words.push_back(Noise(1000));
+    EXPECT_EQ(Ask(kA, Words(words.begin(), words.end())), "500");
+    ring_.Run(2000);
+    SetCutOff(&world_, 1, false);
+    EXPECT_TRUE(RunUntil([this] { return questions_ == 1; }));
+  }
+
+  int questions_ = 0;
+};
+
+TEST_F(OldOffer, IsPulledWhileItsSenderHoldsTheVersion) {
+  ring_.Run(20'000);
+  EXPECT_EQ(Ask(kB, {"scard", "k"}), "500");
+}
+
+TEST_F(OldOffer, IsRefusedAfterADeletion) {
+  EXPECT_EQ(Ask(kA, {"del", "k"}), "1");
+  ring_.Run(20'000);
+  EXPECT_GT(Sum(&StatusCounters::merges_too_late), 0U);
+  EXPECT_EQ(Ask(kB, {"scard", "k"}), "0");
 }
 
 }  // namespace
