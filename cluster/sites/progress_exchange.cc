@@ -14,6 +14,13 @@ constexpr int64_t kTellFarUs = 900'000;
 // The loop waits for each write of the control image.
 constexpr int64_t kStoreBoundsUs = 45'000'000;
 
+// A site that joins in this state had no writes at that time. It may have some now, because the
+// state may be outdated.
+int64_t LastChangeMs(const ClusterState& whole, const Now& now) {
+  if (whole.history.empty()) return 0;
+  return std::max<int64_t>(std::min(whole.history.front().wall_ms, now.wall_ms), 0);
+}
+
 }  // namespace
 
 // --- the control image ---
@@ -80,7 +87,7 @@ int64_t ProgressExchange::StrictOwedMs(const Link& link, const Now& now) const {
 
 // After a drop, only the marks tell what the site has. A new site has no writes of its own.
 Progress::Own ProgressExchange::OwnOf(const Link& link, const Now& now) const {
-  if (Joins()) return {std::nullopt, now.wall_ms};
+  if (Joins()) return {std::nullopt, LastChangeMs(context_->whole(), now)};
   const auto wall_ms = [&now](int64_t us) { return now.wall_ms - (now.mono_us - us) / 1000; };
   const int64_t mark_ms = link.comparer.marks().OldestMs();
   int64_t owed_ms = link.strict_owed_ms;
@@ -109,6 +116,8 @@ int64_t ProgressExchange::LagMs(const Link& link, const Now& now) const {
 }
 
 int64_t ProgressExchange::BehindMs(const Link& link, const Now& now) const {
+  // A new site's bound stands still while one of its members is down.
+  if (link.site.status() == SiteStatus::kJoining && !link.site.IsSilent()) return 0;
   return link.site.takes_writes() ? AgeMs(link.progress.bounds().received_ms, link, now) : 0;
 }
 
@@ -136,7 +145,7 @@ void ProgressExchange::OnState(const NodeStep& step) {
     if (restored_.contains(number)) {
       link.progress.Raise(restored_.at(number));
     } else if (link.site.status() == SiteStatus::kJoining) {
-      link.progress.Raise({.received_ms = step.now.wall_ms});
+      link.progress.Raise({.received_ms = LastChangeMs(context_->whole(), step.now)});
     }
   }
   restored_.clear();

@@ -6,6 +6,7 @@
 
 #include "cluster/messages/site_messages.h"
 #include "tests/simulation/sites/two_sites.h"
+#include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -169,6 +170,54 @@ TEST_F(SiteLosses, AFlushDuringACutIsRefusedAndDeletesNothing) {
   EXPECT_TRUE(Await(kA, {0, FlushOperation{}}).starts_with("no quorum"));
   Meet();
   for (const int node : {kA, kB}) EXPECT_EQ(Ask(node, {"get", "old"}), "v");
+}
+
+class NewSiteBounds : public TwoSites {
+ protected:
+  NewSiteBounds() : TwoSites(2) {}
+
+  // Site b has all its nodes, but cannot end its join.
+  void BeginJoin() {
+    world_.set_tamper([](Delivery* delivery) {
+      if (delivery->Is(SiteMarks::kType)) delivery->Lose();
+    });
+    world_.Start(kB + 2);
+    ring_.Run(5000);
+  }
+  // The node sleeps through a change, the join's end, and a write that stays in site b.
+  void Oversleep(int node) {
+    BeginJoin();
+    world_.Pause(node, world_.now_us() + 600 * kSecond);
+    EXPECT_EQ(Await(kA, {0, FlushOperation{}}), "done");
+    world_.set_tamper(nullptr);
+    ASSERT_TRUE(RunUntil([this] { return world_.node(kB).HasData(); }));
+    ring_.Run(1000);
+    world_.set_tamper([](Delivery* delivery) {
+      if (delivery->Is(SiteWrites::kType)) delivery->Lose();
+    });
+    EXPECT_EQ(Ask(kB, {"set", "new", "v"}), "OK");
+    ring_.Run(5000);
+    world_.ResumeAll();
+    ring_.Run(3000);
+  }
+};
+
+TEST_F(NewSiteBounds, DoNotRiseByAnOutdatedStateInAnOldSite) {
+  Oversleep(kA + 2);
+  EXPECT_GE(ReportOfB().behind_ms, 8000);
+}
+
+TEST_F(NewSiteBounds, DoNotRiseByAnOutdatedStateInTheNewSite) {
+  Oversleep(kB + 2);
+  EXPECT_GE(ReportOfB().behind_ms, 8000);
+}
+
+TEST_F(NewSiteBounds, PutNoSiteBehindWhileAJoiningNodeIsDown) {
+  BeginJoin();
+  world_.Crash(kB + 2, Loss::kNothing);
+  ring_.Run(10'000);
+  EXPECT_EQ(ReportOfB().state, SiteReport::State::kJoining);
+  EXPECT_LT(ReportOfB().behind_ms, 2000);
 }
 
 }  // namespace
