@@ -127,6 +127,16 @@ Object TakeSiblings(const Elements& elements, Object* object) {
           .siblings = std::exchange(object->siblings, {})};
 }
 
+// A tombstone's context may name an event without its cover. The receiver then keeps the entry that
+// this event has ended, and only a merge with another copy removes it.
+bool MayKeepEnded(const Object& object, const Object& other) {
+  if (!object.elements || other.context.empty()) return false;
+  if (other.elements && other.elements->Hash() == object.elements->Hash()) return false;
+  if (object.context == other.context) return true;
+  // Such an entry is older than the tombstone.
+  return !object.siblings.empty() && object.elements->earliest() < object.siblings.front().time;
+}
+
 }  // namespace
 
 // A cover keeps only the dots that neither the context nor a wider cover has.
@@ -214,19 +224,17 @@ bool LacksNothing(const Object& object, const Object& other) {
   return object.context.Covers(other.context) && object.context.Covers(SeenIn(other));
 }
 
-// A tombstone's context may name an event without its cover. The receiver then keeps the entry that
-// this event has ended, and only a merge with another copy removes it.
 bool NeedsNoMerge(const Object& object, const Object& other) {
   if (!LacksNothing(object, other)) return false;
-  if (!object.elements || other.context.empty()) return true;
-  const Elements& elements = *object.elements;
-  if (other.elements && other.elements->Hash() == elements.Hash()) return true;
-  if (object.context == other.context) return false;
-  // Such an entry is older than the tombstone.
-  if (object.siblings.empty() || elements.earliest() >= object.siblings.front().time) return true;
-  // A late delta must not cost a walk over a large collection.
+  if (!MayKeepEnded(object, other)) return true;
+  // A late delta must not cost a walk over a large collection. Once the other copy has caught up,
+  // the contexts are equal, and a repair compares the elements.
   constexpr size_t kManyElements = 1024;
-  return elements.size() > kManyElements && !LacksNothing(other, other);
+  return object.elements->size() > kManyElements && object.context != other.context;
+}
+
+bool MayTakeElementsOf(const Object& theirs, const Object& mine) {
+  return LacksNothing(theirs, mine) && !MayKeepEnded(theirs, mine);
 }
 
 void MergeCollections(Object* mine, Object&& theirs) {
@@ -235,7 +243,7 @@ void MergeCollections(Object* mine, Object&& theirs) {
 
 void MergeCollections(Object* mine, Object&& theirs, Elements* merged) {
   const bool mine_is_enough = NeedsNoMerge(*mine, theirs);
-  const bool theirs_is_enough = !mine_is_enough && NeedsNoMerge(theirs, *mine);
+  const bool theirs_is_enough = !mine_is_enough && MayTakeElementsOf(theirs, *mine);
   const uint64_t latest = std::max(mine->elements ? mine->elements->latest() : 0,
                                    theirs.elements ? theirs.elements->latest() : 0);
   Elements elements = TakeElements(mine);

@@ -16,8 +16,10 @@ size_t DifferentElements(const Boxed<Elements>& a, const Boxed<Elements>& b);
 // Whether the object's context has all events that the other object has seen. The home of a key
 // asks this before it runs a program.
 bool LacksNothing(const Object& object, const Object& other);
-// Whether a merge of the two may just take the object's elements. It reads no element of a copy
-// without strays.
+// Whether the object may just keep its elements when it merges the other. It reads no element of a
+// copy without strays.
 bool NeedsNoMerge(const Object& object, const Object& other);
+// Whether a merge may just replace my elements with theirs.
+bool MayTakeElementsOf(const Object& theirs, const Object& mine);
 
 }  // namespace cartwheel

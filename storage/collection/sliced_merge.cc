@@ -9,7 +9,7 @@ namespace cartwheel {
 
 bool SlicedMerge::Applies(const Object& mine, const Object& theirs) {
   return (mine.elements || theirs.elements) && !IsChunked(mine) && !IsChunked(theirs) &&
-         !NeedsNoMerge(mine, theirs) && !NeedsNoMerge(theirs, mine);
+         !NeedsNoMerge(mine, theirs) && !MayTakeElementsOf(theirs, mine);
 }
 
 bool SlicedMerge::ReachesFar(const Object& mine, const Object& theirs) {

@@ -11,6 +11,7 @@
 
 #include "base/random.h"
 #include "storage/collection/liveness.h"
+#include "storage/collection/merge.h"
 
 namespace cartwheel {
 namespace {
@@ -100,6 +101,24 @@ TEST(Collection, ADeletionOfACopyWithGapsBringsNoReplacedEntryBack) {
   b.Receive(before);
   EXPECT_EQ(a.Show(), "");
   EXPECT_EQ(b.Show(), "");
+}
+
+TEST(Collection, ALargeCopySkipsLateDeltasButSpreadsNoReplacedEntry) {
+  Node a(1);
+  Node b(2);
+  for (int field = 0; field < 1100; ++field) b.Receive(a.Put(std::to_string(field), "v"));
+  b.Receive(a.Put("field", "old"));
+  const Object tombstone = TombstoneOver(a.Put("field", "new"), 5000);
+  a.Receive(tombstone);
+  b.Receive(tombstone);
+  EXPECT_TRUE(NeedsNoMerge(b.object, tombstone));
+  b.time = 6000;
+  b.Put("x", "1");
+  a.Receive(b.Put("y", "1"));
+  a.Receive(b.object);
+  b.Receive(a.object);
+  EXPECT_EQ(a.Show().find("field"), std::string::npos);
+  EXPECT_EQ(b.Show().find("field"), std::string::npos);
 }
 
 TEST(Collection, BothSidesOfAPartitionAddToOneCart) {
