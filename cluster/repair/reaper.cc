@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
+#include "storage/collection/merge.h"
 #include "storage/collection/roots.h"
 
 namespace cartwheel {
@@ -278,7 +279,7 @@ void Reaper::Consider(const Now& now, const Due& due) {
   const auto record = context_->replica.RecordAt(due.position);
   if (!record || !MayGo(now, record->key.db, record->object)) return;
   if (context_->replica.LeaveToHome(record->key) ||
-      !NeedsNoneOf(AbsentSites(), record->object.context)) {
+      !NeedsNoneOf(AbsentSites(), SeenIn(record->object))) {
     return PutOff({due.position, 0, due.at_ms});
   }
   const bool lives = !AllDead(record->object, context_->ViewOf(record->key.db, now));
@@ -291,9 +292,12 @@ void Reaper::Ask(const NodeStep& step, Batch batch) {
   std::string actors;
   const auto adds_actors = [&](const Entry& entry) {
     const auto record = context_->replica.RecordAt(entry.position);
-    if (!record || !NeedsNoneOf(absent, record->object.context)) return false;
+    if (!record) return false;
+    // Only covers name an awaited root, and an absent site may have it.
+    const CausalContext seen = SeenIn(record->object);
+    if (!NeedsNoneOf(absent, seen)) return false;
     std::string encoded;
-    EncodeContext(record->object.context, &encoded);
+    EncodeContext(seen, &encoded);
     PutBytes(&actors, encoded);
     return true;
   };

@@ -146,15 +146,40 @@ TEST_F(ReaperTest, ARepairBetweenTheDropsDoesNotBringATombstoneBack) {
   for (NodeId id = 1; id <= 3; ++id) EXPECT_EQ(ContextOf(id), 0U);
 }
 
+Object DeltaOfJsonPut(const Dot& dot, std::string_view name, Object* document) {
+  constexpr int64_t kWallMs = PeerNetwork<ReaperPeer>::kWallMs;
+  Events events{.next = dot, .time = HybridClock::FromWall(kWallMs), .level = 3};
+  Collection(ElementKind::kJson, {kWallMs, 0}, document, &events).Put(name, "1");
+  return events.delta;
+}
+
+TEST_F(ReaperTest, APatchStaysWhileAnAbsentSiteMayHaveItsRoot) {
+  struct AbsentSite final : OtherSites {
+    void Send(int64_t /*mono_us*/, const Rope& /*writes*/, uint16_t /*first_slot*/) override {}
+    bool HasSent(int64_t /*mono_us*/) const override { return true; }
+    Set Absent() const override { return 1U << 5; }
+    bool IsUnknownTo(Set /*sites*/, const CausalContext& context) const override {
+      return !context.Contains(known);
+    }
+    Dot known{{9, 1}, 1};
+  } site;
+  Object document;
+  DeltaOfJsonPut(site.known, kRootName, &document);
+  const Object patch = DeltaOfJsonPut({{9, 2}, 1}, "12345678m", &document);
+  for (NodeId id = 1; id <= 3; ++id) {
+    (*this)[id].context.other_sites = &site;
+    Merge(id, patch);
+  }
+  Run(10 * kAgeMs);
+  EXPECT_EQ(Dropped(), 0U);
+  for (NodeId id = 1; id <= 3; ++id) (*this)[id].context.other_sites = nullptr;
+  EXPECT_TRUE(RunUntil(10 * kAgeMs, [&] { return Dropped() == 3; }));
+}
+
 TEST_F(ReaperTest, APatchGoesOnlyWhenNoNodeHasItsRoot) {
   Object document;
-  const auto put = [&](uint64_t counter, std::string_view name) {
-    Events events{.next = {{9, 1}, counter}, .time = HybridClock::FromWall(kWallMs), .level = 3};
-    Collection(ElementKind::kJson, {kWallMs, 0}, &document, &events).Put(name, "1");
-    return events.delta;
-  };
-  const Object root = put(1, kRootName);
-  const Object patch = put(2, "12345678m");
+  const Object root = DeltaOfJsonPut({{9, 1}, 1}, kRootName, &document);
+  const Object patch = DeltaOfJsonPut({{9, 1}, 2}, "12345678m", &document);
   for (NodeId id = 1; id <= 3; ++id) Merge(id, patch);
   Replica& fallback = (*this)[3].context.replica;
   KeyRef hint = At("k");
