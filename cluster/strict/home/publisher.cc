@@ -67,17 +67,19 @@ bool Publisher::EndRound(const std::vector<ScriptMessage>& messages, Ledger* new
   if (messages.empty()) return MustSettle();
   CHECK(unsent_.empty() || unsent_.back().serial < NextSerial());
   NodeContext* const context = group_->context();
-  const bool is_chosen_at_once = group_->IsPair(group_->self(), group_->self());
-  if (is_chosen_at_once || !context->state->Has(Feature::kOrderedScripts) || !FitBatch(messages)) {
+  if (context->whole().members.size() == 1 || !context->state->Has(Feature::kOrderedScripts)) {
     unsent_.push_back({NextSerial(), 0, EncodeMessages(0, messages)});
     return true;
   }
   // Numbers from the ledger would repeat after a loss of batches.
   if (next_id_ == 0) next_id_ = 1 + context->random.Below(INT64_MAX);
-  LaneMarks& marks = news->progress.LaneOf(kMessageLane);
-  unsent_.push_back({NextSerial(), marks.receipt, EncodeMessages(next_id_, messages)});
-  news->receipts.push_back({kMessageLane, marks.run, marks.receipt++, unsent_.back().messages, {}});
+  unsent_.push_back({NextSerial(), 0, EncodeMessages(next_id_, messages)});
   next_id_ += messages.size();
+  const bool is_chosen_at_once = group_->IsPair(group_->self(), group_->self());
+  if (is_chosen_at_once || !FitBatch(messages)) return true;
+  LaneMarks& marks = news->progress.LaneOf(kMessageLane);
+  unsent_.back().receipt = marks.receipt;
+  news->receipts.push_back({kMessageLane, marks.run, marks.receipt++, unsent_.back().messages, {}});
   return true;
 }
 

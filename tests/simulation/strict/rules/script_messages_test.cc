@@ -32,6 +32,17 @@ TEST(StrictMessages, AMessageThatTwoHomesSendArrivesOnce) {
   EXPECT_EQ(ring.heard(2), "ab");
 }
 
+TEST(StrictMessages, ARepeatedMessageOfTheOnlyReplicaArrivesOnce) {
+  HandRing ring(2, 1);
+  ring.Lose(&HandFrame::Is<Publish>);
+  ASSERT_EQ(ring.Ask(0, Publishing("a")), "OK");
+  const std::vector<HandFrame> frames = ring.lost();
+  ring.LoseNothing();
+  ring.Deliver(frames);
+  ring.Deliver(frames);
+  EXPECT_EQ(ring.heard(1), "a");
+}
+
 TEST(StrictMessages, AMessageWaitsUntilItsBatchIsChosen) {
   HandRing ring;
   ring.Lose(&HandFrame::Feeds);
