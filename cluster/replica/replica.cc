@@ -9,6 +9,7 @@
 #include "storage/collection/liveness.h"
 #include "storage/collection/merge.h"
 #include "storage/collection/removal.h"
+#include "storage/collection/roots.h"
 #include "storage/shown.h"
 #include "storage/successor.h"
 
@@ -119,6 +120,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
                  "the key holds a collection, which merges by itself: "
                  "DYN.SIBLINGS key ELEMENT name shows the versions of one element");
   }
+  if (version.plain && current.object.elements) AddMissingCauses(current.object, &version.context);
   uint64_t mark = current.mark;
   Sibling sibling;
   sibling.dot = NextDot(current.object, version.context, view.true_ms(), &mark);
@@ -187,6 +189,7 @@ Result<Minted> Replica::MintKept(const KeyRef& key, std::span<const NodeId> node
     StoredVersion kept;
     if (auto done = LoadKept(key, nodes, &kept); !done) return tl::unexpected(done.error());
     version.context.Join(kept.object.context);
+    AddMissingCauses(kept.object, &version.context);
     if (Boxed<Counter> cuts = CutsOver(kept.object)) {
       if (version.cuts) cuts->Join(version.cuts->parts);
       version.cuts = std::move(cuts);

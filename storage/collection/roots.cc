@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "storage/collection/liveness.h"
+#include "storage/collection/merge.h"
 
 namespace cartwheel {
 namespace {
@@ -10,6 +11,12 @@ namespace {
 bool HasRootedKind(const Object& object) {
   return object.elements && (object.elements->Count(ElementKind::kJson) != 0 ||
                              object.elements->Count(ElementKind::kBloom) != 0);
+}
+
+// Also if its elements have only covers.
+bool HasRootedTable(const Object& object) {
+  return object.elements && (object.elements->Find(ElementKind::kJson) != nullptr ||
+                             object.elements->Find(ElementKind::kBloom) != nullptr);
 }
 
 }  // namespace
@@ -32,6 +39,10 @@ bool HasRootedKind(const Object& object) {
   CausalContext context = deleted.context;
   context.Subtract(spared);
   return context;
+}
+
+[[gnu::noinline]] void AddMissingCauses(const Object& ended, CausalContext* context) {
+  if (HasRootedTable(ended) && !ended.elements->CoversNothing()) context->Join(SeenIn(ended));
 }
 
 [[gnu::noinline]] bool MayHaveFlushedRoot(const Object& object, uint64_t flushed_before) {
@@ -59,10 +70,8 @@ bool HasRootedKind(const Object& object) {
 }
 
 [[gnu::noinline]] int64_t AwaitsRootFrom(const Object& object) {
-  if (!object.elements || object.elements->CoversNothing()) return 0;
+  if (!HasRootedTable(object) || object.elements->CoversNothing()) return 0;
   const Elements& elements = *object.elements;
-  if (elements.Find(ElementKind::kJson) == nullptr && elements.Find(ElementKind::kBloom) == nullptr)
-    return 0;
   if (KeyExpiryOf(elements) != 0) return 0;
   const auto latest_ms = static_cast<int64_t>(object.LatestTime() >> 16);
   if (!HoldsValue(object)) return latest_ms;

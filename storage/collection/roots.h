@@ -18,6 +18,9 @@ inline bool HangsOnRoot(ElementKind kind, const ElementKey& key) {
 // The context for a tombstone, if the whole one would end elements whose root may be on its way.
 // That root would survive the tombstone, and show without them. It is never interrupted.
 std::optional<CausalContext> SparingContextOf(const Object& deleted);
+// For a write that ends all elements of a document or filter. Adds the missing events that came
+// before them, so that their root ends too.
+void AddMissingCauses(const Object& ended, CausalContext* context);
 
 // A quick test of whether DropFlushedRoot may find something.
 bool MayHaveFlushedRoot(const Object& object, uint64_t flushed_before);

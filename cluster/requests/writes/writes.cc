@@ -78,10 +78,13 @@ void Writes::AfterRead(const NodeStep& step, Operation* op, ReadProgress progres
   op->version.kind = Kind::kTombstone;
   op->version.replaces = ReplacedWith(op->read.merged());
   op->version.cuts = context_->replica.CutsOver(op->read.merged());
-  op->version.context = op->read.TakeMerged().context;
+  const Object deleted = op->read.TakeMerged();
   if (sparing) {
     CODE_PROBE(context_, "requests/deletion-spares-elements");
     op->version.context = *std::move(sparing);
+  } else {
+    op->version.context = deleted.context;
+    AddMissingCauses(deleted, &op->version.context);
   }
   minting_->Begin(step, op);
 }

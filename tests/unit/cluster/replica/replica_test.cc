@@ -59,6 +59,21 @@ TEST_F(ReplicaTest, PlainWriteReplacesAllThatIsHeld) {
   EXPECT_EQ(OnlyDot(delta).counter, 3U);
 }
 
+TEST_F(ReplicaTest, APlainDeletionOfAPatchEndsItsMissingRoot) {
+  Object document;
+  const auto put = [&](uint64_t counter, std::string_view name) {
+    Events events{.next = {{9, 1}, counter}, .time = HybridClock::FromWall(kWall), .level = 3};
+    Collection(ElementKind::kJson, view_, &document, &events).Put(name, "1");
+    return events.delta;
+  };
+  put(1, kRootName);
+  ASSERT_TRUE(replica_->Merge(Ref("k"), put(2, "12345678m"), view_));
+  NewVersion deletion = Value("", {}, true);
+  deletion.kind = Kind::kTombstone;
+  MergeInto(&document, Put("k", std::move(deletion)));
+  EXPECT_FALSE(document.elements);
+}
+
 TEST_F(ReplicaTest, DeltaOfAContextWriteCoversNoMoreThanWasGiven) {
   const Object first = Put("k", Value("1"));
   Put("k", Value("2"));
