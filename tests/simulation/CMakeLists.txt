@@ -102,7 +102,7 @@ pinned_seed(damage_in_a_round requests/own-answer-lost-in-round
             --upgrade --seed 9102564 --seconds 20)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch context/read-beside-needless-patch
-            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 527
+            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 546
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica

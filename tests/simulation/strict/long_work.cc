@@ -73,6 +73,10 @@ void PlaySlowCopy(World* world, Requests* requests) {
   push.resize(500, std::string(4000, 'e'));
   Demand(requests, home, push);
   AwaitDemands(world, requests);
+  // The push waits in the tails, which must yield while a node has no room.
+  world->SetFull(replicas[1], true);
+  world->RunUntil(world->now_us() + 100 * kMs);
+  world->SetFull(replicas[1], false);
   SetTailBudgets(world, 16 << 10);
   world->RunUntil(world->now_us() + 100 * kMs);
   world->set_on_frame([=](const Delivery& delivery, Fields fields) {
