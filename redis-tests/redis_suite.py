@@ -35,7 +35,7 @@ import document
 import speed
 import suite_harness
 import suite_sources
-from cluster import BINARY, Cluster, RedisServer
+from cluster import BINARY, Cluster, RedisServer, wait_until
 
 Unit = collections.namedtuple("Unit", "name path without at_home cache starts_servers",
                               defaults=[None, False, False, False])
@@ -179,11 +179,14 @@ class Row:
         return not self.failed and not self.early
 
 
-def home_of(ring):
+def home_of(ring, strict):
     """Returns the home of the database in which the suite works."""
     with ring.nodes[0].connect() as connection:
         connection.call("SELECT", 9)
-        port = connection.call("DYN.PREFLIST", "key")[0][2]
+        identity, _, port, *_ = connection.call("DYN.PREFLIST", "key")[0]
+        if strict:  # strict homes spread over the replicas, unless an operator has chosen one
+            wait_until(lambda: connection.ask("DYN.STRICT", 9, "HOME", identity) == "OK",
+                       "the home moves")
     return next(node for node in ring.nodes if node.port == port)
 
 
@@ -264,7 +267,8 @@ class Suite:
                 source, authority = stack.enter_context(suite_harness.own_copy(source))
                 options.update(authority.options(), tls=authority.client())
             ring = stack.enter_context(Cluster(nodes, **options, **ring_options()))
-            node = home_of(ring) if unit.at_home else ring.nodes[UNITS.index(unit) % len(ring.nodes)]
+            node = (home_of(ring, "strict" in options) if unit.at_home
+                    else ring.nodes[UNITS.index(unit) % len(ring.nodes)])
             outcome = suite_harness.run_unit(source, unit, node.port, self.log(unit, "cartwheel"),
                                              skip=skips, tls=self.tls)
             ended = [other.log()[-600:] for other in ring.nodes
