@@ -41,9 +41,13 @@ class Relay:
                 stream += piece
                 if len(piece) > 3000 and self.spoil.acquire(blocking=False):
                     piece[1000] ^= 1
+                self.before_forwarding(piece)
                 sink.sendall(piece)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
+
+    def before_forwarding(self, piece: bytearray) -> None:
+        """A subclass may act here, while the piece waits."""
 
     def close(self) -> None:
         self.listener.shutdown(socket.SHUT_RDWR)

@@ -24,18 +24,7 @@ bool IsSameHost(const std::string& one, const std::string& other) {
   return std::ranges::find_first_of(ips, others) != ips.end();
 }
 
-}  // namespace
-
-Result<Endpoint> EndpointAt(const Endpoint& ring, std::string_view address) {
-  const auto url = ParseUrl("redis://" + std::string(address));
-  if (!url || address.find(':') == std::string_view::npos ||
-      address.find_first_of("@/") != std::string_view::npos) {
-    return Error(ErrorCode::kInvalid, Quoted(address) + " is no address: write host:port");
-  }
-  return ring.At(url->endpoint.host, url->endpoint.port);
-}
-
-Result<RingReport> RingReport::Ask(Connection* node) {
+Result<RingReport> AskOnce(Connection* node) {
   auto health = node->Call({"DYN.HEALTH"});
   if (!health && health.error().message.find("unknown command") != std::string::npos) {
     return Error(ErrorCode::kInvalid,
@@ -62,6 +51,40 @@ Result<RingReport> RingReport::Ask(Connection* node) {
     return std::tuple(member.site(), std::string_view(member.endpoint.host), member.endpoint.port);
   });
   return report;
+}
+
+// Members and sites may change between the commands of a report.
+bool HasAgreeingParts(const RingReport& report) {
+  const Reply& vitals = ValueOf(report.health, "members");
+  const Reply* const sites = FieldOf(report.health, "sites");
+  const auto is_in_health = [&](const MemberReport& member) {
+    const auto is_its = [&](const Reply& row) {
+      return ValueOf(row, "name").text == member.site();
+    };
+    return FieldOf(vitals, member.id) != nullptr &&
+           (sites == nullptr || std::ranges::any_of(sites->elements, is_its));
+  };
+  return vitals.elements.size() == 2 * report.members.size() &&
+         std::ranges::all_of(report.members, is_in_health);
+}
+
+}  // namespace
+
+Result<Endpoint> EndpointAt(const Endpoint& ring, std::string_view address) {
+  const auto url = ParseUrl("redis://" + std::string(address));
+  if (!url || address.find(':') == std::string_view::npos ||
+      address.find_first_of("@/") != std::string_view::npos) {
+    return Error(ErrorCode::kInvalid, Quoted(address) + " is no address: write host:port");
+  }
+  return ring.At(url->endpoint.host, url->endpoint.port);
+}
+
+Result<RingReport> RingReport::Ask(Connection* node) {
+  constexpr int kMostTries = 5;
+  for (int tries = 1;; ++tries) {
+    Result<RingReport> report = AskOnce(node);
+    if (!report || tries == kMostTries || HasAgreeingParts(*report)) return report;
+  }
 }
 
 Result<RingReport> RingReport::AskAgain(const Endpoint& endpoint,

@@ -13,6 +13,7 @@ from typing import Any
 from cluster import (BINARY, PATIENT_SECONDS, ROOT, Cluster, Connection, Node, RedisServer,
                      port_with_bus, wait_until)
 from ctl import CTL, ctl_json, run_ctl
+from relay import Relay
 
 
 def name(node: Node) -> str:
@@ -50,6 +51,32 @@ class OneSite(unittest.TestCase):
         self.assertIn("need `site a`",
                       run_ctl(*at, "sites", "rename", "default", "a", "--yes").stdout)
         await_states(ring.nodes[0].port, a="normal")
+
+    def test_sites_that_change_between_its_questions_do_not_confuse_it(self) -> None:
+        ring = self.enterContext(Cluster(1))
+        node = ring.nodes[0]
+        changes = []
+
+        class Meddler(Relay):
+            def before_forwarding(self, piece: bytearray) -> None:
+                if b"DYN.NODES" in piece and changes:
+                    changes.pop()()
+
+        def rename() -> None:
+            run_ctl("-p", node.port, "sites", "rename", "default", "near", "--yes")
+            await_states(node.port, near="normal")
+
+        def join() -> None:
+            far = ring.add(site="far")
+            wait_until(lambda: "far" in sites_at(node.port), far.log)
+
+        relay = Meddler(0, node.port)
+        self.addCleanup(relay.close)
+        for site, change in (("near", rename), ("far", join)):
+            changes.append(change)
+            asked = run_ctl("-p", relay.listener.getsockname()[1], "sites", "copies", site, 1,
+                            status=1)
+            self.assertIn("answer y, or give --yes", asked.stderr)
 
     def test_a_misspelt_site_is_named_and_removed(self) -> None:
         ring = self.enterContext(Cluster(3, site="paris"))
