@@ -299,8 +299,10 @@ class Execution {
   std::optional<Value> Get(const KeyName& key);
   // The same at a cost that does not depend on its size.
   std::optional<String> GetString(const KeyName& key);
-  // The same, but another type gives nothing instead of an error.
+  // Get, but another type gives nothing instead of an error.
   std::optional<Value> GetIfString(const KeyName& key);
+  // The same, without a copy of a chunked string.
+  std::optional<String> OpenIfString(const KeyName& key);
   // Get, for a command that writes and also shows the value. It counts as a hit or a miss.
   std::optional<Value> GetShown(const KeyName& key);
   // All live versions, newest first.

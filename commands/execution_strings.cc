@@ -100,16 +100,21 @@ std::optional<Execution::String> Execution::GetString(const KeyName& key) {
   return GetIfString(key);
 }
 
-std::optional<Execution::Value> Execution::GetIfString(const KeyName& key) {
-  Workspace::Entry* entry = FindLazily(key);
+std::optional<Execution::String> Execution::OpenIfString(const KeyName& key) {
+  const Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
   const bool is_collection = HoldsCollection(*entry);
   const std::optional<String> string = is_collection ? std::nullopt : NewestOf(*entry);
   if (string) read_bytes_ += string->size;
   if (reads_too_much()) return std::nullopt;
   if (only_reads()) CountRead(key, is_collection || string);
+  return string;
+}
+
+std::optional<Execution::Value> Execution::GetIfString(const KeyName& key) {
+  const std::optional<String> string = OpenIfString(key);
   if (!string) return std::nullopt;
-  return Value{string->chunked != nullptr ? Joined(entry, *string).view() : string->plain,
+  return Value{string->chunked != nullptr ? Joined(Find(key), *string).view() : string->plain,
                string->expires_at_ms};
 }
 

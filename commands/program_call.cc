@@ -56,6 +56,14 @@ bool LeavesTooMuch(const Workspace& workspace) {
   return workspace.WrittenBytes() > kMostWrittenBytes && workspace.CountValues() > 1;
 }
 
+// The pages and the reply have these bytes too. A long transaction must not keep a third copy.
+[[gnu::noinline]] void DropJoined(const ProgramCall::Command& command, Workspace* workspace) {
+  ForEachKey(*command.row, command.words, [&](size_t index) {
+    Workspace::Entry* const entry = workspace->FindAdded({command.db, command.words[index]});
+    if (entry != nullptr) entry->joined.clear();
+  });
+}
+
 void WriteWords(uint32_t db, const CommandRow& row, std::span<const std::string_view> words,
                 Writer* out) {
   out->Varint(db);
@@ -346,6 +354,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     const size_t end = outcome->reply.size();
     workspace->meter()->Spend(end - (outcome->ends.empty() ? 0 : outcome->ends.back()));
     outcome->ends.push_back(end);
+    if (end > Bytes::kLarge) DropJoined(command, workspace);
     if (end > kMostMovedBytes) refusal = kReadsTooMuch;
   }
   if (replaced_bytes > 0 && LeavesTooMuch(*workspace)) refusal = kWritesTooMuch;

@@ -169,14 +169,22 @@ void GetEx(Execution& x) {
 
 void MGet(Execution& x) {
   constexpr size_t kFramingBytes = 16;
-  std::vector<std::optional<Execution::Value>> values;
+  std::vector<std::optional<Execution::String>> values;
   values.reserve(x.word_count());
   for (size_t index = 1; index < x.word_count(); ++index)
-    values.push_back(x.GetIfString(x.Key(index)));
+    values.push_back(x.OpenIfString(x.Key(index)));
   if (x.reads_too_much() || !x.AffordsCopy(x.read_bytes())) return;
   x.reply().Reserve(x.read_bytes() + values.size() * kFramingBytes);
   x.reply().Array(values.size());
-  for (const auto& value : values) ReplyValue(x, value);
+  std::string room;
+  for (const auto& value : values) {
+    if (value) {
+      ReplyString(x,
+                  value->chunked != nullptr ? value->Read({0, value->size}, &room) : value->plain);
+    } else {
+      x.reply().Null();
+    }
+  }
 }
 
 // If the last key lacks its value argument, replies with an error and returns false.

@@ -17,7 +17,8 @@ class CappedRing(unittest.TestCase):
 
     def setUp(self) -> None:
         # The cap counts addresses, and by default jemalloc keeps those of memory that it has freed.
-        os.environ["MALLOC_CONF"] = "retain:false"
+        # Without that, each slab is a mapping. Small ones would use up vm.max_map_count.
+        os.environ["MALLOC_CONF"] = "retain:false,slab_sizes:1-14336:64"
         ring = self.enterContext(Cluster(self.nodes, replica_timeout=60000, **self.options))
         for node in ring.nodes:
             self.addCleanup(node.kill)

@@ -109,7 +109,8 @@ void Call::KeepJoined(Answer&& answer) {
       read =
           &answer.result.emplace<ReadAnswer>(ReadAnswer{std::move(heads), {}, {}, read->watched});
     }
-    joined_bytes_ += ByteSize(read->object);
+    const Object& object = read->object;
+    joined_bytes_ += IsChunked(object) ? object.siblings.front().size() : ByteSize(object);
     if (joined_bytes_ > kMostJoinedBytes) return RefuseJoined();
   }
   const size_t index = answer.id;

@@ -15,6 +15,7 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kArrayOfOne = "*1\r\n";
+constexpr std::string_view kTooLarge = "-ERR the values of this command are too large together\r\n";
 
 template <typename Buffer>
 void ClearAndTrim(size_t kept_bytes, Buffer* buffer) {
@@ -159,6 +160,12 @@ void RunInFlight::DeliverRead(Answer&& answer) {
       return Take({reply, text, MonotonicUs()});
     }
   }
+  if (const size_t number = items_[step.command].spread; number != 0 && !step.is_spare) {
+    Spread& spread = spreads_[number - 1];
+    const Sibling* const newest = object.Newest(server_->node->ViewOf(command.db, server_->now));
+    if (newest != nullptr) spread.read_bytes += newest->size();
+    if (spread.is_too_large()) return Take({{.id = answer.id}, kTooLarge, MonotonicUs()});
+  }
   Call* const call = server_->calls.Take();
   calls_.emplace_back(call, answer.id);
   call->BeginLike(*place_, &AsCommand(*command.row));
@@ -236,15 +243,7 @@ RunInFlight::Text RunInFlight::Keep(std::string_view text) {
   const int64_t duration_us = result.now_us - begun_us_;
   // Large replies gain nothing by leaving together, and must count as the client's output.
   has_waited_ = has_waited_ || result.text.size() >= CommandRun::kMostCommandBytes;
-  if (item.spread != 0) {
-    Spread& spread = spreads_[item.spread - 1];
-    spread.bytes += result.text.size();
-    item.reply = Keep(spread.bytes <= kMostMovedBytes
-                          ? result.text
-                          : "-ERR the values of this command are too large together\r\n");
-    if (--spread.open == 0) JoinSpread(spread, duration_us);
-    return;
-  }
+  if (item.spread != 0) return SetPart(index, result.text, duration_us);
   const bool passes = index == passed_ && (has_waited_ || items_.size() == 1);
   std::string* const out = passes ? place_->reply_buffer().text() : &replies_;
   const size_t begin = out->size();
@@ -261,9 +260,25 @@ RunInFlight::Text RunInFlight::Keep(std::string_view text) {
   passed_ += passes ? 1 : 0;
 }
 
+void RunInFlight::SetPart(size_t index, std::string_view text, int64_t duration_us) {
+  Item& item = items_[index];
+  Spread& spread = spreads_[item.spread - 1];
+  spread.bytes += text.size();
+  if (spread.is_too_large()) {
+    spread.large.clear();
+    text = kTooLarge;
+  } else if (text.size() >= CommandRun::kMostCommandBytes && text.starts_with(kArrayOfOne)) {
+    spread.large.resize(spread.whole.keys.count);
+    spread.large[index - spread.first] = text.substr(kArrayOfOne.size());
+    text = kArrayOfOne;
+  }
+  item.reply = Keep(text);
+  if (--spread.open == 0) JoinSpread(&spread, duration_us);
+}
+
 // The parts' replies become the elements of one array. If one is an error, only that stays.
-void RunInFlight::JoinSpread(const Spread& spread, int64_t duration_us) {
-  const auto parts = std::span(items_).subspan(spread.first, spread.whole.keys.count);
+void RunInFlight::JoinSpread(Spread* spread, int64_t duration_us) {
+  const auto parts = std::span(items_).subspan(spread->first, spread->whole.keys.count);
   const auto failed = std::ranges::find_if(
       parts, [this](const Item& part) { return !ViewOf(part.reply).starts_with(kArrayOfOne); });
   const Text error = failed != parts.end() ? failed->reply : Text();
@@ -276,9 +291,10 @@ void RunInFlight::JoinSpread(const Spread& spread, int64_t duration_us) {
   if (failed != parts.end()) {
     parts[0].reply = error;
     parts[0].spread = 0;
+    spread->large.clear();
   }
-  NoteReplied(server_, place_->session(), AsCommand(*spread.whole.row), run_.WordsOf(spread.whole),
-              ViewOf(error), duration_us);
+  NoteReplied(server_, place_->session(), AsCommand(*spread->whole.row),
+              run_.WordsOf(spread->whole), ViewOf(error), duration_us);
 }
 
 void RunInFlight::UseSpares() {
@@ -304,6 +320,16 @@ void RunInFlight::UseSpares() {
   }
 }
 
+// Passes on all elements, and leaves the items empty.
+void RunInFlight::PassLarge(Spread* spread) {
+  place_->Reply().Reserve(spread->bytes);
+  std::string* const out = place_->reply_buffer().text();
+  for (size_t i = 0; i < spread->large.size(); ++i) {
+    out->append(ViewOf(std::exchange(items_[spread->first + i].reply, {})));
+    out->append(std::exchange(spread->large[i], {}));
+  }
+}
+
 // Passes on the replies that follow the earlier ones without a gap.
 void RunInFlight::PassOn() {
   std::string* const out = place_->reply_buffer().text();
@@ -316,7 +342,12 @@ void RunInFlight::PassOn() {
       continue;
     }
     out->append(ViewOf(std::exchange(joined, item.reply)));
-    if (opens_array) place_->Reply().Array(spreads_[item.spread - 1].whole.keys.count);
+    if (!opens_array) continue;
+    Spread& spread = spreads_[item.spread - 1];
+    place_->Reply().Array(spread.whole.keys.count);
+    if (spread.large.empty()) continue;
+    PassLarge(&spread);
+    joined = {};
   }
   if (joined.bytes != 0) out->append(ViewOf(joined));
 }
@@ -356,6 +387,7 @@ void RunInFlight::Finish() {
 void RunInFlight::Abandon() {
   place_ = nullptr;
   std::string().swap(replies_);
+  for (Spread& spread : spreads_) spread.large.clear();
   tracked_.clear();
   failed_reads_.clear();
   for (const auto& [call, id] : std::exchange(calls_, {})) {

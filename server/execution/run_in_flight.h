@@ -3,6 +3,7 @@
 // connection's queue. The replies come in any order, and leave together. The loop's thread only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -13,6 +14,7 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/api/run_plan.h"
+#include "commands/program_call.h"
 #include "server/execution/client_run.h"
 #include "server/session/tracking_state.h"
 
@@ -63,7 +65,12 @@ class RunInFlight {
     CommandRun::Command whole;
     size_t first = 0;  // item
     size_t open = 0;
-    size_t bytes = 0;  // of its replies
+    size_t bytes = 0;       // of its replies
+    size_t read_bytes = 0;  // of the strings of which calls make replies
+    // By key, or empty. Large elements wait apart, because `replies_` would grow by copying them.
+    std::vector<std::string> large = {};
+
+    bool is_too_large() const { return std::max(bytes, read_bytes) > kMostMovedBytes; }
   };
   // What has become of a step.
   struct Result {
@@ -80,7 +87,9 @@ class RunInFlight {
   void PublishDirectWrite(const Answer& answer) const;
   void Take(const Result& result);
   void SetReply(size_t index, const Result& result);
-  void JoinSpread(const Spread& spread, int64_t duration_us);
+  void SetPart(size_t index, std::string_view text, int64_t duration_us);
+  void JoinSpread(Spread* spread, int64_t duration_us);
+  void PassLarge(Spread* spread);
   Text Keep(std::string_view text);
   std::string_view ViewOf(const Text& text) const {
     return {replies_.data() + text.begin, text.bytes};
