@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "storage/collection/page_reader.h"
+
 namespace cartwheel {
 namespace {
 
@@ -68,6 +70,11 @@ void GiveBack(Object taken, Object* merged) {
 
 void ReadChunks(const Object& object, uint64_t offset, size_t count, WorkMeter* meter,
                 std::string* out) {
+  // The copy needs no page to stay in memory. The last few do, because a write often follows.
+  constexpr size_t kMostPins = 8;
+  const PageFile* const file = object.elements ? object.elements->file() : nullptr;
+  PageReader* const reader = file != nullptr ? file->cache().reader() : nullptr;
+  const size_t pins = reader != nullptr ? reader->CountPins() : 0;
   out->reserve(out->size() + count);
   ForEachChunk(offset, count, [&](const ElementKey& key, size_t within, size_t part) {
     Work(meter, kReadElementWork + part);
@@ -78,6 +85,7 @@ void ReadChunks(const Object& object, uint64_t offset, size_t count, WorkMeter* 
     } else {
       out->append(chunk.entries.front().value.substr(within, part));
     }
+    if (reader != nullptr && reader->CountPins() > pins + kMostPins) reader->UnpinAfter(pins);
   });
 }
 

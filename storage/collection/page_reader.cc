@@ -33,13 +33,24 @@ void PageReader::Pin(const Held& held) {
   ++held.node->pins;
 }
 
-void PageReader::Unpin() {
-  for (const std::weak_ptr<BlockNode>& pinned : std::exchange(pinned_, {})) {
-    const std::shared_ptr<BlockNode> node = pinned.lock();
-    if (node == nullptr) continue;
+void PageReader::UnpinAfter(size_t kept) {
+  for (size_t i = kept; i < pinned_.size(); ++i) {
+    const std::shared_ptr<BlockNode> node = pinned_[i].lock();
+    if (node == nullptr) {
+      // Its address stays in `is_pinned_`. The weak pointer keeps other nodes from getting it.
+      pinned_[kept++].swap(pinned_[i]);
+      continue;
+    }
     --node->pins;
     if (node->pinned_by == this) node->pinned_by = nullptr;
+    is_pinned_.erase(node.get());
   }
+  pinned_.resize(kept);
+}
+
+void PageReader::Unpin() {
+  UnpinAfter(0);
+  pinned_ = {};
   is_pinned_.clear();
 }
 

@@ -71,6 +71,9 @@ class PageReader {
   void Cancel() { is_cancelled_ = true; }
   // The work holds no view of a block just now.
   void Unpin();
+  // The same for the blocks that it has first seen since CountPins() gave `kept`.
+  void UnpinAfter(size_t kept);
+  size_t CountPins() const { return pinned_.size(); }
   // The work is done.
   void End();
 

@@ -50,5 +50,33 @@ TEST(PageReaderTest, ARunOfLookUpsWaitsForShelvesAndNotForEachBlock) {
   EXPECT_LT(disk.waits(), kBlocks / 8);
 }
 
+TEST(PageReaderTest, UnpinsOnlyWhatItHasFirstSeenAfterTheCount) {
+  StoredPages disk;
+  const auto cache = std::make_shared<PageCache>(&disk);
+  const auto make = [&cache] {
+    Held held{std::make_shared<BlockNode>(std::string())};
+    held.node->cache = cache;
+    return held;
+  };
+  const Held early = make();
+  const Held late = make();
+  Fiber fiber([] {});
+  fiber.Resume();
+  PageReader reader(cache.get(), &fiber);
+  const PageReader::Scope scope(&reader);
+  PageReader::Open(early);
+  const size_t kept = reader.CountPins();
+  PageReader::Open(late);
+  PageReader::Open(make());
+  PageReader::Open(early);
+  reader.UnpinAfter(kept);
+  EXPECT_EQ(early.node->pins, 1U);
+  EXPECT_EQ(late.node->pins, 0U);
+  PageReader::Open(late);
+  EXPECT_EQ(late.node->pins, 1U);
+  reader.End();
+  EXPECT_EQ(early.node->pins + late.node->pins, 0U);
+}
+
 }  // namespace
 }  // namespace cartwheel
