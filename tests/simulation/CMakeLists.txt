@@ -84,7 +84,7 @@ seed_range(sites 1 10 ${half} --sites --seconds 20)
 
 # A collection's key outlives its expiry. Its home must not try to delete it for ever.
 pinned_seed(outlived_expiry replica/collection-outlives-expiry
-            --upgrade --seed 1065 --seconds 20 --ops-per-second 41)
+            --upgrade --seed 1065 --seconds 20 --ops-per-second 44)
 # Its own node refuses a program again and again. The client must get its answer in time.
 pinned_seed(refused_program requests/own-retry-at-deadline
             --upgrade --seed 1001 --seconds 20)
@@ -109,7 +109,7 @@ pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
             --no-runs --cache --seed 295 --seconds 60)
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 pinned_seed(former_site sites/write-of-former-member
-            --sites --seed 10207419 --seconds 20 --ops-per-second 85)
+            --sites --seed 10207419 --seconds 20 --ops-per-second 97)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
             --sites --seed 10220212 --seconds 20 --ops-per-second 162)

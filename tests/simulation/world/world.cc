@@ -442,14 +442,15 @@ void World::End(int node) {
   AwaitEnd(node, incarnation, now_us_ + kStopTimeoutUs);
 }
 
-// As in the driver, the node's last frames leave before the process ends.
+// As in the driver, the node takes no further turn, and its last frames leave before it ends.
 void World::AwaitEnd(int node, uint64_t incarnation, int64_t until_us) {
-  const SimNode& n = at(node);
+  SimNode& n = at(node);
   if (n.node == nullptr || n.incarnation != incarnation) return;
   const bool done = n.node->MayEnd() && n.waiting.empty() && n.deferred.empty();
   if (!done && now_us_ < until_us) {
     return Call(now_us_ + 1000, [=, this] { AwaitEnd(node, incarnation, until_us); });
   }
+  n.busy_until_us = INT64_MAX;
   Call(now_us_ + 2 * options_.max_latency_us, [=, this] {
     if (IsUp(node) && at(node).incarnation == incarnation) Crash(node, Loss::kNothing);
   });
