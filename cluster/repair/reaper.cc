@@ -91,9 +91,12 @@ bool Reaper::MayGo(const Now& now, uint32_t db, const Object& object) const {
   const int64_t before_ms = now.wall_ms - context_->options.tombstone_min_age_ms;
   if (object.elements) {
     // The home deletes any other collection by an event, which leaves only a tombstone. A cold
-    // page could hide a live element.
-    const int64_t from_ms = object.elements->file() == nullptr ? AwaitsRootFrom(object) : 0;
-    if (from_ms == 0 || from_ms > before_ms || IsAlive(object, view)) return false;
+    // page could hide a live element from IsAlive, but not from HoldsValue.
+    const bool is_paged = object.elements->file() != nullptr;
+    if (is_paged && HoldsValue(object)) return false;
+    const int64_t from_ms = AwaitsRootFrom(object);
+    if (from_ms == 0 || from_ms > before_ms || (!is_paged && IsAlive(object, view))) return false;
+    CODE_PROBE_IF(context_, "repair/paged-key-lacks-root", is_paged);
   } else if (object.siblings.empty()) {
     return false;
   }

@@ -123,6 +123,7 @@ pinned_seed(dropped_slices strict/sliced-call-dropped
             --strict --seed 11828 --seconds 20 --ops-per-second 73)
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 49)
+pinned_seed(paged_remnants repair/paged-key-lacks-root --documents --seed 101116 --seconds 20)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.

@@ -42,6 +42,7 @@ inline constexpr std::string_view kProbeNames[] = {
     "repair/hint-merged-into-own-copy",
     "repair/late-commit-ignored",
     "repair/left-over-awaits-quorum",
+    "repair/paged-key-lacks-root",
     "repair/peer-lost-in-comparison",
     "repair/placement-ends-handoff",
     "repair/poll-times-out",
