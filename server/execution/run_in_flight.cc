@@ -160,10 +160,13 @@ void RunInFlight::DeliverRead(Answer&& answer) {
       return Take({reply, text, MonotonicUs()});
     }
   }
-  if (const size_t number = items_[step.command].spread; number != 0 && !step.is_spare) {
+  if (const size_t number = items_[step.command].spread; number != 0) {
     Spread& spread = spreads_[number - 1];
     const Sibling* const newest = object.Newest(server_->node->ViewOf(command.db, server_->now));
-    if (newest != nullptr) spread.read_bytes += newest->size();
+    const size_t bytes = newest != nullptr ? newest->size() : 0;
+    // The spares of an MGET would hold its whole reply once more.
+    if (step.is_spare && bytes >= Bytes::kLarge) return EndStep();
+    if (!step.is_spare) spread.read_bytes += bytes;
     if (spread.is_too_large()) return Take({{.id = answer.id}, kTooLarge, MonotonicUs()});
   }
   Call* const call = server_->calls.Take();

@@ -70,9 +70,10 @@ void GiveBack(Object taken, Object* merged) {
 
 void ReadChunks(const Object& object, uint64_t offset, size_t count, WorkMeter* meter,
                 std::string* out) {
-  // The copy needs no page to stay in memory. The last few do, because a write often follows.
-  constexpr size_t kMostPins = 8;
-  const PageFile* const file = object.elements ? object.elements->file() : nullptr;
+  // The copy needs no page to stay in memory. After a short read, a write often needs it.
+  constexpr size_t kMostPins = 64;
+  const bool unpins = count > kChunkBytes && object.elements;
+  const PageFile* const file = unpins ? object.elements->file() : nullptr;
   PageReader* const reader = file != nullptr ? file->cache().reader() : nullptr;
   const size_t pins = reader != nullptr ? reader->CountPins() : 0;
   out->reserve(out->size() + count);
@@ -87,6 +88,7 @@ void ReadChunks(const Object& object, uint64_t offset, size_t count, WorkMeter* 
     }
     if (reader != nullptr && reader->CountPins() > pins + kMostPins) reader->UnpinAfter(pins);
   });
+  if (reader != nullptr && reader->CountPins() > pins) reader->UnpinAfter(pins);
 }
 
 void WriteChunks(const StringEdit& edit, WorkMeter* meter, Elements* chunks) {

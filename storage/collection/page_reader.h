@@ -23,8 +23,8 @@ class PageReader {
   enum class IfCold : uint8_t { kRead, kInterrupt, kPause };
   // `cache` may be nullptr. Otherwise it must outlive the reader.
   PageReader(PageCache* cache, IfCold if_cold) : cache_(cache), if_cold_(if_cold) {}
-  // Its work pauses until a thread has read the page. All nodes that it has seen stay in memory, so
-  // its views outlast the pauses.
+  // Its work pauses until a thread has read the page. All nodes that it has seen stay in memory
+  // until it unpins them, so its views outlast the pauses.
   PageReader(PageCache* cache, Fiber* fiber);
   ~PageReader() {
     if (pauses()) End();
