@@ -144,7 +144,9 @@ void World::ResumeAll() {
   for (int i = 0; i < size(); ++i) {
     SimNode& n = at(i);
     SetSlow(i, 0);
-    n.busy_until_us = n.syncs_hang_until_us = 0;
+    const bool has_ended = n.busy_until_us == INT64_MAX;
+    if (!has_ended) n.busy_until_us = 0;
+    n.syncs_hang_until_us = 0;
     n.crash_stage.reset();
     n.paused_until_us = std::min(n.paused_until_us, now_us_);
     Resume(i);
