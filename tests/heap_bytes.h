@@ -9,6 +9,9 @@ namespace cartwheel {
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 inline constexpr bool kKnowsHeapBytes = false;
+#elif defined(__has_feature)  // clang has neither macro
+inline constexpr bool kKnowsHeapBytes =
+    !__has_feature(address_sanitizer) && !__has_feature(thread_sanitizer);
 #else
 inline constexpr bool kKnowsHeapBytes = true;
 #endif

@@ -18,6 +18,7 @@
 #include "base/random.h"
 #include "storage/lmdb/tree/tree_handles.h"
 #include "storage/memory/memory_engine.h"
+#include "tests/heap_bytes.h"
 #include "tests/unit/storage/faulty_file_system.h"
 #include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
@@ -461,8 +462,8 @@ TEST_F(LmdbEngineTest, ReportsSyncedWithinASecondOrTwoUnderEverySecond) {
   EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return engine->sequences().synced == all; }));
 }
 
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 TEST(EngineMemory, CountsWhatTheAllocatorHolds) {
+  if (!kKnowsHeapBytes) GTEST_SKIP();
   for (const int records : {3'000, 60'000}) {
     const auto before = mallinfo2().uordblks + mallinfo2().hblkhd;
     ObjectBuffer buffer;
@@ -488,7 +489,6 @@ TEST(EngineMemory, CountsWhatTheAllocatorHolds) {
                 0.15 * static_cast<double>(held));
   }
 }
-#endif
 
 }  // namespace
 }  // namespace cartwheel
