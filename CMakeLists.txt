@@ -226,8 +226,8 @@ if(TESTS)
   find_package(GTest REQUIRED)
   add_custom_target(quick_programs)  # all that `make quick` runs
   add_custom_target(test_programs)  # all that `make test` runs
-  # Optimising a test takes far longer than running it. For clang, -Og means -O1.
-  define_kind(test OPTIONS $<IF:$<CXX_COMPILER_ID:Clang>,-O0,-Og> ${cold_passes}
+  # Optimising a test takes far longer than running it.
+  define_kind(test OPTIONS -Og ${cold_passes}
               HEADERS <gtest/gtest.h> LINKS GTest::gtest)
   add_library(source_tree STATIC tests/source_tree.cc)
   target_compile_definitions(source_tree PRIVATE CARTWHEEL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

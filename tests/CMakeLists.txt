@@ -4,8 +4,10 @@
 # A test that computes all the time declares that it takes two places.
 
 set(unit_seconds 900)  # it only ends a test that hangs
+set(short_seconds 300)
 if(SANITIZE)
-  set(unit_seconds 1500)
+  set(unit_seconds 3600)
+  set(short_seconds 2400)
 endif()
 
 # One test program per folder under unit/, named unit_<folder>. It links the folder's library, and

@@ -39,7 +39,7 @@ foreach(source ${fuzz_sources})
     target_link_libraries(${target} fuzz_main)
     add_test(NAME ${target}_corpus COMMAND ${target} ${corpus})
     set_tests_properties(${target}_corpus PROPERTIES LABELS "unit;fuzz;extended"
-      TIMEOUT 300 PROCESSORS 2)
+      TIMEOUT ${short_seconds} PROCESSORS 2)
     set(seconds ${fuzz_share})
     if(name STREQUAL "commands")
       set(seconds ${fuzz_commands_share})

@@ -19,7 +19,7 @@ add_executable(unit_simulation ${simulation_tests})
 target_link_libraries(unit_simulation simulation)
 use_googletest(unit_simulation)
 add_test(NAME unit_simulation COMMAND unit_simulation)
-set_tests_properties(unit_simulation PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
+set_tests_properties(unit_simulation PROPERTIES LABELS unit TIMEOUT ${short_seconds} PROCESSORS 2)
 
 # Adds the test `name`, which runs cartwheel-sim with the further arguments. Only `make test-all`
 # runs the tests with the label "extended".
@@ -27,6 +27,9 @@ function(simulation_test name labels)
   add_test(NAME ${name} COMMAND cartwheel-sim ${ARGN})
   list(PREPEND labels simulation)
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 900 PROCESSORS 2)
+  if(SANITIZE)
+    set_tests_properties(${name} PROPERTIES TIMEOUT 3600)  # a seed takes eight times as long
+  endif()
 endfunction()
 
 # Plays `all` seeds from `first` on. `make test` plays only the first `few` of them.
