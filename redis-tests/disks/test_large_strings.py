@@ -114,6 +114,20 @@ class LargeStringsTest(unittest.TestCase):
                 self.assertLess(bytes_read(node) - before, len(value))  # the scrub reads, too
                 self.assertTrue(client.call("GET", "chunked") == value)
 
+    def test_pipelined_mgets_over_several_slots_keep_the_order_of_large_and_small_values(self):
+        chance = random.Random(1)
+        sizes = {"small": 9, "medium": 70_000, "large": 2 * MB, "chunked": 200_000}
+        values = {key: chance.randbytes(size) for key, size in sizes.items()}
+        with cluster.Cluster(2) as ring, ring.nodes[0].connect() as client:
+            for key, value in values.items():
+                client.call("SET", key, value)
+            client.call("SETRANGE", "chunked", 0, values["chunked"][:1])
+            client.call("HSET", "hash", "f", "v")
+            asked = [chance.sample([*values, "hash", "missing"], 4) for _ in range(12)]
+            client.send_bytes(b"".join(cluster.encoded("MGET", *keys) for keys in asked))
+            for keys in asked:
+                self.assertTrue(client.read()[1] == [values.get(key) for key in keys], keys)
+
 
 if __name__ == "__main__":
     unittest.main()
