@@ -14,6 +14,8 @@ size_t CountedBytes(const Send& send) { return send.large ? Bytes::kLarge : send
 }  // namespace
 
 void FrameSender::Release(const Sequences& reached, Effects* effects) {
+  if (waiting_.empty() && effects->outbox.sends.empty() && effects->sends_to_address.empty())
+    return;
   std::erase_if(waiting_, [&](Waiting& waiting) {
     if (!MayLeave(waiting.send.after, waiting.send.synced, reached)) return false;
     waiting_bytes_ -= CountedBytes(waiting.send);
