@@ -56,7 +56,7 @@ bool LeavesTooMuch(const Workspace& workspace) {
   return workspace.WrittenBytes() > kMostWrittenBytes && workspace.CountValues() > 1;
 }
 
-// The pages and the reply have these bytes too. A long transaction must not keep a third copy.
+// The reply has these bytes too. A long transaction must not keep a second copy.
 [[gnu::noinline]] void DropJoined(const ProgramCall::Command& command, Workspace* workspace) {
   ForEachKey(*command.row, command.words, [&](size_t index) {
     Workspace::Entry* const entry = workspace->FindAdded({command.db, command.words[index]});

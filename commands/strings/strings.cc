@@ -179,8 +179,7 @@ void MGet(Execution& x) {
   std::string room;
   for (const auto& value : values) {
     if (value) {
-      ReplyString(x,
-                  value->chunked != nullptr ? value->Read({0, value->size}, &room) : value->plain);
+      ReplyString(x, value->Read({0, value->size}, &room));
     } else {
       x.reply().Null();
     }

@@ -28,7 +28,7 @@ function(simulation_test name labels)
   list(PREPEND labels simulation)
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 900 PROCESSORS 2)
   if(SANITIZE)
-    set_tests_properties(${name} PROPERTIES TIMEOUT 3600)  # a seed takes eight times as long
+    set_tests_properties(${name} PROPERTIES TIMEOUT 3600)  # a seed takes several times as long
   endif()
 endfunction()
 
