@@ -15,6 +15,8 @@ constexpr int64_t kEvictionSliceUs = 1000;
 constexpr int64_t kMostEvictionUs = 20'000;
 
 constexpr int64_t kLookAtPagesUs = 50'000;
+// A look visits all arenas of the allocator. Below half of the bound, its result decides nothing.
+constexpr int64_t kLookAtFewPagesUs = 5'000'000;
 constexpr uint64_t kLookAtPagesBytes = 4 << 20;  // large values come faster than that
 // The allocator may hold this much beyond `maxmemory`: in partly used pages, and in total.
 uint64_t UsualWaste(uint64_t max_bytes) { return max_bytes / 20 + (12 << 20); }
@@ -29,6 +31,7 @@ void MemoryBound::Configure(const Options& options, bool is_lifted) {
   max_bytes_ = max_bytes;
   evicts_ = options.maxmemory_policy.evicts;
   wasted_bytes_ = 0;
+  look_us_ = 0;
   is_lowered_ = true;
   engine_->Configure({options.maxmemory_policy, options.maxmemory_samples, options.lfu_log_factor,
                       options.lfu_decay_minutes});
@@ -47,9 +50,12 @@ uint64_t MemoryBound::Room(uint64_t passing_bytes) const {
   return std::max({Excess(max_bytes_ + records, used), kept_room, uint64_t{1}});
 }
 
-void MemoryBound::LookAtPages() {
+void MemoryBound::LookAtPages(int64_t now_us) {
   if (!AllocatedByLoop()) return;
   const ProcessMemory memory = MeasureMemory();
+  look_bytes_ = EverAllocatedByLoop() + kLookAtPagesBytes + max_bytes_ / 128;
+  look_us_ =
+      now_us + (memory.mapped_resident < max_bytes_ / 2 ? kLookAtFewPagesUs : kLookAtPagesUs);
   if (memory.mapped_resident > max_bytes_ + MostWaste(max_bytes_)) PurgeAllocator();
   // Keys that must stay could pin their pages for ever, and all writes would be refused.
   if (evicts_ != Evicts::kAll) return;
@@ -58,11 +64,7 @@ void MemoryBound::LookAtPages() {
 
 bool MemoryBound::Hold(int64_t now_us, uint64_t passing_bytes, const std::function<void()>& evict) {
   if (max_bytes_ == 0) return true;
-  if (now_us >= look_us_ || EverAllocatedByLoop() >= look_bytes_) {
-    look_bytes_ = EverAllocatedByLoop() + kLookAtPagesBytes + max_bytes_ / 128;
-    look_us_ = now_us + kLookAtPagesUs;
-    LookAtPages();
-  }
+  if (now_us >= look_us_ || EverAllocatedByLoop() >= look_bytes_) LookAtPages(now_us);
   room_ = Room(passing_bytes);
   const int64_t until_us = MonotonicUs() + (is_lowered_ ? kEvictionSliceUs : kMostEvictionUs);
   while (engine_->stats().memory_bytes > room_ && engine_->CanEvict()) {

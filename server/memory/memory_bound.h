@@ -24,7 +24,7 @@ class MemoryBound {
  private:
   // The bytes that the engine's records may take now.
   uint64_t Room(uint64_t passing_bytes = 0) const;
-  void LookAtPages();
+  void LookAtPages(int64_t now_us);
 
   MemoryEngine* engine_;
   uint64_t max_bytes_ = 0;
