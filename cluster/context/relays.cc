@@ -67,8 +67,11 @@ void RelaySender::SendVia(const NodeStep& step, const Publish& publish, NodeId r
 
 int64_t RelaySender::DueUs(NodeId to, const Stream& stream) const {
   if (stream.unheard.empty()) return INT64_MAX;
+  // The patience stays long after a link was slow, and all later messages wait behind a lost one.
+  const int64_t patience_us =
+      std::min(context_->liveness.PatienceUs(to), context_->options.node_timeout_ms * 1000);
   return stream.progress_us + kRelayAnswerUs +
-         std::max(context_->timeouts.ReplicaUs(), context_->liveness.PatienceUs(to)) +
+         std::max(context_->timeouts.ReplicaUs(), patience_us) +
          static_cast<int64_t>(stream.unheard.front().bytes) * kRelayUsPerByte;
 }
 

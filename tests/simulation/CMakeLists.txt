@@ -113,6 +113,8 @@ pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 pinned_seed(former_site sites/write-of-former-member
             --sites --seed 10207419 --seconds 20 --ops-per-second 97)
+# A relay loses a message while round trips take seconds. Its origin must still repeat it soon.
+pinned_seed(slow_relay context/relayed-message-overdue --sites --seed 88000014 --seconds 20)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
             --sites --seed 10220212 --seconds 20 --ops-per-second 162)
