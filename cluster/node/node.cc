@@ -158,8 +158,11 @@ void Node::Step(const Now& now, const SentRun& sent, Effects* effects) {
     case RunPlace::kInBatches: runs.Start(step, sent); break;
     case RunPlace::kInLane: parts_->strict.Start(step, sent); break;
     default:
-      for (size_t i = 0; i < sent.commands.size(); ++i)
-        parts_->Dispatch(step, runs.OperationOf(now, sent, i));
+      MGetBound bound(&parts_->context, sent.run);
+      for (size_t i = 0; i < sent.commands.size(); ++i) {
+        if (is_outdated || !ready() || bound.Admits(step, sent.id + i, sent.commands[i]))
+          parts_->Dispatch(step, runs.OperationOf(now, sent, i));
+      }
   }
   parts_->Finish(step);
 }

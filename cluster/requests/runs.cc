@@ -136,11 +136,12 @@ bool Runs::TryRunHere(const NodeStep& step, uint64_t client, const ProgramOperat
 void Runs::Start(const NodeStep& step, const SentRun& sent) {
   const CommandRun& run = *sent.run;
   uint64_t client = sent.id;
+  MGetBound bound(context_, &run);
   for (size_t i = 0, looked = 0; i < sent.commands.size(); ++i, ++client) {
     const CommandRun::Command& command = sent.commands[i];
     if (command.way <= Way::kRead) {
       if (i >= looked) looked = i + LookAhead(sent.commands.subspan(i));
-      StartRead(step, client, run, command);
+      StartRead(step, client, run, command, &bound);
       continue;
     }
     parts_.reads->batches().SendBefore(step, command.at.slot);
@@ -169,7 +170,7 @@ size_t Runs::LookAhead(std::span<const CommandRun::Command> commands) const {
 }
 
 void Runs::StartRead(const NodeStep& step, uint64_t client, const CommandRun& run,
-                     const CommandRun::Command& command) {
+                     const CommandRun::Command& command, MGetBound* bound) {
   const KeyRef key{command.at, command.db, run.KeyOf(command)};
   const auto reply = [&](std::string_view object) {
     return parts_.runner->Read(step.now, run, command, object);
@@ -179,6 +180,7 @@ void Runs::StartRead(const NodeStep& step, uint64_t client, const CommandRun& ru
   if (may_batch && parts_.reads->TryBatch(step, client, key, run.r, reply)) return;
   if (!IsBetterAtHome(context_, run, command)) {
     if (may_batch && parts_.reads->TryFarBatch(step, client, key, run.r)) return;
+    if (!bound->Admits(step, client, command)) return;
     return parts_.reads->Start(step, client, ReadOfCommand(run, command));
   }
   parts_.reads->batches().SendBefore(step, command.at.slot);

@@ -8,6 +8,7 @@
 #include "cluster/api/run.h"
 #include "cluster/requests/in_place/runner.h"
 #include "cluster/requests/programs/program_batches.h"
+#include "cluster/requests/reads/mget_bound.h"
 #include "cluster/requests/reads/reads.h"
 #include "cluster/requests/writes/write_batches.h"
 #include "cluster/requests/writes/writes.h"
@@ -45,7 +46,7 @@ class Runs {
   class HereHost;
 
   void StartRead(const NodeStep& step, uint64_t client, const CommandRun& run,
-                 const CommandRun::Command& command);
+                 const CommandRun::Command& command, MGetBound* bound);
   void StartPut(const NodeStep& step, uint64_t client, const CommandRun& run,
                 const CommandRun::Command& command);
   void StartProgram(const NodeStep& step, uint64_t client, const CommandRun& run,

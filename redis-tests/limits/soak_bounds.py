@@ -16,18 +16,26 @@ class WithValues(CappedRing):
     def fill(self, db, count, size):
         self.client.call("SELECT", db)
         keys = ["k%d" % i for i in range(count)]
+        # Without a bound, a slow disk leaves gigabytes of these writes in the engine's buffers.
+        self.bound_buffers("1gb")
         for key in keys:
             self.client.call("SETRANGE", key, size - 1, "x")
+        self.bound_buffers("0")
         return keys
 
+    def bound_buffers(self, maxmemory):
+        for node in self.ring.nodes:
+            with node.connect(600) as connection:
+                connection.call("CONFIG", "SET", "maxmemory", maxmemory)
 
-class Values(WithValues):
     def read_whole(self, keys, size):
         self.purge()
         self.client.send("MGET", *keys)
         self.assertEqual(self.client.read_line(), b"*%d" % len(keys))
         self.client.skip(len(keys) * (len(b"$%d\r\n" % size) + size + 2))
 
+
+class Values(WithValues):
     def try_many(self, db, count, size):
         keys = self.fill(db, count, size)
         self.refused(TOGETHER, "MGET", *keys)
@@ -111,6 +119,26 @@ class Scripts(CappedRing):
         self.client.call("RPUSH", "l", *range(2000))
         gets = [word for i in range(1000) for word in ("GET", "%d:*" % i)]
         self.refused(TOGETHER, "SORT", "l", *gets)
+
+
+class ValuesInRuns(WithValues):
+    """In a ring, an MGET joins a run if the connection's last replies were small."""
+
+    nodes = 2
+    options = {"n": 2, "r": 2, "w": 2}
+
+    def read_small_values(self):
+        for _ in range(200):
+            self.client.call("MGET", "a", "b")
+
+    def test_huge_values_in_many_slots(self):
+        keys = self.fill(0, 64, 50 * MIB)
+        for r in (2, 1):
+            self.client.call("DYN.QUORUM", "R", r)
+            self.read_small_values()
+            self.refused(TOGETHER, "MGET", *keys)
+        self.read_small_values()
+        self.read_whole(keys[:20], 50 * MIB)
 
 
 class ValuesOfOtherNodes(WithValues):

@@ -80,6 +80,7 @@ void RunInFlight::CopyWords(const ClientRun& run) {
 }
 
 // Each key becomes an MGET of its own. Unlike GET, that takes a collection for nil.
+// MGetBound knows the parts by their shared name.
 void RunInFlight::AddSpread(const CommandRun::Command& whole) {
   spreads_.push_back({whole, items_.size(), whole.keys.count});
   const std::string_view name = run_.words[whole.first_word];
@@ -147,27 +148,30 @@ void RunInFlight::DeliverRead(Answer&& answer) {
   if (place_ == nullptr) return EndStep();
   const RunPlan::Step step = plan_[RunPool::StepOf(answer.id)];
   const CommandRun::Command& command = run_.commands[step.command];
-  const Object& object = std::get<ReadAnswer>(answer.result).object;
-  if (command.way == CommandRun::Way::kGet && !object.elements) {
+  Object& object = std::get<ReadAnswer>(answer.result).object;
+  if (command.way == CommandRun::Way::kGet) {
     const Sibling* const newest = object.Newest(server_->node->ViewOf(command.db, server_->now));
-    if (newest != nullptr ? newest->bytes.size() <= CommandRun::kMostCommandBytes
-                          : !command.Has(CommandRun::kWantsEvents)) {
+    const size_t bytes = newest != nullptr ? newest->size() : 0;
+    const size_t number = items_[step.command].spread;
+    if (number != 0) {
+      Spread& spread = spreads_[number - 1];
+      // The spares of an MGET would hold its whole reply once more.
+      if (step.is_spare && bytes >= Bytes::kLarge) return EndStep();
+      if (!step.is_spare) spread.read_bytes += bytes;
+      if (spread.is_too_large()) return Take({{.id = answer.id}, kTooLarge, MonotonicUs()});
+    }
+    // Calls would copy all strings of an MGET side by side.
+    if (!object.elements &&
+        (newest != nullptr ? number != 0 || bytes <= CommandRun::kMostCommandBytes
+                           : !command.Has(CommandRun::kWantsEvents))) {
       std::string text(command.row->name == "mget" ? kArrayOfOne : "");
       ReplyWriter writer(&text, command.resp);
       newest != nullptr ? writer.Bulk(newest->bytes) : writer.Null();
       Replies::Reply reply{.id = answer.id, .after = answer.after, .sloppy = answer.sloppy};
       ++(newest != nullptr ? reply.hits : reply.misses);
+      object.siblings.clear();  // the caller keeps the answers until it has delivered all
       return Take({reply, text, MonotonicUs()});
     }
-  }
-  if (const size_t number = items_[step.command].spread; number != 0) {
-    Spread& spread = spreads_[number - 1];
-    const Sibling* const newest = object.Newest(server_->node->ViewOf(command.db, server_->now));
-    const size_t bytes = newest != nullptr ? newest->size() : 0;
-    // The spares of an MGET would hold its whole reply once more.
-    if (step.is_spare && bytes >= Bytes::kLarge) return EndStep();
-    if (!step.is_spare) spread.read_bytes += bytes;
-    if (spread.is_too_large()) return Take({{.id = answer.id}, kTooLarge, MonotonicUs()});
   }
   Call* const call = server_->calls.Take();
   calls_.emplace_back(call, answer.id);
@@ -266,7 +270,8 @@ RunInFlight::Text RunInFlight::Keep(std::string_view text) {
 void RunInFlight::SetPart(size_t index, std::string_view text, int64_t duration_us) {
   Item& item = items_[index];
   Spread& spread = spreads_[item.spread - 1];
-  spread.bytes += text.size();
+  // The core may refuse a part before the others have their answers.
+  spread.bytes += text == kTooLarge ? kMostMovedBytes + 1 : text.size();
   if (spread.is_too_large()) {
     spread.large.clear();
     text = kTooLarge;

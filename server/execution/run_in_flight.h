@@ -66,7 +66,7 @@ class RunInFlight {
     size_t first = 0;  // item
     size_t open = 0;
     size_t bytes = 0;       // of its replies
-    size_t read_bytes = 0;  // of the strings of which calls make replies
+    size_t read_bytes = 0;  // of the strings that came as objects
     // By key, or empty. Large elements wait apart, because `replies_` would grow by copying them.
     std::vector<std::string> large = {};
 
