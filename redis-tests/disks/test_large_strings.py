@@ -124,9 +124,12 @@ class LargeStringsTest(unittest.TestCase):
             client.call("SETRANGE", "chunked", 0, values["chunked"][:1])
             client.call("HSET", "hash", "f", "v")
             asked = [chance.sample([*values, "hash", "missing"], 4) for _ in range(12)]
-            client.send_bytes(b"".join(cluster.encoded("MGET", *keys) for keys in asked))
-            for keys in asked:
-                self.assertTrue(client.read()[1] == [values.get(key) for key in keys], keys)
+            for small_reads in (0, 200):  # an MGET joins a run only after small replies
+                for _ in range(small_reads):
+                    client.call("GET", "small")
+                client.send_bytes(b"".join(cluster.encoded("MGET", *keys) for keys in asked))
+                for keys in asked:
+                    self.assertTrue(client.read()[1] == [values.get(key) for key in keys], keys)
 
 
 if __name__ == "__main__":
