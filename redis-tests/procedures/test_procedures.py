@@ -5,9 +5,11 @@ After each row, all nodes must serve, and all that the manual promises to keep m
 Without arguments, this plays one row of each procedure."""
 
 import argparse
+import contextlib
 import multiprocessing
 import signal
 import sys
+from collections.abc import Iterator
 
 from procedures import table
 from procedures.procedure import PROCEDURES
@@ -40,6 +42,20 @@ def playable(rows: list[table.Row]) -> list[table.Row]:
     return [row for row in rows if not lacking[row.procedure]]
 
 
+@contextlib.contextmanager
+def tidying_at_sigterm() -> Iterator[None]:
+    earlier = signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, earlier)
+
+
+def play(row: table.Row) -> table.Outcome:
+    with tidying_at_sigterm():  # the row then ends its nodes
+        return table.play(row)
+
+
 def main() -> int:
     arguments, rows = parse_arguments()
     if arguments.list:
@@ -49,10 +65,12 @@ def main() -> int:
     if not rows:
         return SKIPPED
     failed = []
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # a row then ends its nodes
+    # The pool ends idle workers by SIGTERM, and waits for them. They must inherit no handler,
+    # because Python forgets a signal that a handler gets just after the fork.
+    workers = multiprocessing.get_context("spawn")
     # A process keeps its claims on ports until it ends, so each row gets a new one.
-    with multiprocessing.Pool(arguments.jobs, maxtasksperchild=1) as pool:
-        for outcome in pool.imap_unordered(table.play, rows):
+    with tidying_at_sigterm(), workers.Pool(arguments.jobs, maxtasksperchild=1) as pool:
+        for outcome in pool.imap_unordered(play, rows):
             print(f"{'FAILED' if outcome.failure else 'ok':6} {outcome.seconds:5.1f} s",
                   outcome.row, flush=True)
             if outcome.failure:
