@@ -39,10 +39,17 @@ Result<void> HeldRecord::Find() {
 }
 
 Result<void> HeldRecord::TakeOver() {
-  if (auto claimed = PutFields({"owner", owner_}); !claimed) return claimed;
+  const auto claim = [this] {
+    return Call({"HGET", key_, "owner"}).and_then([this](const Reply& earlier) {
+      Command words = {"owner", owner_};
+      if (earlier.type == Reply::Type::kNull) words.insert(words.end(), {"places", ""});
+      return PutFields(words);
+    });
+  };
+  if (auto claimed = claim(); !claimed) return claimed;
   job_.ring->Fence();
-  // A last Write of the earlier owner may have put its own name back.
-  if (auto claimed = PutFields({"owner", owner_}); !claimed) return claimed;
+  // A last write of the earlier owner may have put its own name back.
+  if (auto claimed = claim(); !claimed) return claimed;
   return Call({"HGETALL", key_}).map([this](const Reply& fields) {
     TakeFields(fields);
     follows_another_ = !is_first_copy;
@@ -130,7 +137,7 @@ Result<void> HeldRecord::MakeRoom(const Arrival& arrival) {
   if (auto may = CheckMayEmpty(arrival, own_keys); !may) return may;
   layout = arrival.layout;
   places.clear();
-  if (auto saved = exists_ ? Save() : Write(); !saved) return saved;
+  if (auto saved = exists_ ? Save() : WriteAnew(); !saved) return saved;
   exists_ = true;
   for (const uint32_t db : *own) {
     const auto flushed = job_.ring->Call(db, {"FLUSHDB"});
@@ -143,7 +150,7 @@ Result<void> HeldRecord::MakeRoom(const Arrival& arrival) {
   for (const uint32_t db : claimed) {
     if (auto noted = Claim(db); !noted) return tl::unexpected(noted.error());
   }
-  return Write();
+  return WriteAnew();
 }
 
 Result<void> HeldRecord::NoteUse(uint32_t db, HeldKinds holds) {
@@ -168,7 +175,7 @@ Result<void> HeldRecord::AssumeAllIsHeld() {
   for (const auto& [db, keys] : *present) used_.insert(db);
   held_ = {.keys = true, .fields = job_.ring->Has(Feature::kFieldExpiry)};
   is_first_copy = false;
-  return Write();
+  return WriteAnew();
 }
 
 Result<void> HeldRecord::End() {

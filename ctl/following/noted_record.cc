@@ -89,11 +89,10 @@ Result<void> NotedRecord::TakeOver() {
   if (!notes) return tl::unexpected(notes.error());
   TakeFields(*notes);
   if (auto heard = Hear(); !heard) return heard;
-  if (flushed_.empty()) return Write();
+  if (flushed_.empty()) return FieldOf(*notes, "owner") == nullptr ? WriteAnew() : Write();
   job_.console->Warn(
       fmt::format("somebody has flushed database {} of the ring", *flushed_.begin()));
-  places.clear();
-  return Write();
+  return WriteAnew();
 }
 
 Result<void> NotedRecord::Hear() {
@@ -228,8 +227,7 @@ Result<void> NotedRecord::MakeRoom(const Arrival& arrival) {
   if (!own) return tl::unexpected(own.error());
   if (auto begun = heartbeat_ ? Result<void>() : Begin(); !begun) return begun;
   layout = arrival.layout;
-  places.clear();
-  return Write().and_then([&] { return Empty(*own); });
+  return WriteAnew().and_then([&] { return Empty(*own); });
 }
 
 // The ring notes other clients' writes only from USE on, so the second look finds all earlier ones.

@@ -56,15 +56,21 @@ void Record::TakeField(std::string_view name, std::string_view value) {
   }
 }
 
-Result<void> Record::Write() {
+Command Record::Fields() const {
   std::string text;
   for (const StreamPlace& place : places) {
     text += fmt::format("{} {} {} ", place.id, place.offset, place.db);
   }
   const std::string kinds = std::string(held_.keys ? "keys" : "") + (held_.fields ? " fields" : "");
-  return PutFields({"owner", owner_, "layout", layout, "places", text, "first",
-                    is_first_copy ? "yes" : "no", "shared", TextOfDbs(shared_), "used",
-                    TextOfDbs(used_), "held", kinds});
+  return Command({"layout", layout, "places", text, "first", is_first_copy ? "yes" : "no", "shared",
+                  TextOfDbs(shared_), "used", TextOfDbs(used_), "held", kinds});
+}
+
+Result<void> Record::Write() { return PutFields(Fields()); }
+
+Result<void> Record::WriteAnew() {
+  places.clear();
+  return PutFields(Joined({"owner", owner_}, Fields()));
 }
 
 Result<void> Record::CheckDatabase(uint32_t db) const {

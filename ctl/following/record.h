@@ -3,7 +3,8 @@
 // new copy may empty. NotedRecord is its form from level 2 on, and HeldRecord the earlier one. The
 // main thread.
 //
-//   owner      the follower that may write now
+//   owner      the follower that may write now; NotedRecord only looks whether there is one. Save
+//              does not write it. So without it, the keys were lost and the places do not hold
 //   layout     Source::layout of the copy
 //   places     { id offset db } for each shard; empty until a copy is complete
 //   first      "yes" until the first copy is complete
@@ -51,7 +52,7 @@ class Record {
   virtual Result<void> TakeOver() = 0;
   // Fails if another follower has taken over, or somebody has flushed the ring or ended the import.
   virtual Result<void> CheckOwner() = 0;
-  // The same, and then writes all but the suspects.
+  // The same, and then writes all but the owner and the suspects.
   virtual Result<void> Save() = 0;
 
   // Before the first copy: asks the user if these databases of the ring have keys.
@@ -84,8 +85,10 @@ class Record {
 
   // `fields` has names and values in turn.
   void TakeFields(const Reply& fields);
-  // Writes all but the suspects, without asking who owns the record.
+  // Writes all but the owner and the suspects, without asking who owns the record.
   Result<void> Write();
+  // Drops the places, writes, and names this follower as the owner.
+  Result<void> WriteAnew();
   Result<void> CheckDatabase(uint32_t db) const;
   // Fails if a copy that is much smaller would replace `own_keys` keys of the ring.
   Result<void> CheckSourceHasItsKeys(const Arrival& arrival, uint64_t own_keys) const;
@@ -102,6 +105,7 @@ class Record {
 
  private:
   void TakeField(std::string_view name, std::string_view value);
+  Command Fields() const;
 
   std::set<DbKey> suspects_;
 };
