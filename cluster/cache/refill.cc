@@ -11,6 +11,7 @@ namespace cartwheel {
 void Refill::OnPlacementChanged(const Now& now, std::span<const uint32_t> missed) {
   pending_.insert(missed.begin(), missed.end());
   std::erase_if(pending_, [this](uint32_t partition) { return !Wants(partition); });
+  settled_us_ = now.mono_us + SettleUs();
   if (pending_.empty()) progress_ = {};
   progress_.passes = progress_.futile_passes = 0;
   // The first pass begins at once. If the peers have no keys, the ring need not wait.

@@ -145,6 +145,19 @@ TEST(CacheRefill, AMotionWaitsForTheOnlyHolderOfTheKeys) {
   EXPECT_EQ(cache.Hits(0), FilledCache::kKeys);
 }
 
+// A coordinator with the old placement does not send its write to the gainer.
+TEST(CacheRefill, AGainerReadsNoKeyWhileEarlierWritesMayBeUnderWay) {
+  FilledCache cache(4, 3);
+  cache.Run(10'000);
+  const uint64_t held = cache.Held(0);
+  const int64_t began_us = cache.world.now_us();
+  cache.Begin(3, {0, LeaveOperation{}});
+  cache.RunUntil([&] { return cache.Held(0) > held; });
+  EXPECT_GE((cache.world.now_us() - began_us) / 1000, 4 * LiveOptions().replica_timeout_ms);
+  cache.RunUntil([&] { return cache.Rests(3); });
+  EXPECT_EQ(cache.Held(0), FilledCache::kKeys);
+}
+
 TEST(CacheRefill, AJoinRightAfterAnotherCostsNoKey) {
   FilledCache cache(3, 1);
   cache.world.Start(3);
