@@ -9,6 +9,7 @@ import contextlib
 import errno
 import os
 import random
+import re
 import shutil
 import signal
 import socket
@@ -134,6 +135,12 @@ class Node:
         """Returns the log once it has the text. A line may come later than its event shows."""
         wait_until(lambda: self.log().count(text) >= times, lambda: f"'{text}' in:\n{self.log()}")
         return self.log()
+
+    def await_down(self, peer_id):
+        """Returns once the log's last line on that peer's state takes it for down."""
+        pattern = rf"node {peer_id[:8]}\w* (is alive|does not answer: taken)"
+        wait_until(lambda: re.findall(pattern, self.log())[-1:] == ["does not answer: taken"],
+                   self.log)
 
     def kill(self):
         """kill -9, as a crash."""

@@ -38,6 +38,8 @@ class SentinelClients(unittest.TestCase):
             self.assertIn("No such master", str(client.ask("SENTINEL", "MASTER", "other")))
             listener.call("SUBSCRIBE", "+switch-master")
             time.sleep(1)  # the node looks at its master four times a second
+            for _ in range(3):  # a node that stood still runs its timers between these
+                client.call("PING")
             self.master.kill()
             switch = b"mymaster 127.0.0.1 %d 127.0.0.1 %d" % tuple(self.ports[:2])
             while listener.read()[1] != [b"message", b"+switch-master", switch]:

@@ -109,18 +109,19 @@ class RotTest(unittest.TestCase):
                 # The scrub begins with the lowest slots.
                 low = next("low%d" % i for i in range(100000)
                            if connection.call("CLUSTER", "KEYSLOT", "low%d" % i) < 600)
-                for key in ("read", low):
+                for key in ("{x}read", low):
                     self.assertEqual(connection.call("SET", key, "what was written to " + key), "OK")
-            self.settle(nodes, ("read", low))
+            self.settle(nodes, ("{x}read", low))
             for node in nodes.nodes:
                 self.assertEqual(node.stop(), 0)
-            for key in ("read", low):
+            for key in ("{x}read", low):
                 self.damage(nodes.nodes[0], b"what was written to " + key.encode())
             for node in nodes.nodes:
                 node.start()
             nodes.wait_ready()
             with nodes.nodes[0].connect() as connection:
-                self.assertEqual(connection.call("GET", "read"), b"what was written to read")
+                # The scrub comes to this slot almost last.
+                self.assertEqual(connection.call("GET", "{x}read"), b"what was written to {x}read")
                 cluster.wait_until(lambda: status(connection)["scrub-rot-found"] == 1,
                                    "the scrub's find")
                 self.assertEqual(status(connection)["records-set-aside"], 2)
@@ -128,7 +129,7 @@ class RotTest(unittest.TestCase):
                 self.assertEqual(connection.call("GET", low), b"what was written to " + low.encode())
             line = "is damaged and set aside"
             self.assertEqual(nodes.nodes[0].await_log(line, 2).count(line), 2)
-            self.settle(nodes, ("read", low))
+            self.settle(nodes, ("{x}read", low))
 
     def settle(self, nodes, keys):
         """Waits until all three replicas hold the same object for each key."""

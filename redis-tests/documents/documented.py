@@ -161,8 +161,8 @@ class PageTest(unittest.TestCase):
     def start_demo(self):
         """Starts the ring of `make run`."""
         demo = self.enterContext(subprocess.Popen(
-            ["build/cartwheelctl", "demo", "--dir", "data", "--server", BINARY, "--http-port", "0",
-             "-p", str(self.checkout.ports[7001])],
+            ["build/cartwheelctl", "demo", "--dir", "data", "--server", "build/cartwheel",
+             "--http-port", "0", "-p", str(self.checkout.ports[7001])],
             cwd=self.directory, stdout=subprocess.PIPE, text=True))
         self.addCleanup(demo.kill)
         self.assertTrue(any(line.startswith("ready:") for line in demo.stdout))

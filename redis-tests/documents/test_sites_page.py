@@ -5,7 +5,7 @@ import re
 import subprocess
 import unittest
 
-from cluster import BINARY, Connection, ReplyError, pairs, wait_until
+from cluster import BINARY, REPLICA_TIMEOUT, Connection, ReplyError, pairs, wait_until
 from documented import PATIENCE, PageTest, commands_of
 
 PORTS = {"a": (7001, 7002, 7003), "b": (7004, 7005, 7006)}
@@ -22,6 +22,9 @@ class TwoSites(PageTest):
         self.addCleanup(demo.kill)
         self.assertTrue(any(line.startswith("ready:") for line in demo.stdout))
         self.running = set(PORTS)
+        for port in PORTS["a"] + PORTS["b"]:
+            with Connection(self.checkout.ports[port]) as node:
+                node.call("CONFIG", "SET", "replica-timeout", REPLICA_TIMEOUT)
 
     def has_noticed(self, port):
         with Connection(self.checkout.ports[port]) as node:

@@ -18,7 +18,7 @@ def write_keys(node):
 
 class BackupInTrouble(unittest.TestCase):
     def ring(self, count):
-        ring = Cluster(count, node_timeout=1500)
+        ring = Cluster(count)
         self.addCleanup(ring.stop)
         self.file = os.path.join(ring.directory, "backup.rdb")
         return ring

@@ -53,6 +53,7 @@ class Loading(Configured):
             self.process = self.launch("")
             self.await_log("into the new ring")
             refusal = self.connect().ask("GET", "k")
+            self.process.send_signal(signal.SIGSTOP)
             joiner = others.new_node(seeds=f"127.0.0.1:{self.bus_port}")
             joiner.options.pop("cluster_secret")
             others.nodes.append(joiner)

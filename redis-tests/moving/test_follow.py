@@ -56,17 +56,18 @@ class UnderFaults(WithFollowers):
     def test_a_stop_fails_while_a_node_that_is_down_may_hold_a_doubted_write(self):
         source = self.enterContext(source_server())
         theirs = self.enterContext(source.connect())
-        ring = self.enterContext(Cluster(3, redis_mode="standalone", replica_timeout=500))
+        ring = self.enterContext(Cluster(3, redis_mode="standalone"))
         first, _, third = ring.nodes
         theirs.call("SET", "first", "x")  # so the import uses the database while all nodes are up
         self.follow(first, source).end(signal.SIGKILL)
         theirs.call("INCR", "count")  # the next follower cannot tell whether this has run
-        third.kill()
-        follower = self.follow(first, source, until="Going on to follow")
-        self.assertEqual(follower.end(signal.SIGINT), 1, follower.said())
-        self.assertRegex(follower.said(), 'is down.*"count".*start that node')
-        third.start()
-        ring.wait_ready()
+        with ring.default_deadlines():
+            third.kill()
+            follower = self.follow(first, source, until="Going on to follow")
+            self.assertEqual(follower.end(signal.SIGINT), 1, follower.said())
+            self.assertRegex(follower.said(), 'is down.*"count".*start that node')
+            third.start()
+            ring.wait_ready()
         self.stop(self.follow(first, source, until="Going on to follow"))
         self.assertEqual(differences(contents(source), contents(first)), [])
 

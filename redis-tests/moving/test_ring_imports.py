@@ -157,8 +157,9 @@ class Writes(unittest.TestCase):
                     follower.call("DYN.IMPORT", "END", *NAME)
 
     def test_a_write_that_no_majority_can_note_is_refused(self):
-        with Cluster(3, replica_timeout=500) as ring:
+        with Cluster(3) as ring:
             begin(ring.nodes[0], 0).close()
+            ring.set_replica_timeout(500)
             for node in ring.nodes[1:]:
                 node.kill()
             with ring.nodes[0].connect() as client:

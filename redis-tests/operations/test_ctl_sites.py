@@ -97,7 +97,7 @@ class OneSite(unittest.TestCase):
 class TwoSites(unittest.TestCase):
     def setUp(self) -> None:
         # The sites take turns, so that no order of the ports groups them by chance.
-        self.ring = self.enterContext(Cluster(6, site=["a", "b"] * 3, node_timeout=1500))
+        self.ring = self.enterContext(Cluster(6, site=["a", "b"] * 3))
         self.a, self.b = self.ring.nodes[0::2], self.ring.nodes[1::2]
         self.port = self.a[0].port
         self.at = ("-p", self.port)
@@ -107,15 +107,16 @@ class TwoSites(unittest.TestCase):
             client.pipeline([["SET", f"key:{number}", "x" * 100] for number in range(100)])
 
     def fresh_node(self, site: str) -> Node:
-        node: Node = self.ring.add(seeds="", site=site, node_timeout=1500)
+        node: Node = self.ring.add(seeds="", site=site)
         wait_until(node.serves, node.log)
         return node
 
     def kill(self, node: Node) -> None:
+        lost = node.id()
         node.kill()
         for other in self.ring.nodes:
             if other.process is not None and other.process.poll() is None:
-                other.await_log("does not answer")
+                other.await_down(lost)
 
     def planned(self, *words: object) -> set[str]:
         return {node["address"] for node in ctl_json(*self.at, *words)["nodes"]}

@@ -15,7 +15,7 @@ def name(node):
 class CtlWithUsers(unittest.TestCase):
     def start(self, count, *rules, **options):
         login = tuple(options.values())
-        self.ring = Cluster(count, login=login, node_timeout=1500, **options).start()
+        self.ring = Cluster(count, login=login, **options).start()
         self.addCleanup(self.ring.stop)
         self.member = self.ring.nodes[0]
         with self.member.connect() as client:
@@ -45,10 +45,11 @@ class CtlWithUsers(unittest.TestCase):
         joiner = self.fresh()
         self.change(joiner, "join", name(self.member))  # the other way round
         self.assert_serves_the_ring(joiner)
+        lost = joiner.id()
         joiner.kill()
-        wait_until(lambda: "does not answer" in self.member.log(), self.member.log)
         heir = self.fresh()
-        wait_until(lambda: "does not answer" in self.ring.nodes[1].log(), self.ring.nodes[1].log)
+        for node in self.ring.nodes[:2]:
+            node.await_down(lost)
         self.change(self.member, "replace", name(joiner), name(heir))
         self.assert_serves_the_ring(heir)
         self.change(self.member, "repair")

@@ -42,7 +42,7 @@ def name(node):
 
 class WithRing(unittest.TestCase):
     def setUp(self):
-        self.ring = Cluster(3, node_timeout=1500).start()
+        self.ring = Cluster(3).start()
         self.addCleanup(self.ring.stop)
         self.node = self.ring.nodes[0]
         self.at = ("-p", self.node.port)
@@ -61,10 +61,12 @@ class WithRing(unittest.TestCase):
             self.assertEqual(client.call("DBSIZE"), KEYS)
 
     def kill(self, node):
+        lost = node.id()
         node.kill()
         for other in self.ring.nodes[:3]:
             if other.process is not None:
-                wait_until(lambda: "does not answer" in other.log(), other.log)
+                other.await_down(lost)
+        return lost
 
 
 class Alone(unittest.TestCase):
@@ -171,8 +173,7 @@ class Changing(WithRing):
         new = self.ring.add()
         self.ring.wait_ready()
         run_ctl(*self.at, "replace", name(third), name(new), "--yes", status=1)
-        self.kill(third)
-        wait_until(lambda: "does not answer" in new.log(), new.log)
+        new.await_down(self.kill(third))
         run_ctl(*self.at, "replace", name(third), name(new), status=1)  # nobody has said yes
         self.assertIn("has joined already",
                       at_terminal(*self.at, "replace", name(third), name(new), answer=b"y\n")[1])

@@ -33,8 +33,9 @@ class Counting(threading.Thread):
             if self.uses is not self.node:
                 if connection is not None:
                     connection.close()
-                connection = self.node.connect()
-                self.uses = self.node
+                node = self.node
+                connection = node.connect()
+                self.uses = node
             turn += 1
             key = "counter:%d" % (turn * 7 % KEYS)
             reply = connection.ask("INCR", key)

@@ -83,9 +83,8 @@ class RingChangesTest(unittest.TestCase):
         cluster.nodes.remove(victim)
 
         # Watch the log: a node writes this line once it has decided.
-        line = "node %s does not answer: taken for down" % identity
         for node in cluster.nodes:
-            wait_until(lambda: line in node.log(), "a killed node is alive")
+            node.await_down(identity)
         return identity
 
     def assert_map(self, cluster):

@@ -86,7 +86,7 @@ class BadJoins(RingErrors):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3, gossip_interval=300, node_timeout=1500).start()
+        cls.cluster = Cluster(3, gossip_interval=300).start()
 
     @classmethod
     def tearDownClass(cls):
@@ -334,9 +334,8 @@ class WhoIsOut(RingErrors):
             a, b, c, d = cluster.nodes
             gone = b.id()
             b.kill()
-            wait_until(lambda: "node %s does not answer" % gone in a.log() and
-                       "node %s does not answer" % gone in c.log() and
-                       "node %s does not answer" % gone in d.log(), "a killed node is alive")
+            for node in (a, c, d):
+                node.await_down(gone)
             with a.connect() as connection:
                 self.assertEqual(connection.call("DYN.REMOVE", gone), "OK")
             cluster.nodes.remove(b)

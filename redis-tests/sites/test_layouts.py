@@ -5,6 +5,7 @@ import unittest
 
 from cluster import Cluster, pairs, wait_until
 from ctl import ctl_json, run_ctl
+from strict.rings import rows
 from test_sites import sites_of
 
 KEYS = [f"key:{i}" for i in range(40)]
@@ -104,6 +105,7 @@ class Layouts(unittest.TestCase):
         c = self.client(3)
         c.call("SELECT", 1)
         wait_until(lambda: c.ask("SET", "n", 1) == "OK")
+        wait_until(lambda: rows(self.ring.nodes[0])[1]["replicas"] == 3, "all replicas count")
         self.ctl("strict", 1, "home", f"127.0.0.1:{leader.port}")
         for node in self.ring.nodes[:2]:
             node.kill()

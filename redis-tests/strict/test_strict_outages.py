@@ -5,7 +5,7 @@ import re
 import tempfile
 import unittest
 
-from cluster import free_ports, pairs, wait_until
+from cluster import REPLICA_TIMEOUT, free_ports, pairs, wait_until
 from ctl import ctl_json, run_ctl
 from rings import HASTY, StrictTest, ask, by_role, insist, rows
 from web import get, samples, says_yes
@@ -54,6 +54,8 @@ class Outages(StrictTest):
         self.assertIn("best copies in reach",
                       run_ctl(*at, *advice[1].replace("FILE", self.file).split()).stderr)
         self.assertEqual(ask(self.restored(), "GET", "job"), b"new")
+        for node in (intact, rebooted):  # a removal fails after twice this time
+            insist(node, "CONFIG", "SET", "replica-timeout", REPLICA_TIMEOUT)
         run_ctl(*at, *advice[2].split(), "--yes")
         wait_until(lambda: says_yes(intact, "/ready") and says_yes(rebooted, "/ready"))
         self.assertEqual(insist(rebooted, "GET", "job"), b"new")
