@@ -182,7 +182,8 @@ TEST_F(ReaperTest, APatchGoesOnlyWhenNoNodeHasItsRoot) {
   const Object patch = DeltaOfJsonPut({{9, 1}, 2}, "12345678m", &document);
   for (NodeId id = 1; id <= 3; ++id) Merge(id, patch);
   Replica& fallback = (*this)[3].context.replica;
-  KeyRef hint = At("k");
+  const std::string key = "k";
+  KeyRef hint = At(key);
   hint.hint_for = 2;
   const auto head = fallback.Merge(hint, Object(root), {kWallMs, 0});
   ASSERT_TRUE(head);
