@@ -291,12 +291,13 @@ class Desktop(Keys, BrowserTest):
     SIZE, MODE, LAST_DB = DESKTOP, "cluster", 0
 
     def test_a_large_database_is_searched_in_parts(self):
-        self.client.pipeline([["MSET", *(word for number in range(first, first + 500)
-                                         for word in (f"many:{{{first}}}{number}", 1))]
-                              for first in range(0, 14_000, 500)])
+        for first in range(0, 14_000, 500):
+            self.client.call("MSET", *(word for number in range(first, first + 500)
+                                       for word in (f"many:{{{first}}}{number}", 1)))
         self.search("*")
         self.click("Search the rest")
-        wait_until(lambda: self.text("#search-note") == "14,000 keys")
+        wait_until(lambda: self.text("#search-note") == "14,000 keys",
+                   lambda: self.text("#search-note"))
         self.await_text("#found .folder", "many:\n14,000")
 
     def test_a_change_whose_reply_is_lost_is_sent_and_made_once(self):
