@@ -75,11 +75,15 @@ void Gossip::SawEpoch(ControlStep step, NodeId from, uint64_t epoch) {
   if (epoch == 0 || (ring_.ready() && epoch == ring_.state().epoch)) return;
   // Use our own link if we can dial the peer. Otherwise use the connection of its message.
   const bool response = !ring_.HasMember(from);
-  if (!ring_.ready() || epoch > ring_.state().epoch) {
-    AskState(step, from, response);
-  } else if (pushes_.Allow(step, from)) {
-    PushState(step, from, response, false);
+  if (!ring_.ready() || epoch > ring_.state().epoch) return AskState(step, from, response);
+  if (flushes_ != ring_.state().flushed_before) {
+    flushes_ = ring_.state().flushed_before;
+    flush_epoch_ = ring_.state().epoch;
+    pushes_ = {};
   }
+  // A flush must arrive before our answer, so it takes the same connection. We may have dropped the
+  // record that replaces the peer's version.
+  if (pushes_.Allow(step, from)) PushState(step, from, response || epoch < flush_epoch_, false);
 }
 
 void Gossip::SawPlacement(ControlStep step, NodeId from, uint64_t placement_version) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 
 #include "base/random.h"
 #include "cluster/membership/control_step.h"
@@ -53,6 +54,8 @@ class Gossip {
   int64_t next_us_ = INT64_MAX;
   PeerLimit pushes_;
   PeerLimit asks_;
+  std::map<uint32_t, uint64_t> flushes_;
+  uint64_t flush_epoch_ = 0;  // an earlier state may lack one of flushes_
 };
 
 }  // namespace cartwheel

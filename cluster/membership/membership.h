@@ -99,7 +99,7 @@ class Membership {
   void Flush(Now now, uint64_t client_op_id, std::optional<uint32_t> db, Effects* effects);
   void Note(Now now, uint64_t client_op_id, ToolNote note, Effects* effects);
   // A data message carried this epoch. If it is newer, asks for the state. If it is older, sends
-  // ours.
+  // ours. Call it before the message is answered.
   void SawEpoch(Now now, NodeId from, uint64_t epoch, Effects* effects) {
     gossip_.SawEpoch({now, effects}, from, epoch);
   }

@@ -166,7 +166,9 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
     }
     if (!membership.ready() && (kIsRequest<Message> || !OnlyCoordinates())) return;
     if constexpr (kIsRequest<Message>) {
-      if (is_new && message.epoch != context.epoch()) {
+      // A flush may also come while a peer's request waits.
+      if (message.epoch != context.epoch() &&
+          (is_new || (message.epoch < context.epoch() && from != context.self()))) {
         membership.SawEpoch(step.now, from, message.epoch, step.effects);
         if (message.epoch > context.epoch()) prober.DoubtClocks();
       }

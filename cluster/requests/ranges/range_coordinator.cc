@@ -114,6 +114,7 @@ void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
   scan->request = next_id_++;
   scan->retry_us = step.now.mono_us + context_->timeouts.ReplicaUs();
   scan->pages.clear();
+  scan->flushed_before = context_->ViewOf(scan->db, step.now).flushed_before;
   const std::vector<NodeId> nodes = ChooseRun(scan);
   scan->asked = nodes.size();
   const uint32_t missing = scan->count - static_cast<uint32_t>(scan->keys.size());
@@ -163,7 +164,10 @@ void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
     if (place.first >= next) break;
     const std::optional<KeyType> type = listed.Type(view);
     if (type == KeyType::kNone) continue;
-    if (!type) scan->disputed.push_back(scan->keys.size());
+    // A page may call a collection alive, while a later page lacks its flushed tombstone.
+    const bool predates_flush =
+        type != KeyType::kString && view.flushed_before != scan->flushed_before;
+    if (!type || predates_flush) scan->disputed.push_back(scan->keys.size());
     scan->keys.push_back({place.second, type ? *type : listed.LikelyType()});
   }
   scan->cursor = next;

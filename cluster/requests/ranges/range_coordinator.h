@@ -61,6 +61,7 @@ class RangeCoordinator {
     uint16_t last_slot = 0;
     size_t needed = 1;  // how many pages this run needs
     size_t asked = 0;
+    uint64_t flushed_before = 0;  // when the run was asked for
     std::vector<std::pair<NodeId, LocalPage>> pages;
     std::vector<ScanAnswer::Found> keys;
     std::vector<size_t> disputed;  // DisputedPage::disputed

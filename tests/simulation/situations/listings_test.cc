@@ -124,5 +124,16 @@ TEST_F(AListing, LacksAHashWhoseFlushOneReplicaMissed) {
   EXPECT_EQ(List(second_), "");
 }
 
+TEST_F(AListing, LacksAHashWhoseTombstoneIsFlushedMeanwhile) {
+  for (int64_t delay_us = 0; delay_us < 4000; delay_us += 100) {
+    Write({"hset", "k", "a", "1"});
+    Write({"del", "k"}, second_);
+    ring_.Begin(home_, {0, FlushOperation{}});
+    world_.RunUntil(world_.now_us() + delay_us);
+    ASSERT_EQ(List(second_), "") << delay_us;
+    ring_.Run(1000);
+  }
+}
+
 }  // namespace
 }  // namespace cartwheel::sim
