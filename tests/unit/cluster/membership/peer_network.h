@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "cluster/context/node_context.h"
@@ -64,7 +65,7 @@ class PeerNetwork {
     }
     return true;
   }
-  static KeyRef At(const std::string& key) {
+  static KeyRef At(std::string_view key) {
     return {PositionOf(0, key, Partitioner::kSlot), 0, key};
   }
   Now now() const { return {now_us_, kWallMs + now_us_ / 1000}; }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <string_view>
 
 #include "tests/times.h"
 #include "tests/unit/cluster/replica/rotting_engine.h"
@@ -12,7 +13,7 @@ namespace {
 
 class ScrubTest : public testing::Test {
  protected:
-  static KeyRef Ref(const std::string& key, NodeId hint_for = 0) {
+  static KeyRef Ref(std::string_view key, NodeId hint_for = 0) {
     return {PositionOf(0, key, Partitioner::kSlot), 0, key, hint_for};
   }
   void Set(const std::string& key, NodeId hint_for) { Set(key, "bytes", hint_for); }
