@@ -33,8 +33,9 @@ PATIENT_SECONDS = 60
 START_SECONDS = PATIENT_SECONDS
 DEFAULT_REPLICA_TIMEOUT = 500
 REPLICA_TIMEOUT = DEFAULT_REPLICA_TIMEOUT * speed.STRETCH
-# For commands on many megabytes or elements. ThreadSanitizer checks each byte of every copy.
-BULK_TIMEOUT = REPLICA_TIMEOUT * (10 if os.environ.get("CARTWHEEL_SANITIZE") == "thread" else 1)
+# For commands on many megabytes or elements. A sanitizer checks each byte of every copy.
+BULK_SLOWDOWN = {"": 1, "thread": 10}.get(os.environ.get("CARTWHEEL_SANITIZE", ""), 4)
+BULK_TIMEOUT = REPLICA_TIMEOUT * BULK_SLOWDOWN
 SECRET = "the tests' own secret"
 # Linux gives higher ports to any socket, even between free_ports and the start of a node.
 PORTS = range(20000, 32768)

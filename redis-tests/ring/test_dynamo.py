@@ -9,7 +9,7 @@ import threading
 import time
 import unittest
 
-from cluster import REPLICA_TIMEOUT, Cluster, ReplyError, pairs, wait_until
+from cluster import BULK_TIMEOUT, REPLICA_TIMEOUT, Cluster, ReplyError, pairs, wait_until
 
 
 class ThreeNodes(unittest.TestCase):
@@ -346,7 +346,7 @@ class Crashes(unittest.TestCase):
                      "so large a value has its own time, of which that build needs several")
     def test_a_very_large_value_is_a_value(self):
         value = os.urandom(1 << 20) * 80
-        with Cluster(3) as cluster:
+        with Cluster(3, replica_timeout=BULK_TIMEOUT) as cluster:
             first, second, third = cluster.nodes
             with first.connect(120) as connection:
                 self.assertEqual(connection.call("SET", "large", value), "OK")

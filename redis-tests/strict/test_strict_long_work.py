@@ -3,7 +3,7 @@
 import time
 import unittest
 
-from cluster import wait_until
+from cluster import BULK_SLOWDOWN, wait_until
 from strict.rings import StrictTest, by_role, count_homes, insist
 
 
@@ -17,7 +17,7 @@ class LongWork(StrictTest):
         for part in range(200):
             client.call("MSET", *(f"{part}:{word // 2}" for word in range(2000)))
             client.call("RPUSH", "list", *range(1000))
-        ring.set_replica_timeout(500)
+        ring.set_replica_timeout(500 * BULK_SLOWDOWN)
         before = [node.status("strict-elections") for node in nodes]
         self.assertEqual(client.call("RENAME", "list", "other"), "OK")
         replies = client.pipeline([("MULTI",), ("FLUSHDB",), ("SET", "key", 1), ("EXEC",)])
