@@ -81,8 +81,6 @@ class RingChangesTest(unittest.TestCase):
         identity = victim.id()
         victim.kill()
         cluster.nodes.remove(victim)
-
-        # Watch the log: a node writes this line once it has decided.
         for node in cluster.nodes:
             node.await_down(identity)
         return identity
