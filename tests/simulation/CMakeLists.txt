@@ -90,7 +90,7 @@ pinned_seed(outlived_expiry replica/collection-outlives-expiry
             --upgrade --seed 1065 --seconds 20 --ops-per-second 44)
 # Its own node refuses a program again and again. The client must get its answer in time.
 pinned_seed(refused_program requests/own-retry-at-deadline
-            --upgrade --seed 1001 --seconds 20)
+            --upgrade --seed 1002 --seconds 20)
 # A home returns while its stand-in has a round without a quorum. Only one of them may pop.
 pinned_seed(stuck_round requests/stuck-round-goes-to-returned-home
             --upgrade --seed 1002 --seconds 20)
@@ -128,7 +128,7 @@ pinned_seed(dropped_slices strict/sliced-call-dropped
             --strict --seed 11828 --seconds 20 --ops-per-second 73)
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 49)
-pinned_seed(paged_remnants repair/paged-key-lacks-root --documents --seed 101116 --seconds 20)
+pinned_seed(paged_remnants repair/paged-key-lacks-root --documents --seed 88000219 --seconds 20)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
