@@ -107,8 +107,9 @@ class Relays(WithSubscribers):
 
 
 class Standalone(WithSubscribers):
+    # UNSUBSCRIBE waits at most replica-timeout for a message, and the throttled one takes a second.
     OPTIONS = {"redis_mode": "standalone", "engine": "memory", "notify_keyspace_events": "KA",
-               "node_timeout": 30_000}
+               "node_timeout": 30_000, "replica_timeout": 3000}
 
     def test_counts_include_all_sites_and_events_stay_in_theirs(self):
         listeners = self.listen(self.ring.nodes, "SUBSCRIBE", "news")
