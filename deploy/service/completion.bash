@@ -1,6 +1,11 @@
-# Completion for cartwheel and cartwheelctl in bash. It asks the program's --help, so it is never stale.
+# Completion for cartwheel and cartwheelctl in bash. It takes all words from the program's --help.
 
 _cartwheel_options() { "$@" --help 2> /dev/null | sed -n 's/^  \(-[-a-z]*\).*/\1/p'; }
+
+# The help lists them as "CHANGE   a (a remark), b or c".
+_cartwheel_changes() {
+  "$@" --help 2> /dev/null | sed -nE '/^  CHANGE /{s/CHANGE|\([^)]*\)|,| or / /g;p}'
+}
 
 _cartwheel() {
   local program=$1 current=$2 words='' word command=''
@@ -10,8 +15,7 @@ _cartwheel() {
       [[ -z $command && $'\n'$words$'\n' == *$'\n'"$word"$'\n'* ]] && command=$word
     done
     [[ -z $command && $3 != @(--cacert|--cert|--key) ]] || words=''
-    [[ $3 != plan ]] || words='join leave remove'
-    [[ $3 != sites ]] || words='rename home away remove'
+    [[ $3 != @(plan|sites) ]] || words=$(_cartwheel_changes "$program" "$3")
   fi
   if [[ $current == -* ]]; then
     words=$(_cartwheel_options "$program"; [[ -z $command ]] || _cartwheel_options "$program" "$command")

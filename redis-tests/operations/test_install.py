@@ -4,6 +4,7 @@ package under systemd."""
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -83,8 +84,10 @@ class Installed(WithScratch):
         for line, offered in (("cartwheel --http-", "--http-hosts --http-port --http-tls"),
                               ("cartwheelctl -p 1 rep", "repair replace"),
                               ("cartwheelctl remove --f", "--force"),
-                              ("cartwheelctl plan l", "leave")):
-            self.assertEqual(run("bash", "-c", script, "bash", *f"bin/{line}".split(),
+                              ("cartwheelctl plan l", "leave"),
+                              ("cartwheelctl plan ''", "join leave remove"),
+                              ("cartwheelctl sites ''", "away copies home remove rename")):
+            self.assertEqual(run("bash", "-c", script, "bash", *shlex.split(f"bin/{line}"),
                                  cwd=self.prefix).strip(), offered)
 
 
