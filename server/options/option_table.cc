@@ -171,8 +171,8 @@ constexpr OptionRow kTable[] = {
      "databases whose keys share one slot, so that commands on them are atomic (0-15, 1-3,7, none)",
      false, ReadDatabases<&Options::together>, PrintDatabases<&Options::together>},
     {"strict", "none",
-     "a new ring's databases that act as one Redis whatever fails, such as 0-15; each must stay "
-     "together",
+     "a new ring's databases that act as one Redis also when a node fails, such as 0-15; each "
+     "must be unsharded (together)",
      false, ReadDatabases<&Options::strict>, PrintDatabases<&Options::strict>},
     {"weight", "1", "this node's capacity: its share of the ring", false, ReadWeight, PrintWeight},
     {"zone", "default", "this node's failure zone; replicas go to different zones first", false,
