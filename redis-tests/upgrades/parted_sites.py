@@ -54,11 +54,16 @@ def state_of_site(node: Node) -> str:
         return ""
 
 
+def start_emptied(node: Node) -> None:
+    """Fails unless the node reports that its site has lost its data."""
+    node.start()
+    wait_until(lambda: state_of_site(node) == "emptied", node.log)
+
+
 def empty_site(node: Node) -> None:
     """The site's only node loses its records, and notes that in its control image."""
     shutil.rmtree(pathlib.Path(node.directory, "store"))
-    node.start()
-    wait_until(lambda: state_of_site(node) == "emptied", node.log)
+    start_emptied(node)
     node.stop()
 
 

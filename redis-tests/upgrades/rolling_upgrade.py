@@ -2,8 +2,8 @@
 """Upgrades rings of the earlier releases node by node, while clients count with every type.
 
     CARTWHEEL_LEVEL0=BINARY_OF_0.1.0 CARTWHEEL_LEVEL1=BINARY_OF_0.2.0 \\
-        CARTWHEEL_LEVEL2=BINARY_OF_0.3.0 PYTHONPATH=redis-tests \\
-        redis-tests/upgrades/rolling_upgrade.py
+        CARTWHEEL_LEVEL2=BINARY_OF_0.3.0 CARTWHEEL_LEVEL3=BINARY_OF_0.4.0 \\
+        PYTHONPATH=redis-tests redis-tests/upgrades/rolling_upgrade.py
 
 `make soak` builds the old binaries, and runs this. Each ring also goes back before its level rises.
 Each count must give every number exactly once, and mixed pipelines must keep their order. Another
@@ -20,7 +20,7 @@ import make_directories
 import samples
 from cluster import BINARY, Cluster, Node, ReplyError, free_ports, pairs, wait_until
 from foreseen_pipelines import ForeseenPipelines
-from old_releases import LEVEL0, LEVEL1, LEVEL2, Release, ask, start_in_vain
+from old_releases import LEVEL0, LEVEL1, LEVEL2, LEVEL3, Release, ask, start_in_vain
 from relay import Relay
 
 CLIENTS = 8
@@ -279,22 +279,57 @@ class RollingUpgrade(unittest.TestCase):
     def test_from_level_2(self) -> None:
         self.upgrade_from(LEVEL2)
 
-    def mix_with_level_2(self, *setup: str, ring: Cluster | None = None) -> None:
-        self.begin(LEVEL2, *setup, ring=ring)
-        for binary in (BINARY, LEVEL2.binary, BINARY):
-            for node in self.ring.nodes:
-                self.restart(node, binary)
-                self.assertEqual(resting_keys(node, LEVEL2.level), self.resting)
+    def write_documents(self, writer: Callable[[samples.Call], None]) -> None:
+        """Runs the writer in databases 0 and 1, if the old release knows JSON."""
+        if self.old.level < 3:
+            return
+        with self.ring.nodes[0].connect() as connection:
+            for db in (0, 1):
+                connection.call("SELECT", db)
+                writer(connection.call)
+        self.resting = resting_keys(self.ring.nodes[0], self.old.level)
+
+    def check_indexes(self, node: Node) -> None:
+        if self.old.level < 3:
+            return
+        with node.connect() as connection:
+            for db in (0, 1):
+                connection.call("SELECT", db)
+                self.assertEqual(connection.call("FT.SEARCH", "docs", "steel", "NOCONTENT"),
+                                 [1, b"doc:1"])
+
+    def restart_each(self, binary: str) -> None:
+        for node in self.ring.nodes:
+            self.restart(node, binary)
+            self.assertEqual(resting_keys(node, self.old.level), self.resting)
+            self.check_indexes(node)
+
+    def mix_with(self, old: Release, *setup: str, ring: Cluster | None = None) -> None:
+        """Database 1 is strict."""
+        self.begin(old, *setup, "DYN.STRICT 1 ON FORCE", ring=ring)
+        self.write_documents(make_directories.write_documents)
+        self.restart_each(BINARY)
+        self.write_documents(make_directories.change_documents)
+        self.restart_each(old.binary)
+        self.restart_each(BINARY)
         self.raise_level(HIGHEST_LEVEL)
         self.finish()
 
+    def mix_in_two_sites_with(self, old: Release) -> None:
+        ring = Cluster(6, site=list("ababab"), bootstrap=["yes"] + ["no"] * 5, together="0-1")
+        self.mix_with(old, "DYN.SITES HOME 0 b", "DYN.SITES HOME 1 a", ring=ring)
+
     def test_from_level_2_and_back_with_a_strict_database(self) -> None:
-        self.mix_with_level_2("DYN.STRICT 1 ON FORCE")
+        self.mix_with(LEVEL2)
 
     def test_from_level_2_and_back_in_two_sites(self) -> None:
-        ring = Cluster(6, site=list("ababab"), bootstrap=["yes"] + ["no"] * 5, together="0-1")
-        self.mix_with_level_2("DYN.SITES HOME 0 b", "DYN.SITES HOME 1 a", "DYN.STRICT 1 ON FORCE",
-                              ring=ring)
+        self.mix_in_two_sites_with(LEVEL2)
+
+    def test_from_level_3_and_back_with_a_strict_database(self) -> None:
+        self.mix_with(LEVEL3)
+
+    def test_from_level_3_and_back_in_two_sites(self) -> None:
+        self.mix_in_two_sites_with(LEVEL3)
 
     def test_three_releases_serve_together_and_rise_as_far_as_the_oldest_can(self) -> None:
         self.begin(LEVEL0)

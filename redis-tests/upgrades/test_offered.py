@@ -188,7 +188,7 @@ class Offered(unittest.TestCase):
     maxDiff = None
 
     def test_nothing_that_a_release_offered_is_gone(self):
-        self.assertGreaterEqual(len(glob.glob("*/", root_dir=LISTS)), 4)
+        self.assertGreaterEqual(len(glob.glob("*/", root_dir=LISTS)), 5)
         gone = []
         lists = offered()
         for path in glob.glob("*/*", root_dir=LISTS):

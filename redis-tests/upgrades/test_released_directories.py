@@ -152,7 +152,8 @@ class ReleasedDirectories(unittest.TestCase):
                     self.check_users(ring.nodes[0], answers)
 
     def test_the_released_levels_have_samples(self):
-        self.assertEqual([level.name for level in LEVELS[:3]], ["level0", "level1", "level2"])
+        self.assertEqual([level.name for level in LEVELS[:4]],
+                         ["level0", "level1", "level2", "level3"])
 
     def test_each_level_rises_to_the_highest_and_keeps_every_key(self):
         for level in LEVELS:
@@ -253,6 +254,13 @@ class PartedSites(unittest.TestCase):
                 self.check_node(ring.nodes[3], level)
                 if level in LEVELS[3:]:
                     self.check_backup(pathlib.Path(ring.directory, parted_sites.BACKUP))
+
+    def test_the_small_site_still_knows_that_it_has_lost_its_data(self):
+        for level in LEVELS[3:]:
+            ring = parted_sites.unpacked(level / parted_sites.ARCHIVE)
+            self.addCleanup(shutil.rmtree, ring.directory)
+            self.addCleanup(ring.nodes[-1].kill)
+            parted_sites.start_emptied(ring.nodes[-1])
 
 
 if __name__ == "__main__":
