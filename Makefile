@@ -7,18 +7,24 @@ BUILD ?= build
 # The shell looks for ccache, because the same recipe may just have installed it.
 CCACHE = $$(command -v ccache > /dev/null && echo -DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 CONFIGURE = cmake -G Ninja $(CCACHE) -S .
-# The redis-mode of `make run`: standalone, cluster or both. `strict` is standalone and strict.
+# The recipe of `make run`: cache, queue or store. Each has its own directory. Or only a redis-mode:
+# standalone, cluster or both. `strict` is standalone and strict.
 MODE =
-MODE_FLAGS = --redis-mode $(patsubst strict,standalone --strict 0-15,$(MODE))
+RECIPE = $(filter cache queue store,$(MODE))
+REDIS_MODE_FLAGS = --redis-mode $(patsubst strict,standalone --strict 0-15,$(MODE))
+MODE_FLAGS = $(if $(RECIPE),--profile deploy/profiles/$(RECIPE).conf,$(REDIS_MODE_FLAGS))
+RUN_DIR = data$(if $(RECIPE),/recipe-$(RECIPE))
 # The number of sites of `make run`. A node keeps its site, so each number has its own directory.
 SITES =
-RUN_FLAGS = $(if $(filter-out 1,$(SITES)),--dir data/sites-$(SITES) --sites $(SITES),--dir data)
+RUN_FLAGS = --dir $(RUN_DIR)$(if $(filter-out 1,$(SITES)),/sites-$(SITES) --sites $(SITES))
 # `make install` puts its files below DESTDIR/PREFIX.
 PREFIX ?= /usr/local
 # With `no`, `make deb` packs the programs of `make`, which compile only once.
 TUNED = yes
 FUZZ_SECONDS ?= 60
 SOAK_MINUTES ?= 30
+# The parts that `make asan`, `make tsan` and `make soak` run once more: failed, skipped or all.
+AGAIN = failed
 # The time that `make check` gives clang-tidy for changed older files. New files have no limit.
 TIDY_SECONDS ?= 150
 # Labels of tests that `make test` and `make test-all` leave out.
@@ -37,7 +43,7 @@ QUICK_SEEDS ?= 3
 CONFIGURE_STRICT = $(CONFIGURE) -DWERROR=ON
 CONFIGURE_DEV = $(CONFIGURE_STRICT) -B build-dev -DCMAKE_BUILD_TYPE=Dev -DCMAKE_CXX_FLAGS='$(DEV_FLAGS)'
 
-.PHONY: all tuned run install uninstall deb test-deb portable test-arm64 dev changed quick test test-all check redis-suite applications compatibility bench instructions asan tsan clang fuzz soak mutants format clean
+.PHONY: all tuned run install uninstall deb test-deb portable test-arm64 dev changed quick test test-all check redis-suite applications compatibility bench instructions asan tsan clang fuzz soak passed mutants format clean
 
 # Builds only the server and cartwheelctl, for release. It does not need the tests' packages.
 all:
@@ -150,6 +156,8 @@ applications: all
 	@scripts/install-deps apps
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel CARTWHEEL_BUILD=$(abspath $(BUILD)) \
 	  /usr/bin/python3 -B redis-tests/run_applications.py
+	@CARTWHEEL=$(abspath $(BUILD))/cartwheel PYTHONPATH=redis-tests \
+	  /usr/bin/python3 -B redis-tests/machines/run_chart.py -v || [ $$? = 77 ]
 
 # Asks the server for its commands, and writes their table in the documents.
 compatibility: all
@@ -169,7 +177,7 @@ instructions:
 	@$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null
 	@exec bench/instructions $(BUILD) $(ARGS)
 
-# clang has one runtime for both sanitizers, so UBSan's reports reach scripts/run-tests, too.
+# clang has one runtime for both sanitizers, so UBSan's reports reach scripts/run-parts, too.
 # CMake forgets all options when a directory's compiler changes, so such a directory must go.
 asan:
 	@scripts/install-deps
@@ -177,7 +185,7 @@ asan:
 	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++ \
 	  -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_FLAGS_RELWITHDEBINFO='-O1 -g1 -DNDEBUG' \
 	  -DSANITIZE=address,undefined > /dev/null
-	@exec scripts/run-tests build-asan -LE 'soak|rules'
+	@exec scripts/run-parts --again '$(AGAIN)' asan build-asan -LE 'soak|rules'
 
 # Tests only the code with threads: the engine with its log and checkpoints, and the processes,
 # which get I/O threads.
@@ -185,7 +193,8 @@ tsan:
 	@scripts/install-deps
 	@$(CONFIGURE_STRICT) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
 	@TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan_suppressions.txt $$TSAN_OPTIONS" \
-	  CARTWHEEL_IO_THREADS=4 exec scripts/run-tests build-tsan -L threads -LE soak
+	  CARTWHEEL_IO_THREADS=4 \
+	  exec scripts/run-parts --again '$(AGAIN)' tsan build-tsan -L threads -LE soak
 
 # Compiles each file by itself, so that it must include the headers that it needs.
 clang:
@@ -200,12 +209,17 @@ fuzz:
 	@exec scripts/fuzz build-fuzz $(FUZZ_SECONDS)
 
 # A thousand kills, new seeds of the simulator, new schedules of faults, and the process tests.
-# No other check compiles the build of `make dev`, so this one begins with `make quick`.
-soak: quick test-arm64
+# `make quick` and the tests of `make test-arm64` are among its parts.
+soak:
 	@scripts/install-deps test-all
+	@scripts/install-deps dev
+	@scripts/install-deps arm64
 	@$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null
-	@scripts/build $(BUILD) all process_programs
-	@exec scripts/soak $(BUILD) $(SOAK_MINUTES)
+	@exec scripts/soak --again '$(AGAIN)' $(BUILD) $(SOAK_MINUTES)
+
+# Prints which parts of those three checks have passed for this tree. `ARGS=asan` chooses one.
+passed:
+	@scripts/part_results.py $(ARGS)
 
 # Breaks the code on purpose, one place at a time: the tests must notice.
 mutants:

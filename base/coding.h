@@ -75,6 +75,13 @@ inline constexpr size_t kMostVarintBytes = 10;
   return at;
 }
 
+// Likewise. With _FORTIFY_SOURCE, std::memcpy would call the C library even for one byte.
+template <typename Integer>
+[[gnu::always_inline]] inline char* WriteFixed(Integer value, char* at) {
+  __builtin_memcpy(at, &value, sizeof(value));
+  return at + sizeof(value);
+}
+
 // Appends many small fields to a string, faster than the Put functions do. It collects them on the
 // stack. They are in the string after Flush, or when the writer ends.
 class Writer {
@@ -111,9 +118,7 @@ class Writer {
  private:
   template <typename Integer>
   [[gnu::always_inline]] void Fixed(Integer value) {
-    char* const at = MakeRoom(sizeof(value));
-    std::memcpy(at, &value, sizeof(value));
-    EndAt(at + sizeof(value));
+    EndAt(WriteFixed(value, MakeRoom(sizeof(value))));
   }
   void AppendLong(std::string_view bytes);
 

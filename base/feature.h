@@ -10,7 +10,7 @@
 
 namespace cartwheel {
 
-inline constexpr uint32_t kHighestLevel = 3;
+inline constexpr uint32_t kHighestLevel = 4;
 
 // The value is the first level that has the feature. A released line never changes.
 enum class Feature : uint32_t {
@@ -61,6 +61,18 @@ enum class Feature : uint32_t {
   kRedis8Commands = 3,      // the rows with kFromLevel3; JSON documents and Bloom filters
   kSearch = 3,              // the ring keeps definitions of indexes, and its nodes search them
   kDataInKeys = 3,          // a script's KEYS may have words that are too long for a key
+  kReplyBounds = 4,         // a read may carry a bound on its size
+  kEvalScripts = 4,         // a stored script says that only EVAL has brought it
+  kNewestFiles = 4,         // RESTORE takes compact hashes; rules name Redis 8.12's commands
+  kSiblings = 4,            // DYN.CONFLICTS, resolvers, and DYN.GET, PUT and DEL as programs
+  kReadLeases = 4,          // `read-lease`; the answers to writes name the holders
+  kBatchedDeletions = 4,    // plain DELs travel in the batches of reads and writes
+  kNewerCopies = 4,         // the answer to a read batch carries the small copies that differ
+  kCompressedTimes = 4,     // a compressed collection keeps its due times in plain form
+  kDatabaseRules = 4,       // a user's rules may bind it to databases
+  kRedis88Commands = 4,     // the rows with kFromLevel4
+  kFullSearch = 4,          // search ranks, aggregates, and has aliases and more options
+  kBloomBuffers = 4,        // a Bloom filter collects new bits in buffers
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

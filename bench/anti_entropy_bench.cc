@@ -15,8 +15,9 @@
 #include <string>
 #include <utility>
 
+#include "cluster/node/full_context.h"
+#include "cluster/quorum/replica_service.h"
 #include "cluster/repair/anti_entropy.h"
-#include "cluster/requests/replica_service.h"
 #include "cluster/ring/state_changes.h"
 #include "protocol/request_parser.h"
 #include "storage/memory/memory_engine.h"
@@ -46,7 +47,7 @@ struct Side {
   }
   ClusterState state;
   MemoryEngine engine;
-  NodeContext context;
+  FullContext context;
   ReplicaService service;
   AntiEntropy anti_entropy;
 };

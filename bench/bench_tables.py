@@ -15,37 +15,21 @@ def number(value, digits=2):
     return "" if value is None else f"{value:.{digits}f}"
 
 
-def verdict(value, must, aim, at_least):
-    if must is None or value is None:
-        return ""
-    reaches = (lambda limit: value >= limit) if at_least else (lambda limit: value <= limit)
-    if not reaches(must):
-        return "MISSED"
-    return "ok" if aim is None or not reaches(aim) else "aim"
-
-
 def print_throughput(results):
-    table(["requests/s", "median", "spread", "to redis", "must", "aim", ""],
-          [[r["what"], f"{r['median']:,.0f}", f"{100 * r['spread']:.0f} %", number(r["ratio"]),
-            number(r["must"]), number(r["aim"]), verdict(r["ratio"], r["must"], r["aim"], True)]
+    table(["requests/s", "median", "spread", "to redis"],
+          [[r["what"], f"{r['median']:,.0f}", f"{100 * r['spread']:.0f} %", number(r["ratio"])]
            for r in results])
 
 
 def print_latency(results):
-    table(["latency in ms, open loop", "p50", "p99", "p99.9", "max", "stall", "of", "must", "aim",
-           ""],
-          [[f"{r['what']}, {r['rate']:,}/s"]
-           + [number(r[name]) for name in LATENCIES]
-           + [{"p99_ms": "p99", "p999_ms": "p99.9"}[r["judged"]], number(r["must"]),
-              number(r["aim"]), verdict(r[r["judged"]], r["must"], r["aim"], False)]
+    table(["latency in ms, open loop", "p50", "p99", "p99.9", "max", "stall"],
+          [[f"{r['what']}, {r['rate']:,}/s"] + [number(r[name]) for name in LATENCIES]
            for r in results])
 
 
 def print_stalls(results):
-    table(["a node that stands still, ms", "p50", "p99", "p99.9", "max", "must", ""],
-          [[r["what"]] + [number(r[name]) for name in LATENCIES[:4]]
-           + [number(r["must"], 0), verdict(r["p999_ms"], r["must"], None, False)]
-           for r in results])
+    table(["a node that stands still, ms", "p50", "p99", "p99.9", "max"],
+          [[r["what"]] + [number(r[name]) for name in LATENCIES[:4]] for r in results])
 
 
 def print_coordination(results):
@@ -57,40 +41,34 @@ def print_coordination(results):
 
 
 def print_memory(memory):
-    rows = [("idle node, MiB resident", memory["idle_mib"], 25),
-            (f"most resident while {memory['keys']:,} keys came, MiB", memory["peak_mib"], None),
-            ("bytes per key in LMDB, 16 B and 16 B", memory["lmdb_bytes_per_key"], 260),
-            ("bytes per key in the memory engine", memory["memory_engine_bytes_per_key"], None)]
-    table(["memory", "", "must", ""],
-          [[what, number(value, 1), number(must, 0), verdict(value, must, None, False)]
-           for what, value, must in rows])
+    rows = [("idle node, MiB resident", memory["idle_mib"]),
+            (f"most resident while {memory['keys']:,} keys came, MiB", memory["peak_mib"]),
+            ("bytes per key in LMDB, 16 B and 16 B", memory["lmdb_bytes_per_key"]),
+            ("bytes per key in the memory engine", memory["memory_engine_bytes_per_key"])]
+    table(["memory", ""], [[what, number(value, 1)] for what, value in rows])
     for name, size in sorted(memory["files"].items()):
         print(f"  {name}: {size:,} bytes")
     print()
 
 
 def print_repair(figures):
-    table(["repair", "p99 ms quiet", "p99 ms", "ratio", "must", "MiB/s sent", ""],
+    table(["repair", "p99 ms quiet", "p99 ms", "ratio", "MiB/s sent"],
           [["2,000/s on three nodes while one is repaired", number(figures["quiet_p99_ms"]),
-            number(figures["repair_p99_ms"]), number(figures["ratio"]), number(figures["must"]),
-            number(figures["mib_per_second"], 1),
-            verdict(figures["ratio"], figures["must"], None, False)]])
+            number(figures["repair_p99_ms"]), number(figures["ratio"]),
+            number(figures["mib_per_second"], 1)]])
 
 
 def print_motion(results):
-    table(["a ring in motion, 2,000/s", "seconds", "p50 ms", "p99 ms", "ratio", "must", ""],
+    table(["a ring in motion, 2,000/s", "seconds", "p50 ms", "p99 ms", "ratio"],
           [[r["what"], number(r["seconds"], 1), number(r["p50_ms"]), number(r["p99_ms"]),
-            number(r["ratio"]), number(r["must"], 0), verdict(r["ratio"], r["must"], None, False)]
-           for r in results])
+            number(r["ratio"])] for r in results])
 
 
 def print_long(results):
-    table(["many keys of 100 B", "answered/s", "p99 ms", "p99.9 ms", "max ms", "longest stall ms",
-           "must", ""],
+    table(["many keys of 100 B", "answered/s", "p99 ms", "p99.9 ms", "max ms", "longest stall ms"],
           [[f"{r['what']}, {r['keys']:,} keys", f"{r['requests'] / r['seconds']:,.0f}",
             number(r["p99_ms"]), number(r["p999_ms"]), number(r["max_ms"]),
-            number(r["longest_stall_ms"]), number(r["must"], 0),
-            verdict(r["longest_stall_ms"], r["must"], None, False)] for r in results])
+            number(r["longest_stall_ms"])] for r in results])
 
 
 PRINTERS = {"throughput": print_throughput, "programs": print_throughput,

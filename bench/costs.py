@@ -24,11 +24,12 @@ FILL_WORDS = 2000  # in one pipeline; much more can outlast a ring's deadline fo
 class Shape(NamedTuple):
     title: str
     rival: str
+    rival_title: str
     bursts: dict[int, int]  # the requests of a burst, for each pipeline
 
 
-SHAPES = {"one": Shape("One node beside Valkey", "valkey", {16: 24_000, 1: 6000}),
-          "three": Shape("Three nodes beside Valkey with two replicas", "valkey-replicas",
+SHAPES = {"one": Shape("One node", "valkey", "Valkey", {16: 24_000, 1: 6000}),
+          "three": Shape("Three nodes", "valkey-replicas", "Valkey with two replicas",
                          {16: 16_000, 1: 3000})}
 
 

@@ -40,6 +40,7 @@ class Load(NamedTuple):
     windows: int = 5  # of two, the cheaper one counts
     commands: int = 1  # that count as one request; each has its own number and reply
     deferred_ms: int = 0  # if set, only the work of that time after the requests counts
+    is_spread: bool = False  # its clients ask all nodes
     before: Switch = Switch()
     after: Switch = Switch()
 
@@ -155,6 +156,45 @@ APPLICATIONS = [
     application("transaction", [], transaction),
     application("lock", [("SCRIPT", "LOAD", UNLOCK), *map(take_lock, range(USERS))], lock),
 ]
+HOT_KEYS = 400
+
+
+def hot(prefix: str, number: int) -> str:
+    """The key of rank n comes about 1/n times as often as the first."""
+    return key(prefix, int(HOT_KEYS ** (number * .6180339887 % 1)), HOT_KEYS)
+
+
+def cached(number: int) -> tuple[Command, object]:
+    name = hot("page", number)
+    if number * 13 % 100 < 13:
+        return ("SET", name, 50 * VALUE, "EX", 3600), "OK"
+    return ("GET", name), 50 * VALUE
+
+
+def several(number: int) -> tuple[Command, object]:
+    if number % 5 % 2:
+        return ("SETEX", hot("row", number), 36000, 20 * VALUE), "OK"
+    return ("MGET", *(hot("row", 10 * number + i) for i in range(10))), [20 * VALUE] * 10
+
+
+def visit(number: int) -> tuple[Command, object]:
+    name, dice = hot("visitor", number), number * 37 % 100
+    if dice < 7:
+        return ("HSET", name, "c", VALUE), 0
+    return (("EXPIRE", name, 3600 + number), 1) if dice < 30 else (("HGETALL", name), FIELDS)
+
+
+def spread(name: str, fill: Callable[[int], Command],
+           request: Callable[[int], tuple[Command, object]]) -> Load:
+    """A load of bench/run_workloads. Its reads meet the writes of other nodes' clients."""
+    return Load(f"spread-{name}", [fill(i) for i in range(HOT_KEYS)], lambda i: request(i)[0],
+                lambda i: request(i)[1], clients=12, warm_up=768, window=384, windows=2,
+                is_spread=True)
+
+
+SPREAD = [spread("cache", lambda i: ("SET", key("page", i, HOT_KEYS), 50 * VALUE), cached),
+          spread("mget", lambda i: ("SET", key("row", i, HOT_KEYS), 20 * VALUE), several),
+          spread("sessions", lambda i: ("HSET", key("visitor", i, HOT_KEYS), *FIELDS), visit)]
 # Its keys expire, become tombstones, and are reaped. The memory engine has no threads whose speed
 # could change the count.
 SHORT_LIFE = Load("short-life", [], lambda i: ("SET", f"brief:{i:012}", VALUE, "PX", 500),
@@ -169,11 +209,12 @@ class Shape(NamedTuple):
 
 
 RINGS = {"one": Shape(1, [LOADS, APPLICATIONS, UNDER_SETTINGS]),
-         "three": Shape(3, [LOADS, APPLICATIONS, UNDER_SETTINGS]),
+         "three": Shape(3, [LOADS, APPLICATIONS, UNDER_SETTINGS, SPREAD]),
          "strict": Shape(3, [[load for load in LOADS if load.name in ("GET", "INCR")],
                              APPLICATIONS], ("--redis-mode", "standalone", "--strict", "0")),
          "expiring": Shape(3, [[EXPIRE]]),
-         "cache": Shape(3, [[load._replace(windows=2) for load in REPEATABLE], [SHORT_LIFE]],
+         "cache": Shape(3, [[load._replace(windows=2) for load in REPEATABLE], [SHORT_LIFE],
+                            SPREAD],
                         ("--engine", "memory", "--maxmemory", "1gb",
                          "--maxmemory-policy", "allkeys-lru", "--tombstone-min-age", "2"))}
 NAMES = [f"{ring}/{load.name}" for ring, shape in RINGS.items()

@@ -84,11 +84,12 @@ class Side(abc.ABC):
 
     def await_all_threads(self) -> None:
         def rest() -> bool:
-            working = busy(self.threads())
+            before, working = self.clocks(), busy(self.threads())
             for _ in range(3):  # a thread is at work if each look finds it so
                 self.sleep(.02)
                 working = busy(working)
-            return not working
+            spent = self.since(before)  # the threads of a checkpoint may take turns
+            return not working and spent.cpu_s < spent.wall_s / 20
         self.wait_until(lambda: rest() and rest(), "all threads rest", .02)
 
     @abc.abstractmethod

@@ -27,10 +27,10 @@ endfunction()
 # Each distribution builds OpenSSL with other libraries.
 pkg_check_modules(CRYPTO QUIET libcrypto)
 string(REGEX REPLACE ":lib([^;]+)\\.a" "\\1" crypto_needs "${CRYPTO_STATIC_LIBRARIES}")
-find_archives(common_archives "uv|uv_a" ssl crypto ${crypto_needs} xxhash zstd absl_base)
+find_archives(common_archives "uv|uv_a" ssl crypto ${crypto_needs} xxhash lz4 zstd absl_base)
 # cjson and bitop are C. Lua's C++ build gives its functions C names, so it serves them too.
 find_archives(server_archives "jemalloc_pic|jemalloc" lmdb lua5.1-c++ lua5.1-cjson lua5.1-bitop
-              http_parser re2 stemmer utf8proc)
+              http_parser pcre2-8 stemmer utf8proc)
 find_path(RAPIDJSON_HEADERS rapidjson/reader.h)
 if(NOT RAPIDJSON_HEADERS)
   set(portable_obstacle "RapidJSON is missing. Run scripts/install-deps portable.")

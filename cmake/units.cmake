@@ -9,19 +9,26 @@ if(CMAKE_UNITY_BUILD)
 endif()
 
 # A target's kind gives it compiler options, and the libraries' headers precompiled with them.
+# Kinds that differ only in their optimisation can share those: HEADERS_OF names the other kind.
 # Without units nothing is precompiled, so that each file must include the headers that it needs.
 function(define_kind kind)
-  cmake_parse_arguments(PARSE_ARGV 1 "" "" "" "OPTIONS;HEADERS;LINKS")
+  cmake_parse_arguments(PARSE_ARGV 1 "" "" "HEADERS_OF" "OPTIONS;HEADERS;LINKS")
+  set(${kind}_options "${_OPTIONS}" PARENT_SCOPE)
+  if(_HEADERS_OF)
+    set(${kind}_headers ${_HEADERS_OF}_headers PARENT_SCOPE)
+    return()
+  endif()
+  set(${kind}_headers ${kind}_headers PARENT_SCOPE)
   file(CONFIGURE OUTPUT ${kind}_headers.cc CONTENT "")
   add_library(${kind}_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${kind}_headers.cc)
   target_link_libraries(${kind}_headers PRIVATE fmt::fmt ${_LINKS})
   target_compile_options(${kind}_headers PRIVATE ${_OPTIONS})
   target_precompile_headers(${kind}_headers PRIVATE
-    <algorithm> <array> <chrono> <deque> <functional> <map> <memory> <optional> <set> <span>
-    <string> <variant> <vector> <absl/container/btree_map.h> <absl/container/btree_set.h>
-    <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h>
-    <absl/container/inlined_vector.h> <fmt/format.h> <tl/expected.hpp> ${_HEADERS})
-  set(${kind}_options "${_OPTIONS}" PARENT_SCOPE)
+    <algorithm> <array> <charconv> <chrono> <condition_variable> <deque> <filesystem> <functional>
+    <map> <memory> <optional> <set> <span> <string> <thread> <variant> <vector>
+    <absl/container/btree_map.h> <absl/container/btree_set.h> <absl/container/flat_hash_map.h>
+    <absl/container/flat_hash_set.h> <absl/container/inlined_vector.h>
+    <absl/functional/function_ref.h> <fmt/format.h> <fmt/ranges.h> <tl/expected.hpp> ${_HEADERS})
 endfunction()
 
 # The further arguments are targets.
@@ -29,7 +36,7 @@ function(compile_as kind)
   foreach(target ${ARGN})
     target_compile_options(${target} PRIVATE ${${kind}_options})
     if($CACHE{CMAKE_UNITY_BUILD})
-      target_precompile_headers(${target} REUSE_FROM ${kind}_headers)
+      target_precompile_headers(${target} REUSE_FROM ${${kind}_headers})
     endif()
   endforeach()
 endfunction()

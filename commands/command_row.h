@@ -77,6 +77,8 @@ enum CommandFlag : uint32_t {
   kFromLevel1 = 1 << 21,
   // Ours: the same for the levels below 3.
   kFromLevel3 = 1 << 20,
+  // Ours: the same for the levels below 4.
+  kFromLevel4 = 1U << 31,
 };
 
 // How a command uses its keys, in the terms of COMMAND's key specifications.

@@ -29,6 +29,12 @@ namespace {
 
 }  // namespace
 
+ProgramOutcome::ProgramOutcome(const ProgramOutcome&) = default;
+ProgramOutcome::ProgramOutcome(ProgramOutcome&&) noexcept = default;
+ProgramOutcome& ProgramOutcome::operator=(const ProgramOutcome&) = default;
+ProgramOutcome& ProgramOutcome::operator=(ProgramOutcome&&) noexcept = default;
+ProgramOutcome::~ProgramOutcome() = default;
+
 void ProgramOutcome::Clear() {
   constexpr size_t kKeptBytes = 64 << 10;
   const bool has_more = !events.empty() || !ends.empty() || !messages.empty() ||
@@ -56,7 +62,7 @@ Workspace::Entry* Execution::FindLazily(const KeyName& key) {
 
 void Execution::RunProgram() {
   meter()->Spend(kCommandWork);
-  if (!settings().Has(Feature::kRedis8Commands)) [[unlikely]] {
+  if (!settings().Has(Feature::kRedis88Commands)) [[unlikely]] {
     const std::string line = WhyAboveLevel(row_, words_, settings().level);
     if (!line.empty()) return Error(line);
   }
@@ -142,13 +148,13 @@ Execution::Mark Execution::SetMark() {
 }
 
 void Execution::TakeBack(const Mark& mark) {
-  workspace_->Rollback(mark.undo);
+  const bool has_spent_dots = workspace_->RollbackScript(mark.undo);
   auto& events = outcome_->events;
   const auto is_undone = [](const auto& event) { return event.event_class != kNotifyDenial; };
   const auto first = events.begin() + static_cast<ptrdiff_t>(mark.events);
   events.erase(std::remove_if(first, events.end(), is_undone), events.end());
   outcome_->messages.resize(mark.messages);
-  outcome_->changed = mark.changed;
+  outcome_->changed = mark.changed || has_spent_dots;
 }
 
 // --- keys of any type

@@ -46,6 +46,7 @@
 namespace cartwheel {
 
 class ScriptEngine;
+class SiblingHost;
 
 // Settings of the node that runs the programs.
 struct ProgramSettings {
@@ -81,6 +82,7 @@ struct ProgramSettings {
   std::optional<uint8_t> site = {};  // the number of the node's site, if the ring has several
   ScriptEngine* scripts = nullptr;   // of the node; without one there are no scripts
   PageCache* pages = nullptr;        // of the node, if it has any
+  SiblingHost* siblings = nullptr;   // of the node; without one, no contexts and no resolvers
 
   bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
 };
@@ -89,7 +91,7 @@ inline constexpr std::string_view kPastMemoryShare =
     "OOM the command, key or transaction is too large for this 'maxmemory'";
 
 inline constexpr std::string_view kLostPageError =
-    "ERR a part of this key is damaged on the node's disk: nothing is written, try again";
+    "BUSY a part of this key is damaged on the node's disk: nothing is written, try again";
 
 // The error for a write without room. These are Redis's texts, because clients recognize them.
 constexpr std::string_view NoRoomError(bool in_memory) {
@@ -154,6 +156,13 @@ struct ProgramOutcome {
   std::vector<std::pair<int, std::string>> logged;
   Boxed<Waiting> waiting = {};  // set: there is no reply yet
 
+  ProgramOutcome() = default;
+  ProgramOutcome(const ProgramOutcome&);
+  ProgramOutcome(ProgramOutcome&&) noexcept;
+  ProgramOutcome& operator=(const ProgramOutcome&);
+  ProgramOutcome& operator=(ProgramOutcome&&) noexcept;
+  ~ProgramOutcome();
+
   // Keeps the memory of a short reply.
   void Clear();
   bool operator==(const ProgramOutcome&) const = default;
@@ -173,6 +182,7 @@ class Execution {
     std::string_view plain = {};
     const Object* chunked = nullptr;  // has the bytes, in the place of `plain`
     WorkMeter* meter = nullptr;
+    bool is_resolved = false;  // a resolver has made it of several values
 
     // Cuts the range to the string. The result may be a view of `room`. It may be interrupted.
     std::string_view Read(IndexRange range, std::string* room) const;
@@ -317,6 +327,14 @@ class Execution {
   // of a network partition add up. Without an amount the sum is a plain value.
   void PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount);
 
+  // --- siblings (commands/siblings/execution_siblings.cc) ---
+  // The key's entry, whose object has all of its versions and their context. nullptr if the program
+  // must return.
+  Workspace::Entry* ShowSiblings(const KeyName& key);
+  // Workspace::PutSibling, on such an entry.
+  CausalContext PutSibling(Workspace::Entry* entry, CausalContext given, Sibling&& put,
+                           bool replaces_all);
+
   // --- the reply: one, or an error ---
   ReplyWriter reply() { return ReplyWriter(&outcome_->reply, setting_.resp); }
   void Error(std::string_view line) { reply().Error(line); }
@@ -400,6 +418,10 @@ class Execution {
   Collection& OpenNothing(ElementKind kind);
   // The newest live version of a string.
   std::optional<String> NewestOf(const Workspace::Entry& entry) const;
+  // The same, unless the key is in conflict and has a resolver. If that fails, it refuses the
+  // program.
+  std::optional<String> ShownOf(Workspace::Entry* entry);
+  std::optional<String> Resolved(Workspace::Entry* entry, const String& newest);
   static const Bytes& Joined(Workspace::Entry* entry, const String& string);
   // The live versions, to be written again with another expiry or a sum.
   Versions KeptVersions(Workspace::Entry* entry) const;

@@ -19,6 +19,10 @@ bool HoldsCollection(const Workspace::Entry& entry) {
 
 bool IsChunked(const Workspace::Entry& entry) { return !entry.changed && IsChunked(entry.object); }
 
+bool HasSeveralVersions(const Workspace::Entry& entry) {
+  return (entry.changed ? entry.versions.size() : entry.object.siblings.size()) > 1;
+}
+
 }  // namespace
 
 std::string_view Execution::String::Read(IndexRange range, std::string* room) const {
@@ -48,6 +52,13 @@ std::optional<Execution::String> Execution::NewestOf(const Workspace::Entry& ent
   if (newest == nullptr) return std::nullopt;
   return String{newest->size(), newest->expires_at_ms, newest->bytes,
                 newest->chunked_bytes != 0 ? &entry.object : nullptr, meter()};
+}
+
+std::optional<Execution::String> Execution::ShownOf(Workspace::Entry* entry) {
+  if (!HasSeveralVersions(*entry)) [[likely]]
+    return NewestOf(*entry);
+  const std::optional<String> newest = NewestOf(*entry);
+  return newest ? Resolved(entry, *newest) : std::nullopt;
 }
 
 [[gnu::noinline]] const Bytes& Execution::Joined(Workspace::Entry* entry, const String& string) {
@@ -82,13 +93,13 @@ Versions Execution::KeptVersions(Workspace::Entry* entry) const {
 }
 
 std::optional<Execution::String> Execution::GetString(const KeyName& key) {
-  const Workspace::Entry* entry = FindLazily(key);
+  Workspace::Entry* const entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
   if (HoldsCollection(*entry)) {
     Refuse(kWrongType);
     return std::nullopt;
   }
-  const std::optional<String> string = NewestOf(*entry);
+  const std::optional<String> string = ShownOf(entry);
   if (only_reads()) CountRead(key, string.has_value());
   return string;
 }
@@ -101,10 +112,10 @@ std::optional<Execution::String> Execution::GetString(const KeyName& key) {
 }
 
 std::optional<Execution::String> Execution::OpenIfString(const KeyName& key) {
-  const Workspace::Entry* entry = FindLazily(key);
+  Workspace::Entry* const entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
   const bool is_collection = HoldsCollection(*entry);
-  const std::optional<String> string = is_collection ? std::nullopt : NewestOf(*entry);
+  const std::optional<String> string = is_collection ? std::nullopt : ShownOf(entry);
   if (string) read_bytes_ += string->size;
   if (reads_too_much()) return std::nullopt;
   if (only_reads()) CountRead(key, is_collection || string);
@@ -174,6 +185,10 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
                                                        std::optional<Amount> amount) {
   Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return;
+  // A resolver's result continues no version's increments.
+  if (const auto old = entry->sibling_state ? ShownOf(entry) : std::nullopt;
+      old && old->is_resolved)
+    return Put(key, std::move(sum), old->expires_at_ms);
   Versions versions = KeptVersions(entry);
   const bool begins = versions.empty();
   versions.resize(1);
@@ -196,14 +211,15 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
 bool Execution::Edit(const KeyName& key, std::span<const StringEdit> edits, uint64_t length) {
   Workspace::Entry* entry = Find(key);
   if (entry == nullptr) return false;
-  const String old = NewestOf(*entry).value_or(String());
+  const String old = ShownOf(entry).value_or(String());
+  if (!refusal_.empty()) return false;
   if (length > old.size && !HasRoomFor(length)) return false;
   length = std::max(length, old.size);
   uint64_t written = 0;
   for (const StringEdit& edit : edits) written += edit.bytes.size();
   const bool is_little = std::max(written, length - old.size) <= kMostPatchBytes;
   if (is_little && length >= workspace_->chunks_from() && length <= UINT32_MAX &&
-      !HasCollection(entry->object)) {
+      !HasCollection(entry->object) && !old.is_resolved) {
     return EditChunks(entry, old, edits, length, false);
   }
   if (!AffordsCopy(length)) return false;

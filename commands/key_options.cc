@@ -29,8 +29,16 @@ constexpr std::pair<std::string_view, uint32_t> kComparisonNames[] = {{"IFEQ", k
                                                                       {"IFDEQ", kIfDigestEqual},
                                                                       {"IFDNE", kIfDigestUnequal}};
 
-// If words[*index] names an allowed expiry, takes it with its number and returns true. A second
-// expiry of the same name replaces the first. One of another name is not allowed.
+// Takes a word that is a flag, unless one of `excluded` is set already.
+bool TakeFlag(std::string_view word, std::string_view name, uint32_t flag, uint32_t excluded,
+              uint32_t* flags) {
+  if (!EqualsIgnoreCase(word, name) || (*flags & excluded) != 0) return false;
+  *flags |= flag;
+  return true;
+}
+
+}  // namespace
+
 bool TakeExpiry(std::span<const std::string_view> words, size_t* index, ExpiryWord* expiry) {
   if (*index + 1 >= words.size()) return false;
   const auto named = ExpiryNamed(words[*index]);
@@ -41,16 +49,6 @@ bool TakeExpiry(std::span<const std::string_view> words, size_t* index, ExpiryWo
   expiry->number = words[++*index];
   return true;
 }
-
-// Takes a word that is a flag, unless one of `excluded` is set already.
-bool TakeFlag(std::string_view word, std::string_view name, uint32_t flag, uint32_t excluded,
-              uint32_t* flags) {
-  if (!EqualsIgnoreCase(word, name) || (*flags & excluded) != 0) return false;
-  *flags |= flag;
-  return true;
-}
-
-}  // namespace
 
 std::optional<ExpiryWord> ExpiryNamed(std::string_view word) {
   for (const ExpiryName& known : kExpiryNames) {
@@ -224,25 +222,6 @@ Result<uint32_t> ParseDatabase(std::string_view text, int64_t databases) {
   }
   if (*number < 0 || *number >= databases) return ErrorLine("ERR DB index is out of range");
   return static_cast<uint32_t>(*number);
-}
-
-Result<WriteOptions> ParseDynOptions(std::span<const std::string_view> words, bool expiries,
-                                     std::string_view quorum_word, uint8_t max_quorum) {
-  WriteOptions options;
-  for (size_t index = 0; index < words.size(); ++index) {
-    if (expiries && TakeExpiry(words, &index, &options.expiry)) continue;
-    if (!EqualsIgnoreCase(words[index], quorum_word) || index + 1 == words.size()) {
-      return SyntaxError();
-    }
-    const auto number = ParseInteger(words[++index]);
-    if (!number) return NotAnInteger();
-    if (*number < 1 || *number > max_quorum) {
-      return ErrorLine("ERR " + std::string(quorum_word) +
-                       " must be between 1 and N=" + std::to_string(max_quorum));
-    }
-    options.quorum = static_cast<uint8_t>(*number);
-  }
-  return options;
 }
 
 }  // namespace cartwheel

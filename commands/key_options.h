@@ -53,6 +53,10 @@ struct StringOptions {
   std::string_view expected = {};  // with one of kComparisons
 };
 
+// If words[*index] names an allowed expiry, takes it with its number and returns true. A second
+// expiry of the same name replaces the first. One of another name is not allowed.
+bool TakeExpiry(std::span<const std::string_view> words, size_t* index, ExpiryWord* expiry);
+
 // [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET]
 // [KEEPTTL | EX s | PX ms | EXAT s | PXAT ms]
 Result<StringOptions> ParseSetOptions(std::span<const std::string_view> words);
@@ -89,15 +93,5 @@ std::optional<std::string_view> ClaimNamedIn(std::span<const std::string_view> w
 
 // A database's number, as SELECT and COPY name it.
 Result<uint32_t> ParseDatabase(std::string_view text, int64_t databases);
-
-struct WriteOptions {
-  ExpiryWord expiry;
-  uint8_t quorum = 0;  // R or W; 0: not given
-};
-
-// Parses [EX s | PX ms | EXAT s | PXAT ms], if expiries are allowed, and [R n] or [W n]. They may
-// come in any order. The quorum must be 1 to `max_quorum`.
-Result<WriteOptions> ParseDynOptions(std::span<const std::string_view> words, bool expiries,
-                                     std::string_view quorum_word, uint8_t max_quorum);
 
 }  // namespace cartwheel

@@ -1,6 +1,6 @@
 // KeySource: the stored keys of a database that stays together, for a script that lists them. It
 // does not know the changes in the workspace: commands/scripting/key_listing.h adds those. The home
-// of the slot provides it (cluster/requests/ranges/script_keys.h). The loop's thread.
+// of the slot provides it (cluster/quorum/ranges/script_keys.h). The loop's thread.
 #pragma once
 
 #include <cstdint>

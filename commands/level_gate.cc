@@ -107,6 +107,9 @@ std::string NeedsFeature(std::string_view what, Feature feature, uint32_t level)
 [[gnu::noinline]] std::string WhyAboveLevel(const CommandRow& row,
                                             std::span<const std::string_view> words,
                                             uint32_t level) {
+  if ((row.flags & kFromLevel4) != 0 && !Has(level, Feature::kRedis88Commands)) {
+    return NeedsFeature(NameWithOption(row, {}), Feature::kRedis88Commands, level);
+  }
   if (Has(level, Feature::kRedis8Commands)) return {};
   const std::string_view later = OptionOfLevel3(row, words);
   if (!later.empty() || (row.flags & kFromLevel3) != 0) {

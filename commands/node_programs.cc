@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/decimal.h"
 #include "commands/execution.h"
 #include "storage/sibling_copy.h"
 
@@ -13,6 +14,29 @@ namespace cartwheel {
 namespace {
 
 constexpr char kPutWithDeadline = 2;
+
+constexpr size_t kMostKeptScripts = 10'000;
+// A field takes this much beside its value, when the hash is decoded.
+constexpr size_t kKeptScriptBytes = 200;
+
+// Removes the oldest scripts until the others fit into these bounds. Returns their names.
+std::string DropOldestScripts(size_t most_scripts, uint64_t most_bytes, Collection* scripts) {
+  std::multimap<Insertion, std::pair<std::string, size_t>, std::greater<>> newest_first;
+  for (auto at = scripts->First(); !at.AtEnd(); at.Next()) {
+    const size_t bytes = at.value().size() + kKeptScriptBytes;
+    newest_first.emplace(at.inserted(), std::pair(std::string(at.name()), bytes));
+  }
+  std::string dropped;
+  size_t count = 0;
+  uint64_t bytes = 0;
+  for (const auto& [inserted, script] : newest_first) {
+    bytes += script.second;
+    if (++count <= most_scripts && bytes <= most_bytes) continue;
+    scripts->Remove(script.first);
+    dropped.append(script.first).push_back(' ');
+  }
+  return dropped;
+}
 
 }  // namespace
 
@@ -100,6 +124,26 @@ void ExpireKey(Execution& x) {
 void ExpireFields(Execution& x) {
   x.RemoveExpiredFields(x.Key(1));
   x.reply().Ok();
+}
+
+void KeepScript(Execution& x) {
+  const std::string_view text = x.word(3);
+  const auto asked_bytes = ParseInteger(x.word(4));
+  if (!asked_bytes || *asked_bytes < 0) return x.Error("ERR malformed bound");
+  const ProgramSettings& settings = x.settings();
+  const uint64_t most_bytes = std::min<uint64_t>(
+      {static_cast<uint64_t>(*asked_bytes), settings.max_write_bytes, settings.max_key_bytes / 2});
+  const uint64_t new_bytes = text.size() + kKeptScriptBytes;
+  Collection& scripts = x.Open(x.Key(1), ElementKind::kHash);
+  if (scripts.Has(x.word(2)) || new_bytes > most_bytes) return x.reply().Simple("");
+  const uint64_t room = most_bytes - new_bytes;
+  const size_t count = scripts.Count();
+  std::string dropped;
+  // Finding the oldest scripts reads them all. So a quarter goes at once.
+  if (count >= kMostKeptScripts || x.StoredBytes(x.Key(1)) + count * kKeptScriptBytes > room)
+    dropped = DropOldestScripts(kMostKeptScripts / 4 * 3, room / 4 * 3, &scripts);
+  scripts.Put(x.word(2), text);
+  x.reply().Simple(dropped);
 }
 
 }  // namespace cartwheel

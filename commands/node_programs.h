@@ -37,4 +37,11 @@ void ExpireFields(Execution& x);
 inline constexpr CommandRow kExpireFields = {"|expire-fields", 2,  kWrite, OneKey(kKeyRemove),
                                              ExpireFields,     "", ""};
 
+// |keep-script key sha text most_bytes: adds a script that EVAL has brought to the hash of such
+// scripts. If the hash would pass its bounds, the oldest scripts go. The reply is a simple string
+// of their SHA1s, with a blank after each. It exists from level 4 on.
+void KeepScript(Execution& x);
+inline constexpr CommandRow kKeepScript = {
+    "|keep-script", 5, kWrite | kDenyOom, OneKey(kChangesKey), KeepScript, "", ""};
+
 }  // namespace cartwheel

@@ -6,10 +6,10 @@ namespace cartwheel {
 namespace {
 
 constexpr std::pair<char, uint32_t> kLetters[] = {
-    {'g', kNotifyGeneric},  {'$', kNotifyString},    {'l', kNotifyList},    {'s', kNotifySet},
-    {'h', kNotifyHash},     {'z', kNotifySortedSet}, {'x', kNotifyExpired}, {'e', kNotifyEvicted},
-    {'t', kNotifyStream},   {'d', kNotifyModule},    {'n', kNotifyNew},     {'K', kNotifyKeyspace},
-    {'E', kNotifyKeyevent}, {'m', kNotifyMiss},
+    {'g', kNotifyGeneric},  {'$', kNotifyString},    {'l', kNotifyList},     {'s', kNotifySet},
+    {'h', kNotifyHash},     {'z', kNotifySortedSet}, {'x', kNotifyExpired},  {'e', kNotifyEvicted},
+    {'t', kNotifyStream},   {'d', kNotifyModule},    {'n', kNotifyNew},      {'K', kNotifyKeyspace},
+    {'E', kNotifyKeyevent}, {'m', kNotifyMiss},      {'X', kNotifyConflict},
 };
 
 uint32_t OfLetter(char letter) {

@@ -24,6 +24,7 @@ enum Notification : uint32_t {
   kNotifyKeyevent = 1 << 11,  // E: on __keyevent@<db>__ channels
   kNotifyMiss = 1 << 12,      // m: a key that is not there
   kNotifyNew = 1 << 13,       // n: a key that was not there
+  kNotifyConflict = 1 << 14,  // X: a key has come into conflict
   // No letter asks for this one. A script's user was refused, and the client's node logs that.
   kNotifyDenial = 1 << 30,
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
 #include "commands/programs.h"
@@ -23,13 +24,14 @@ constexpr uint8_t kMovesGroup = 128;
 constexpr char kRightsFollow = 2;
 constexpr char kOfImport = 3;
 constexpr char kKeepsOrder = 4;
+constexpr char kBoundFollows = 5;
 constexpr size_t kMostBatchedCommands = 127;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
 constexpr std::string_view kReadsTooMuch = "ERR the values of this command are too large together";
 
-[[gnu::noinline]] bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
+bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
   const Workspace::Entry* entry = workspace->Find(watched.key);
   if (entry == nullptr) {
     workspace->NoteMissing(watched.key);
@@ -38,6 +40,12 @@ constexpr std::string_view kReadsTooMuch = "ERR the values of this command are t
   // A program of the same run may have written it a moment ago.
   return entry->changed || (entry->events && !entry->events->empty()) ||
          HasChangedSince(watched.version, entry->object, entry->view);
+}
+
+[[gnu::noinline]] bool HasAnyChanged(const ProgramCall& call, Workspace* workspace) {
+  return std::ranges::any_of(call.watched, [&](const ProgramCall::Watched& watched) {
+    return HasChanged(watched, workspace);
+  });
 }
 
 // Whether the call may fail after it has written something. A command on one key cannot.
@@ -142,8 +150,53 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   if (in.rest().starts_with(kRightsFollow) && in.Byte() != 0) call->rights = in.Bytes();
   call->imports = in.rest().starts_with(kOfImport) && in.Byte() != 0;
   call->keeps_order = in.rest().starts_with(kKeepsOrder) && in.Byte() != 0;
+  if (in.rest().starts_with(kBoundFollows) && in.Byte() != 0) {
+    call->bound.bits = in.Byte();
+    if (!call->bound || call->bound.bits > ReplyBound::kMostBits) return false;
+  }
   call->no_touch = in.rest() == "\1" && in.Byte() != 0;
   return in.done() && (call->transaction || call->commands.size() == 1);
+}
+
+// A script's work says nothing of its reply.
+bool WorksForReply(const ProgramCall& call) {
+  return (call.commands[0].row->flags & kRunsScript) == 0;
+}
+
+// Making a large reply only to refuse it would cost the most when the node is busiest. So a low
+// bound also bounds the work. Returns the bytes of replies at which the call stops.
+size_t LimitWork(const ProgramCall& call, const ProgramSettings& settings, WorkMeter* meter) {
+  constexpr uint64_t kWorkOfByte = 32;
+  if (meter->pauses() || !WorksForReply(call)) return kMostMovedBytes;
+  const uint64_t work = call.bound.bytes() * kWorkOfByte;
+  if (work < settings.inline_work / 4) *meter = WorkMeter(work);
+  return call.bound.bytes();
+}
+
+// Other commands may read a long string for a short reply.
+bool ShowsWholeStrings(const CommandRow& row) { return row.name == "get" || row.name == "mget"; }
+
+// The size to name in a refusal, or 0 if the call may go on. For a call that has run out of work,
+// that is a guess. Such a call gets slices only with the higher guess as its bound.
+[[gnu::noinline]] size_t NeededBytes(const ProgramCall& call, size_t read_bytes,
+                                     const ProgramOutcome& outcome, Workspace* workspace) {
+  constexpr size_t kOfMuchWork = (1 << 20) - 1;
+  constexpr size_t kOfLongWork = (4 << 20) - 1;
+  if (workspace->meter()->pauses() || (outcome.changed && !call.transaction)) return 0;
+  size_t bytes = std::max(outcome.reply.size(), read_bytes);
+  if (WorksForReply(call) && workspace->needs_slices() && !workspace->missed_page())
+    bytes = std::max(bytes, call.bound.bytes() < kOfMuchWork ? kOfMuchWork : kOfLongWork);
+  return bytes > call.bound.bytes() ? bytes : 0;
+}
+
+[[gnu::noinline]] bool RefuseAsLarge(size_t bytes, Workspace* workspace, ProgramOutcome* outcome) {
+  workspace->TakeMissing();
+  workspace->Rollback();
+  workspace->set_missed_page(false);
+  *workspace->meter() = {};
+  *outcome = {};
+  outcome->reply = RefusalOf(bytes);
+  return true;
 }
 
 }  // namespace
@@ -180,6 +233,18 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   }
   if (call.imports) writer.Byte(kOfImport);
   if (call.keeps_order) writer.Byte(kKeepsOrder);
+  if (!call.bound) return;
+  writer.Byte(kBoundFollows);
+  writer.Byte(call.bound.bits);
+}
+
+std::string WithBound(std::string_view call, ReplyBound bound) {
+  ProgramCall decoded;
+  CHECK(DecodeCall(call, &decoded));
+  decoded.bound = bound;
+  std::string bytes;
+  EncodeCall(decoded, &bytes);
+  return bytes;
 }
 
 void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out) {
@@ -311,22 +376,14 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                              const ProgramSettings& settings, int64_t now_ms,
                                              const PageReader& reader, Workspace* workspace,
                                              ProgramOutcome* outcome) {
-  const Execution::Setting setting{.settings = &settings,
-                                   .now_ms = now_ms,
-                                   .resp = call.resp,
-                                   .wants_events = call.wants_events,
-                                   .may_wait = call.may_wait,
-                                   .has_waited = call.has_waited,
-                                   .imports = call.imports,
-                                   .source = &call.source,
-                                   .rights = call.rights};
   const bool takes_nothing = workspace->room() == Workspace::Room::kNone;
   const bool may_fail = MayFail(call);
+  const size_t most_reply_bytes = call.bound && !call.commands.empty()
+                                      ? LimitWork(call, settings, workspace->meter())
+                                      : kMostMovedBytes;
   workspace->Begin(takes_nothing || may_fail);
   if (call.is_batch) *workspace->meter() = {};
-  const bool changed = std::any_of(
-      call.watched.begin(), call.watched.end(),
-      [&](const ProgramCall::Watched& watched) { return HasChanged(watched, workspace); });
+  const bool changed = !call.watched.empty() && HasAnyChanged(call, workspace);
   size_t written_bytes = 0;
   size_t replaced_bytes = 0;
   size_t read_bytes = 0;
@@ -334,8 +391,19 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
   std::string_view refusal;
   for (const ProgramCall::Command& command : call.commands) {
     if (changed || !refusal.empty() || workspace->meter()->stopped()) break;
+    const Execution::Setting setting{.settings = &settings,
+                                     .now_ms = now_ms,
+                                     .resp = call.resp,
+                                     .wants_events = call.wants_events,
+                                     .may_wait = call.may_wait,
+                                     .has_waited = call.has_waited,
+                                     .imports = call.imports,
+                                     .source = &call.source,
+                                     .rights = call.rights};
     Execution x(*command.row, command.words, command.db, setting, workspace, outcome);
     x.set_most_read_bytes(kMostMovedBytes - read_bytes);
+    if (call.bound && ShowsWholeStrings(*command.row))
+      x.set_most_read_bytes(std::min(most_reply_bytes, kMostMovedBytes - read_bytes));
     x.RunProgram();
     x.Finish();
     if (x.reads_too_much()) refusal = kReadsTooMuch;
@@ -355,7 +423,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     workspace->meter()->Spend(end - (outcome->ends.empty() ? 0 : outcome->ends.back()));
     outcome->ends.push_back(end);
     if (end > Bytes::kLarge) DropJoined(command, workspace);
-    if (end > kMostMovedBytes) refusal = kReadsTooMuch;
+    if (end > most_reply_bytes) refusal = kReadsTooMuch;
   }
   if (replaced_bytes > 0 && LeavesTooMuch(*workspace)) refusal = kWritesTooMuch;
   if (takes_nothing) {
@@ -366,6 +434,13 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
   // Only a lost page interrupts the other readers.
   const bool is_lost = reader.misses() > 0 && reader.if_cold() != PageReader::IfCold::kInterrupt;
   if (is_lost) refusal = kLostPageError;
+  if (call.bound && !is_lost && !call.commands.empty() &&
+      (outcome->reply.size() > call.bound.bytes() || !refusal.empty() ||
+       workspace->needs_slices())) {
+    const size_t needed =
+        NeededBytes(call, refusal == kReadsTooMuch ? read_bytes : 0, *outcome, workspace);
+    if (needed != 0) return RefuseAsLarge(needed, workspace, outcome);
+  }
   if (!refusal.empty()) workspace->TakeMissing();  // more keys would not make it smaller
   const bool runs_again = !is_lost && (workspace->misses() || workspace->needs_slices());
   if (!runs_again && refusal.empty()) {

@@ -4,12 +4,13 @@
 // Grammar (varint, fixed64, bytes as in base/coding.h):
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
 //              commands:count { db:varint words:count { bytes } }
-//              [2:byte rights:bytes] [imports:byte(3)] [keeps_order:byte(4)] [no_touch:byte(1)]
+//              [2:byte rights:bytes] [imports:byte(3)] [keeps_order:byte(4)]
+//              [5:byte bound:byte] [no_touch:byte(1)]
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
 //              wait, 32: its client has waited, 64: a batch, which also has 4,
 //              128: it moves a stream's group on
 // The first word of a command is its row's full name. `rights` and `no_touch` need level 1,
-// `imports` level 2, and `keeps_order` level 3.
+// `imports` level 2, `keeps_order` level 3, and `bound` level 4.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -20,6 +21,7 @@
 #include <vector>
 
 #include "commands/execution.h"
+#include "commands/reply_bound.h"
 
 namespace cartwheel {
 
@@ -47,6 +49,7 @@ struct ProgramCall {
   bool needs_room = false;  // whatever its commands are; only for EncodeCall
   bool no_touch = false;    // CLIENT NO-TOUCH; only from DecodeCall
   bool imports = false;     // Execution::HasPassed
+  ReplyBound bound = {};    // only for a call that may run a second time
   std::string_view rights;  // Execution::rights
   std::vector<Watched> watched;
   absl::InlinedVector<Command, 1> commands;
@@ -70,6 +73,8 @@ void EncodeCall(const ProgramCall& call, std::string* out);
 void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out);
 // The encoded call, for a client whose reads count as no use of their keys.
 inline std::string WithNoTouch(std::string_view call) { return std::string(call) + '\1'; }
+// The encoded call with that bound in the place of its own. Call this before WithNoTouch.
+std::string WithBound(std::string_view call, ReplyBound bound);
 // Whether a command of the encoded call may write a value: a full node refuses those.
 bool NeedsRoom(std::string_view call);
 // How many of its commands may write.
@@ -110,7 +115,7 @@ uint64_t GrowthOf(std::string_view call, const ProgramSettings& settings);
 // Runs the call. An EXEC's replies follow each other, without the array around them. If an EXEC
 // does not run, as after a watched key has changed, `reply` is its whole answer and `ends` is
 // empty. Returns false if the call needs keys that the workspace lacks, or needs slices. The call
-// then has no effect.
+// then has no effect. Outside slices, a call that needs more than its bound gets a refusal.
 bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
              Workspace* workspace, ProgramOutcome* outcome);
 // The same under a reader that is the current one of settings.pages, and has missed nothing yet.

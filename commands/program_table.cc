@@ -24,8 +24,10 @@ void AddPrograms(std::span<const CommandRow> rows, Rows* all) {
 std::vector<const CommandRow*> AllPrograms() {
   Rows rows;
   for (const CommandFamily& family : ProgramFamilies()) AddPrograms(family.rows, &rows);
+  AddPrograms(DynPrograms(), &rows);
   rows.push_back(&kMemoryUsage);
-  for (const CommandRow* row : {&kOverwrite, &kChangeElements, &kExpireKey, &kExpireFields})
+  for (const CommandRow* row :
+       {&kOverwrite, &kChangeElements, &kExpireKey, &kExpireFields, &kKeepScript})
     rows.push_back(row);
   return rows;
 }

@@ -106,6 +106,11 @@ inline constexpr CommandRow kMemoryUsage = {
     "key [SAMPLES count]",
     "the size of the stored record with all its versions; nothing is sampled"};
 
+// DYN.GET, DYN.PUT and DYN.DEL (siblings/dyn_programs.h). The server has its own rows of these.
+std::span<const CommandRow> DynPrograms();
+// nullptr for other commands.
+const CommandRow* FindDynProgram(std::string_view name);
+
 // All rows that a home can run, with subcommands and the programs that only nodes start.
 std::vector<const CommandRow*> AllPrograms();
 // Finds a row by its full name in lower case, such as "object|encoding". Returns nullptr if there

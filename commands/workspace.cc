@@ -27,6 +27,11 @@ bool MayInterrupt(const Object& object) {
 
 }  // namespace
 
+Workspace::Workspace() = default;
+Workspace::Workspace(Workspace&&) noexcept = default;
+Workspace& Workspace::operator=(Workspace&&) noexcept = default;
+Workspace::~Workspace() = default;
+
 size_t Workspace::SentBytes(const Entry& entry) {
   if (!entry.events) return 0;
   return entry.events->SentBytes() + (entry.events->string ? entry.events->string->bytes : 0);
@@ -47,6 +52,7 @@ void Workspace::Entry::Reset() {
     if (object.elements) object.elements = {};
   }
   if (events) events = {};
+  if (sibling_state) sibling_state = {};
   had_value = changed = is_excerpt = false;
   versions.clear();
   program = 0;
@@ -164,6 +170,8 @@ size_t Workspace::SetMark() {
     entry->program = undo.program;
     entry->undo = undo.undo;
     entry->collection.reset();
+    if (undo.next != 0 && entry->sibling_state)
+      entry->siblings().as_stored = std::move(undo.as_stored);
     if (undo.mark) entry->events->Rollback(*undo.mark, &entry->object);
     entry->joined.clear();
     if (!undo.object) continue;
@@ -211,7 +219,10 @@ Events* Workspace::BeginEvents(Entry* entry) {
   const bool is_first = !entry->events;
   if (is_first) entry->events = minter_ ? minter_(*entry) : EventsOfNobody(*entry);
   Events* const events = &*entry->events;
-  if (undo->next == 0) undo->next = events->next.counter;
+  if (undo->next == 0) {
+    undo->next = events->next.counter;
+    if (entry->sibling_state) undo->as_stored = entry->sibling_state->as_stored;
+  }
   if (undo->object || undo->mark) return events;
   if (events->Journals()) {
     undo->mark = events->journal->SetMark(entry->object, events->next.counter);

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "base/hash.h"
 #include "base/random.h"
 #include "base/recycled.h"
+#include "base/status.h"
 #include "base/work_meter.h"
 #include "storage/cell.h"
 #include "storage/collection/collection.h"
@@ -39,6 +41,13 @@ inline constexpr size_t kMostLoadedBytes = size_t{1040} << 20;
 class Workspace {
  public:
   static constexpr Actor kNobody = {1, 1};
+  // What only a key with siblings needs, or one whose context a program has shown.
+  struct SiblingState {
+    Boxed<Object> as_stored = {};  // before the entry's object was united, if that has changed it
+    bool shows_dots = false;       // a context names dots of the entry's events
+    Result<std::string> resolved = {};
+    uint64_t resolved_inputs = 0;  // a hash of the values from which a resolver has made that
+  };
   struct Entry {
     Key key;
     View view;      // the times that decide its liveness
@@ -61,6 +70,7 @@ class Workspace {
 
     // If set, the stored object is this, and `object` is empty.
     const Cell* cell = nullptr;
+    Boxed<SiblingState> sibling_state = {};
 
     // The key's current type.
     KeyType type() const;
@@ -70,7 +80,19 @@ class Workspace {
     }
     void DecodeCell();
     void Reset();
+
+    SiblingState& siblings();
+    bool ShowsDots() const { return sibling_state && sibling_state->shows_dots; }
+    // Turns the stored form of the object into the one that clients see (storage/shown.h).
+    void Unite();
+    // The way back, with the events since then.
+    void Disunite();
   };
+
+  Workspace();
+  Workspace(Workspace&&) noexcept;
+  Workspace& operator=(Workspace&&) noexcept;
+  ~Workspace();
 
   // Adds a key that is not there yet.
   Entry& Add(const KeyName& key, const View& view);
@@ -171,6 +193,16 @@ class Workspace {
   // Replaces all versions of the key by a chunked string.
   void Change(Entry* entry, const StringChange& change);
 
+  // --- contexts for clients (commands/siblings/workspace_siblings.cc)
+  // Call it before a client gets the object's context. It mints the versions that programs have
+  // written, so that the context covers them.
+  void ShowDots(Entry* entry, bool has_origins);
+  // After ShowDots: a write with a context. Returns the client's next context.
+  CausalContext PutSibling(Entry* entry, CausalContext given, Sibling&& put, bool replaces_all);
+  // Rollback for a script that has failed. It may have leaked a context, so no other write may get
+  // the dots in that. Returns whether it has changed a key to keep them from that.
+  bool RollbackScript(size_t mark);
+
   // A program asked for a key that is not here. It must run again with that key.
   void NoteMissing(const KeyName& key);
   std::vector<Key> TakeMissing();  // each key once, in the order in which they were named
@@ -190,6 +222,7 @@ class Workspace {
     std::optional<Journal::Mark> mark = {};
     Boxed<Object> object = {};
     Boxed<Events> events = {};
+    Boxed<Object> as_stored = {};  // of the entry's SiblingState, once elements change
   };
 
   static size_t SentBytes(const Entry& entry);
@@ -197,6 +230,8 @@ class Workspace {
   Entry* Search(const KeyName& key);
   Undo* Save(Entry* entry);
   Events* BeginEvents(Entry* entry);
+  // The same without a journal. It leaves the entry its versions.
+  Events* BeginSiblingEvents(Entry* entry);
 
   struct HashName {
     size_t operator()(const KeyName& key) const { return Hash64(key.bytes, key.db); }

@@ -8,6 +8,8 @@ import { byId, duration, html, size, timeSpan } from "./text.js";
 const WRONG_CLOCK_MS = 1000;
 // The alert CartwheelSlowCommands has the same limit.
 const SLOW_US = 250_000;
+// `cartwheelctl status` and the alert CartwheelResolverFails have the same limit.
+const RECENT_RESOLVER_FAILURE_MS = 10 * 60_000;
 
 export const hasWrongClock = (member) => member.alive && Math.abs(member["clock-skew"]) > WRONG_CLOCK_MS;
 
@@ -56,6 +58,12 @@ function memberAdvice(member) {
       `One in 100 requests of ${name} takes ${duration(vitals["p99-us"])}: see the page Trouble.`,
       "busy",
     ],
+    [
+      Date.now() - (vitals["resolver-last-failure"] ?? 0) <= RECENT_RESOLVER_FAILURE_MS,
+      `A resolver failed on ${name} in the last ${timeSpan(RECENT_RESOLVER_FAILURE_MS)}. ` +
+        "The error of the read names its function: correct that, and send DYN.RESOLVER SET again.",
+      "busy",
+    ],
   ];
 }
 
@@ -85,6 +93,23 @@ function crossSlotAdvice(members) {
   ]);
 }
 
+// For each unsharded database that fills nodes beside idle ones: its number, and their names.
+export function crowdingOf(members) {
+  const names = new Map();
+  for (const { alive, name, vitals } of members) {
+    const db = vitals["crowding-db"] ?? -1;
+    if (alive && db >= 0) names.set(db, [...(names.get(db) ?? []), name]);
+  }
+  return [...names];
+}
+
+const crowdingAdvice = ([db, names]) => [
+  `Database ${db} is unsharded and fills ${names.join(", ")}, while other nodes have room. ` +
+    "A cache then evicts keys, and a store refuses writes; more nodes do not help. Give its replicas more room, " +
+    `or shard it if its clients allow that: \`cartwheelctl layout ${db} sharded\` needs it empty (see docs/layout.md).`,
+  "busy",
+];
+
 let shownAdvice = "";
 
 export function showAdvice(members, health, status, sites) {
@@ -97,6 +122,7 @@ export function showAdvice(members, health, status, sites) {
     ...outageAdvice(heard, health),
     ...strictAdvice(unexplained),
     ...sitesAdvice(sites),
+    ...crowdingOf(heard).map(crowdingAdvice),
     ...crossSlotAdvice(heard),
   ];
   // Drawing the same again would drop the selection of a user who copies a command.

@@ -117,19 +117,23 @@ export async function call(commands, options = {}) {
 }
 
 // Returns another member's replies to SLOWLOG GET and CLIENT LIST. This node fetches them.
-export async function troubleOf(id) {
+export async function troubleOf(id, query = "") {
   const Login = (login ?? ["default", ""]).map((word) => btoa(toBinary(toBytes(word)))).join(":");
   const replies = [];
   try {
-    const reader = await post([], AbortSignal.timeout(PATIENCE_MS), `trouble/${id}`, { Login });
+    const reader = await post([], AbortSignal.timeout(PATIENCE_MS), `trouble/${id}${query}`, { Login });
     for await (const reply of repliesOf(reader, false)) replies.push(reply);
   } catch (problem) {
     throw isSilence(problem) ? new Error(SILENT) : problem;
   }
   good(replies[0]);
   if (replies.length < 3) throw new Error("The node has closed the connection.");
-  return replies.slice(1, 3);
+  // A member's port for clients also answers QUIT.
+  return replies.slice(1, query && replies.length > 5 ? 6 : 3);
 }
+
+// The same, and the replies to INFO, HOTKEYS GET and HOTKEYS START, unless the member is older.
+export const loadOf = (id) => troubleOf(id, "?load");
 
 // Throws an error reply.
 export function good(reply) {

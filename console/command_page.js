@@ -1,6 +1,7 @@
 // The command line. Each line is a connection of its own, so this page keeps the state that a
 // connection would: the database, and an open MULTI.
 import { call, ReplyError, ReplyMap, stream } from "./client.js";
+import { warningOfFewerCopies } from "./leaving.js";
 import { byId, escaped, html, joinBytes, shown, toBytes } from "./text.js";
 
 const MOST_ENTRIES = 500;
@@ -15,6 +16,8 @@ let recalled = 0;
 let db = 0;
 let queued = null;
 let running = null;
+// The warning that the previous line has got in place of a reply.
+let warned = "";
 
 function inDoubleQuotes(text) {
   const escape = (code) => (code.length === 3 ? Uint8Array.of(parseInt(code.slice(1), 16)) : toBytes(ESCAPES[code] ?? code));
@@ -79,6 +82,10 @@ async function run(words, signal) {
   if (NEEDS_CONNECTION.test(start.join(" ")) || (queued && /^(SELECT|MULTI)$/.test(name))) {
     throw new Error("This needs a lasting connection. Use redis-cli.");
   }
+  const warning = await warningOfFewerCopies(words, signal);
+  const isConfirmed = warning === warned;
+  warned = isConfirmed ? "" : warning;
+  if (warned) return print(`Warning: ${warning} Nothing has changed. Add a node first, or send the command again.`, "busy");
   if (queued && (name === "EXEC" || name === "DISCARD")) return execute(words, name, signal);
   if (queued || (name === "MULTI" && words.length === 1)) {
     print(queued ? "QUEUED" : "OK");
@@ -130,6 +137,7 @@ export function forgetCommands() {
   running?.abort();
   earlier.length = recalled = db = 0;
   queued = null;
+  warned = "";
   byId("transcript").replaceChildren();
   showPrompt();
 }

@@ -1,7 +1,7 @@
 // Folds the names of keys into a tree at each colon. It holds no element, and asks nothing. Names
 // are binary strings (text.js).
 
-const MOST_DEPTH = 8;
+export const MOST_DEPTH = 8;
 // Beyond so many entries, the tree only counts. The first level still takes new folders.
 const MOST_ENTRIES = 100_000;
 const MOST_FIRST_FOLDERS = 20_000;

@@ -16,7 +16,7 @@ const FIRST_SCANS = 100;
 let search = null;
 
 function showProgress({ view, cursor, runs, total, problem }) {
-  const keys = counted(view.tree.root.count, "key");
+  const keys = counted(view.tree.root.count, "key") + (view.onlyConflicts ? " in conflict" : "");
   const among = total ? `, among ${total.toLocaleString("en")} in the database` : "";
   byId("search-note").className = problem ? "error" : "";
   byId("search-note").textContent =
@@ -32,8 +32,9 @@ function draw(own) {
 }
 
 async function scanOnce(own) {
-  const { type } = own.view;
-  const scan = ["SCAN", own.cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT, ...(type ? ["TYPE", type] : [])];
+  const { type, onlyConflicts } = own.view;
+  const name = onlyConflicts ? "DYN.CONFLICTS" : "SCAN";
+  const scan = [name, own.cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT, ...(type ? ["TYPE", type] : [])];
   const [, reply, total] = await call([["DYN.SCOPE", "RING"], scan, ...(own.cursor === 0 ? [["DBSIZE"]] : [])], {
     db: own.view.db,
   });
@@ -41,6 +42,22 @@ async function scanOnce(own) {
   if (typeof total === "number") own.total = total;
   own.cursor = shown(cursor) === "0" ? null : cursor;
   found.forEach((key) => own.view.tree.add(toBinary(key)));
+}
+
+// Marks the first conflicts that match. Unlike a look at each key, this loads no values.
+async function markConflicts(own) {
+  const { conflicts, db } = own.view;
+  let cursor = "0";
+  for (let scans = 0; scans < FIRST_SCANS && conflicts.size < FIRST_KEYS && search === own; scans++) {
+    const scan = ["DYN.CONFLICTS", cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT];
+    // The tree is of use without marks. "Only conflicts" tells what is wrong.
+    const [reply] = await call([scan], { db }).catch(() => []);
+    if (!Array.isArray(reply)) break;
+    reply[1].forEach((key) => conflicts.set(toBinary(key), true));
+    cursor = shown(reply[0]);
+    if (cursor === "0") break;
+  }
+  if (conflicts.size > 0) draw(own);
 }
 
 async function scanOn(own, isFirst) {
@@ -82,10 +99,15 @@ async function beginSearch() {
   const name = text.includes("*") ? null : unescaped(text);
   const pattern = name ? fromBinary(`${toBinary(name).replace(/[*?[\]\\]/g, "\\$&")}*`) : patternBytes(text);
   const own = (search = { pattern, cursor: 0, runs: true });
-  own.view = new TreeView(Number(byId("database").value), byId("type").value, narrow, () => draw(own));
+  const onlyConflicts = byId("only-conflicts").checked;
+  // Only strings come into conflict.
+  byId("type").disabled = onlyConflicts;
+  const filter = { db: Number(byId("database").value), type: onlyConflicts ? "" : byId("type").value, onlyConflicts };
+  own.view = new TreeView(filter, narrow, () => draw(own));
   draw(own);
   if (name) await own.view.open(name, true);
   await scanOn(own, true);
+  if (own.view.hasMarks) await markConflicts(own);
 }
 
 export function enterKeys() {
@@ -107,6 +129,7 @@ function makeKey() {
 
 byId("type").append(...typeOptions());
 byId("type").addEventListener("change", () => byId("search").requestSubmit());
+byId("only-conflicts").addEventListener("change", () => byId("search").requestSubmit());
 byId("new-key").addEventListener("click", makeKey);
 byId("search").addEventListener("submit", (event) => (event.preventDefault(), beginSearch()));
 byId("more-keys").addEventListener("click", () => (search.runs ? (search.stops = true) : scanOn(search, false)));

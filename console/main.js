@@ -5,16 +5,18 @@ import { forgetDialog } from "./dialog.js";
 import { enterKeys, forgetKeys } from "./keys_page.js";
 import { forgetRing, refreshRing } from "./ring_page.js";
 import { byId } from "./text.js";
+import { forgetTop, refreshTop } from "./top_page.js";
 import { forgetTrouble, refreshTrouble } from "./trouble_page.js";
 
 const REFRESH_MS = 2000;
-const PAGES = ["ring", "keys", "trouble", "command"];
+const PAGES = ["ring", "keys", "top", "trouble", "command"];
 
 const asksForLogin = () => !byId("login").hidden;
 let refreshing = null;
 
 function refresh() {
-  if (!asksForLogin() && !document.hidden) refreshing ??= refreshRing().finally(() => (refreshing = null));
+  if (asksForLogin() || document.hidden) return;
+  refreshing ??= Promise.all([refreshRing(), byId("page-top").hidden || refreshTop()]).finally(() => (refreshing = null));
 }
 
 function showPage() {
@@ -35,7 +37,7 @@ function showPage() {
 // The next user must not see what this one has read.
 function logOut() {
   setLogin(null);
-  [forgetRing, forgetKeys, forgetDialog, forgetTrouble, forgetCommands].forEach((forget) => forget());
+  [forgetRing, forgetKeys, forgetDialog, forgetTop, forgetTrouble, forgetCommands].forEach((forget) => forget());
   byId("account").textContent = "Log in";
 }
 

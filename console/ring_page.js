@@ -1,5 +1,5 @@
 // The page of the ring, and the verdict in the header.
-import { hasWrongClock, showAdvice, toneOfFigure } from "./advice.js";
+import { crowdingOf, hasWrongClock, showAdvice, toneOfFigure } from "./advice.js";
 import { updateCharts } from "./charts.js";
 import { call, LoginError, plain } from "./client.js";
 import { changeInWords } from "./history.js";
@@ -24,6 +24,7 @@ const COLUMNS = [
   ["Disk", "disk-bytes", size],
   ["Free", "disk-free-bytes", size],
   ["Hints", "hints", amount],
+  ["Conflicts", "keys-in-conflict", amount],
 ];
 
 const told = (member, field) => (member.alive ? member.vitals[field] : undefined);
@@ -58,6 +59,8 @@ function verdictOf(members, health, status) {
   const toFetch = sum(inSite(members, ownSite(health)), "to-fetch");
   if (status["ring-phase"]) return [`Moving data: ${counted(toFetch, "partition")} to fetch`, "busy"];
   if (site) return site;
+  const [crowding] = crowdingOf(members);
+  if (crowding) return [`The unsharded database ${crowding[0]} fills its replicas`, "busy"];
   const busy = members.find((member) => member.tone === "busy");
   return busy ? [`${busy.name}: ${busy.state}`, "busy"] : (strict ?? ["All is well", "good"]);
 }
@@ -73,6 +76,7 @@ function showTotals(members, health) {
     ["Whole partitions", `${whole} of ${health.partitions}`, whole < health.partitions && "bad"],
     ["Requests a second", amount(sum(members, "commands-per-second"))],
     ["Highest p99", latency(Math.max(0, ...members.map((member) => told(member, "p99-us") ?? 0))), up.map((member) => toneOfFigure(member, "p99-us")).find(Boolean)],
+    ["Copies in conflict", amount(sum(members, "keys-in-conflict"))],
   ];
   byId("totals").replaceChildren(
     ...totals.map(([name, value, tone]) => html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, figure(value, tone)))),

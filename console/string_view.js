@@ -1,9 +1,10 @@
 // Shows a string, or its siblings and their merge.
 import { FinalError, guarded } from "./changes.js";
-import { call, good, plain } from "./client.js";
+import { call, good, plain, ReplyError } from "./client.js";
 import { ask } from "./dialog.js";
 import { bytesEditor, bytesView } from "./editors.js";
 import { withNames } from "./members.js";
+import { sentenceOf } from "./problems.js";
 import { areEqual, button, html, joinBytes, moment, size, toBytes } from "./text.js";
 
 const MOST_STRING_BYTES = 1 << 20;
@@ -13,8 +14,21 @@ const view = (title, action, ...parts) =>
   html("div", { id: "value" }, html("div", { class: "bar" }, title, action), ...parts);
 const valueBox = (bytes) => Object.assign(bytesView(bytes, MOST_STRING_BYTES), { tabIndex: 0 });
 
+// A resolver can fail a read, while DYN.GET still shows the siblings. These errors have other causes.
+const mayBeOfResolver = (reply) => reply instanceof ReplyError && !/^(NOPERM|WRONGTYPE|NOQUORUM)/.test(reply.message);
+
+// Shows the reply of GET, where that is not the newest sibling.
+function resolvedBox(reply) {
+  const parts =
+    reply instanceof ReplyError
+      ? [html("p", { class: "error" }, `GET fails. ${sentenceOf(reply)}`)]
+      : [html("p", { class: "hint" }, "GET shows"), valueBox(reply)];
+  return html("div", { id: "resolved", class: "box" }, parts);
+}
+
 // The context names exactly the versions on the page. So a merge replaces no write that came since.
-function siblingsView(opened, context, siblings) {
+function siblingsView(opened, context, siblings, replyOfGet) {
+  const showsFirst = replyOfGet instanceof Uint8Array && areEqual(replyOfGet, siblings[0].value);
   const readAt = performance.now();
   async function put(value, ttl) {
     // DYN.PUT alone would bring a deleted key back.
@@ -55,10 +69,12 @@ function siblingsView(opened, context, siblings) {
     html(
       "h3",
       { class: "busy" },
-      `${siblings.length} siblings: none of these writes has seen the others. GET shows the first.`,
+      `${siblings.length} siblings: none of these writes has seen the others.`,
+      showsFirst ? " GET shows the first." : null,
     ),
     button("Merge", merge, "small"),
     html("div", { class: "beside" }, boxes),
+    showsFirst ? null : resolvedBox(replyOfGet),
   );
 }
 
@@ -78,7 +94,8 @@ export async function stringView(opened) {
     ["STRLEN", key],
     ["GETRANGE", key, 0, BEGINNING_BYTES - 1],
   ];
-  const [length, start] = (await call(reads, { db })).map(good);
+  const replies = await call(reads, { db });
+  const [length, start] = replies.some(mayBeOfResolver) ? [] : replies.map(good);
   if (length > MOST_STRING_BYTES) {
     opened.deletion = guarded(
       opened,
@@ -100,14 +117,18 @@ export async function stringView(opened) {
     ],
     { db },
   );
-  if (good(value) === null) throw new Error("The key has expired, or was deleted.");
-  opened.deletion = ["DELIFEQ", key, value];
-  opened.siblings = Array.isArray(versions) && versions[1].length > 1 ? versions[1] : [value];
-  if (opened.siblings.length > 1) {
+  const hasSiblings = Array.isArray(versions) && versions[1].length > 1;
+  if (!hasSiblings || !mayBeOfResolver(value)) {
+    if (good(value) === null) throw new Error("The key has expired, or was deleted.");
+    opened.deletion = ["DELIFEQ", key, value];
+  }
+  opened.siblings = hasSiblings ? versions[1] : [value];
+  if (hasSiblings) {
     return siblingsView(
       opened,
       versions[0],
       versions[1].map((one) => siblingOf(one, details, ttl)),
+      value,
     );
   }
   const edit = () =>

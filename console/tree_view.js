@@ -1,5 +1,6 @@
 // Shows a KeyTree. It asks for the type and the expiry of only those keys that show.
 import { call } from "./client.js";
+import { areInConflict, Conflicts } from "./conflicts.js";
 import { entriesOf, KeyTree } from "./key_tree.js";
 import { shortTypeName } from "./key_types.js";
 import { openKey } from "./key_view.js";
@@ -10,16 +11,25 @@ const ROWS = 100;
 const label = (name, parent) =>
   html("span", { class: "data" }, shown(fromBinary(name.slice(parent.prefix.length) || name), { most: 200 }));
 
+const newMark = () => html("span", { class: "conflict marked busy", hidden: "" });
+const showMark = (row, text) => Object.assign(row.firstChild.children[1], { hidden: !text, textContent: text });
+
 export class TreeView {
   tree = new KeyTree();
+  conflicts = new Conflicts();
   // By a key's name, or by a folder. A row stays the same element while the tree grows.
   #rows = new Map();
   #unasked = [];
 
-  // `narrow` searches for one prefix. `onChange` hears that a key has come or gone.
-  // Unless `type` is empty, the tree has only keys of that type.
-  constructor(db, type, narrow, onChange) {
-    Object.assign(this, { db, type, narrow, onChange });
+  // `narrow` searches for one prefix. `onChange` hears that a key or its mark has come or gone.
+  // Unless `type` is empty, the tree has only keys of that type. With `onlyConflicts`, it has only
+  // keys in conflict, and so needs no marks.
+  constructor({ db, type, onlyConflicts }, narrow, onChange) {
+    Object.assign(this, { db, type, onlyConflicts, narrow, onChange });
+  }
+
+  get hasMarks() {
+    return !this.onlyConflicts && ["", "string"].includes(this.type);
   }
 
   draw() {
@@ -31,11 +41,15 @@ export class TreeView {
 
   open(key, ifThere = false) {
     const name = toBinary(key);
-    const onRead = ({ type, ttl }) => {
+    const onRead = ({ type, ttl, siblings }) => {
       const count = this.tree.root.count;
-      if (type === "none") this.tree.remove(name);
-      else if (ifThere && ["", type].includes(this.type)) this.tree.add(name);
-      if (count !== this.tree.root.count) this.onChange();
+      // It stays undefined for a string that is too large, or that did not load.
+      const isInConflict = type === "string" ? siblings && areInConflict(siblings) : false;
+      const belongs = this.onlyConflicts ? isInConflict : ["", type].includes(this.type);
+      if (type === "none" || (this.onlyConflicts && isInConflict === false)) this.tree.remove(name);
+      else if (ifThere && belongs) this.tree.add(name);
+      const marks = this.hasMarks && isInConflict !== undefined && this.conflicts.set(name, isInConflict);
+      if (marks || count !== this.tree.root.count) this.onChange();
       this.#showFacts(name, type, ttl);
       byId("found").querySelector("[aria-current]")?.removeAttribute("aria-current");
       this.#rows.get(name)?.firstChild.setAttribute("aria-current", "true");
@@ -76,7 +90,7 @@ export class TreeView {
   #keyRow(name, parent) {
     const row = this.#row(name, () => {
       this.#unasked.push(name);
-      const parts = [html("span"), html("span", { class: "hint" }), html("span", { class: "type" })];
+      const parts = [html("span"), newMark(), html("span", { class: "hint" }), html("span", { class: "type" })];
       return html(
         "li",
         {},
@@ -84,6 +98,7 @@ export class TreeView {
       );
     });
     row.firstChild.firstChild.replaceWith(label(name, parent));
+    showMark(row, this.conflicts.has(name) ? "conflict" : "");
     return row;
   }
 
@@ -94,18 +109,20 @@ export class TreeView {
       html(
         "li",
         {},
-        button([label(folder.prefix, parent), html("span", { class: "hint" })], toggle, "folder"),
+        button([label(folder.prefix, parent), newMark(), html("span", { class: "hint" })], toggle, "folder"),
         html("ul"),
       ),
     );
     row.firstChild.ariaExpanded = isOpen();
+    const conflicts = this.conflicts.countIn(folder.prefix);
+    showMark(row, conflicts > 0 ? counted(conflicts, "conflict") : "");
     row.firstChild.lastChild.textContent = folder.count.toLocaleString("en") + (this.isWhole ? "" : "+");
     row.lastChild.replaceChildren(...(isOpen() ? this.#rowsOf(folder) : []));
     return row;
   }
 
   #showFacts(name, type, ttl) {
-    const [, expiry, kind] = this.#rows.get(name)?.firstChild.children ?? [];
+    const [, , expiry, kind] = this.#rows.get(name)?.firstChild.children ?? [];
     if (!kind) return;
     expiry.textContent = ttl >= 0 ? timeSpan(ttl, true) : "";
     kind.textContent = kind.dataset.type =

@@ -132,7 +132,15 @@ int Main(std::span<char*> words) {
     return error.get_exit_code() == 0 ? app.exit(error) : RefuseUsage(error.what(), words);
   }
   for (const Subcommand* row : kSubcommands) {
-    if (app.got_subcommand(std::string(row->name))) return RunSubcommand(*row, app);
+    if (!app.got_subcommand(std::string(row->name))) continue;
+    const CLI::App& given = *app.get_subcommand(std::string(row->name));
+    for (const Argument& word : row->arguments) {
+      const std::string name(word.name);
+      const std::string option(word.or_option);
+      if (!option.empty() && given.count(name) + given.count(option) == 0)
+        return RefuseUsage(std::string(name).append(" is required, or ").append(option), words);
+    }
+    return RunSubcommand(*row, app);
   }
   return RefuseUsage("name a command: " + names, words);
 }

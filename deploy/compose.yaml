@@ -1,6 +1,8 @@
 # A ring of three in containers. It needs Compose 2.23.1 or later. In this directory:
 #   printf 'CLUSTER_SECRET=%s\nPASSWORD=%s\n' $(openssl rand -hex 24) $(openssl rand -hex 16) > .env
+#   echo RECIPE=queue >> .env    # or cache or store; only before the first start
 #   docker compose up
+# Without a recipe, the ring is standalone and not strict.
 # Clients use 127.0.0.1:7001 to 7003, and the console is at http://127.0.0.1:8001/.
 name: cartwheel
 
@@ -41,8 +43,9 @@ configs:
   ring:
     content: |
       redis-mode standalone
-      # For job queues and locks, before the first start (docs/strict.md):
-      # strict 0-15
+      ${RECIPE:+include /usr/share/cartwheel/profiles/$RECIPE.conf}
+      # The three nodes share one machine's memory.
+      ${RECIPE:+maxmemory 16%}
       # For a ring in several data centres, before the first start (docs/sites.md):
       # site default
       bind 0.0.0.0

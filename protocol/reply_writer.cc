@@ -102,6 +102,11 @@ void ReplyWriter::Bulk(std::string_view bytes, WorkMeter* meter) {
   out_->append("\r\n");
 }
 
+void ReplyWriter::BeginBulk(size_t bytes) {
+  Reserve(bytes);
+  AppendLength('$', bytes, out_);
+}
+
 void ReplyWriter::Reserve(size_t bytes) {
   if (bytes >= kLargeBulk) MakeRoom(bytes, out_);
 }

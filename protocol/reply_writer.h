@@ -28,6 +28,13 @@ class ReplyWriter {
   void Bulk(std::string_view bytes);
   // The meter may pause during the copy.
   void Bulk(std::string_view bytes, WorkMeter* meter);
+  // A bulk that is never in memory elsewhere. `append` must add exactly `bytes` to its string.
+  template <typename Append>
+  void BulkInPlace(size_t bytes, Append append) {
+    BeginBulk(bytes);
+    append(out_);
+    out_->append("\r\n");
+  }
   // Call it before many replies of about this total size. Growing by steps takes thrice the memory.
   void Reserve(size_t bytes);
   // Appends an encoded reply. If the output is empty, a large reply needs no copy.
@@ -48,6 +55,8 @@ class ReplyWriter {
   std::string* out() { return out_; }
 
  private:
+  void BeginBulk(size_t bytes);
+
   std::string* out_;
   Resp version_;
 };

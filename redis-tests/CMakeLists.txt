@@ -69,7 +69,7 @@ foreach(name
     commands string_commands hashes_and_sets sorted_set_commands stream_commands later_commands
     transactions scripts pubsub queues json search  # Redis's commands
     smoke redis_py modes sentinel_clients  # clients
-    dynamo counters collections ring_ctl  # the ring, and its faults
+    dynamo careful_writes counters collections ring_ctl  # the ring, and its faults
     strict_surface strict_operations sites_page eviction  # strict databases, sites, the cache
     import restore released_directories levels  # moving, backups, upgrades
     http tls users)  # the console's server and the health paths; security
@@ -105,11 +105,11 @@ if(TEST process_redis_suite)
 endif()
 # They install the same packages of npm.
 set_tests_properties(process_examples process_node process_secure_clients process_sentinel
-  process_sessions PROPERTIES
+  process_sessions process_recipes PROPERTIES
   RESOURCE_LOCK node_packages)
 # These run dozens of nodes, or a browser.
 set_tests_properties(process_alerts process_console process_console_keys process_console_trouble
-  process_console_proxy process_console_types PROPERTIES PROCESSORS 2)
+  process_console_proxy process_console_top process_console_types PROPERTIES PROCESSORS 2)
 # The longest tests begin first.
 foreach(name redis_suite ring_changes chaos unusual_clients ring_errors cache power_loss
     dynamo bank one_cut_link links alerts console console_keys)

@@ -15,6 +15,7 @@ import os
 import subprocess
 import sys
 
+import chart_files
 import document
 import metric_table
 import option_table
@@ -173,7 +174,7 @@ def main():
         elif document.put_between(document.read(path), *place) != document.read(path):
             print("%s is not what the server says: run `make compatibility`" % path)
             status = 1
-    return status
+    return chart_files.update(arguments.check) or status
 
 
 if __name__ == "__main__":

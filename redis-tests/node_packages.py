@@ -37,8 +37,9 @@ def npm_ci(source, target):
         return
     shutil.rmtree(target, ignore_errors=True)
     target.mkdir(parents=True)
-    for name in ("package.json", "package-lock.json"):
-        shutil.copy(source / name, target)
+    for name in ("package.json", "package-lock.json", ".npmrc"):
+        if (source / name).exists():
+            shutil.copy(source / name, target)
     result = subprocess.run(
         ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"],
         cwd=target, capture_output=True, text=True, timeout=240)

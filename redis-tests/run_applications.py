@@ -339,6 +339,9 @@ class SpreadSearch(Applications):
     def test_langgraph(self):
         self.run_node("langgraph.mjs")
 
+    def test_next_cache_handler(self):
+        self.run_node("next_cache.mjs")
+
     def test_redisvl(self):
         programs = node_packages.from_conda_forge(
             "redisvl-conda-forge", "redisvl=0.16.0", "redis-py=7.1.0", "python=3.11")

@@ -50,6 +50,12 @@ def without_active_times(reply):
     return without_field(without_field(reply, b"inactive"), b"active-time")
 
 
+def without_lags(reply, names=(b"entries-read", b"lag")):
+    """Hides the numbers of a group that Redis 7.0 estimates wrongly. commands/test_stream_lag.py
+    checks those."""
+    return re.sub(rb"(\r\n(?:%s)\r\n)(?::-?\d+|\$-1|_)\r" % b"|".join(names), rb"\1:0\r", reply)
+
+
 def is_same(command, expected, got, seconds):
     """Whether two replies to a command say the same. Each server has counted a TTL down for at
     most `seconds`."""

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "search/cells.h"
 #include "search/evaluator.h"
 
 namespace cartwheel {
@@ -192,6 +193,8 @@ Source SourceFor(const QueryNode& node, SearchIndex* index) {
       break;
     case Node::kRange:
       return std::make_unique<RowsOfCodes>(index, node.field, node.least, node.most);
+    case Node::kMissing:
+      return std::make_unique<RowsOfCodes>(index, kListOfMissing, node.field, node.field);
     case Node::kPrefix:
     case Node::kSuffix:
     case Node::kInfix:

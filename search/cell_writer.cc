@@ -13,32 +13,36 @@
 namespace cartwheel {
 namespace {
 
-// A document is indexed in one step, which these bound.
-constexpr size_t kMostDocumentValues = 10'000;
-constexpr size_t kMostDocumentBytes = 512 << 10;
+// Tags, numbers, places and vectors are read in one step, which these bound.
+constexpr size_t kMostDocumentValues = 100'000;
+constexpr size_t kMostDocumentBytes = 16 << 20;
+// Each field gets so many values, however large the fields before it are.
+constexpr size_t kSureValues = 16;
+constexpr size_t kSureValueBytes = 128 << 10;
+constexpr size_t kMostTextBytesAtOnce = 32 << 10;
 constexpr size_t kMostSortedBytes = 256;
-
-std::string_view WithoutOuterBlanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(kTextBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kTextBlanks) + 1);
-}
 
 }  // namespace
 
-CellWriter::CellWriter(const IndexDefinition& definition, JsonBudget* budget, std::string* cells)
-    : definition_(definition), budget_(budget), cells_(cells) {
-  cells->assign(sizeof(uint32_t) * definition.fields.size(), '\0');
+CellWriter::CellWriter(const IndexDefinition& definition, JsonBudget* budget,
+                       SearchDocument* document)
+    : definition_(definition), budget_(budget), document_(document), cells_(&document->cells) {
+  cells_->assign(sizeof(uint32_t) * definition.fields.size(), '\0');
 }
 
-void CellWriter::Fail(std::string_view reason) {
-  budget_->Fail(
-      fmt::format("the {} field {} {}", NameOf(field().type), QuotedWord(field().name), reason));
+std::string CellWriter::Reason(std::string_view reason) const {
+  return fmt::format("the {} field {} {}", NameOf(field().type), QuotedWord(field().name), reason);
 }
+
+void CellWriter::Fail(std::string_view reason) { budget_->Fail(Reason(reason)); }
 
 void CellWriter::EndField() {
+  if (!std::exchange(is_present_, false) && field().indexes_missing) PutFixed64(&missing_, field_);
   const auto end = static_cast<uint32_t>(cells_->size());
   std::memcpy(cells_->data() + sizeof(end) * field_++, &end, sizeof(end));
   has_cell_ = false;
+  field_values_ = 0;
+  if (field_ == definition_.fields.size()) cells_->append(missing_);
 }
 
 void CellWriter::BeginCell(std::string_view first_value) {
@@ -52,34 +56,44 @@ void CellWriter::BeginCell(std::string_view first_value) {
   PutBytes(cells_, first_value);
 }
 
-void CellWriter::CountValue() {
-  if (++values_ > kMostDocumentValues)
-    Fail(fmt::format("takes the document past {} words and values", kMostDocumentValues));
-  budget_->Spend(kReadElementWork);
-}
-
-void CellWriter::AddToken(std::string_view stem, bool begins_value) {
-  CountValue();
-  if (stem == word_) stem = {};
-  PutBytes(cells_, word_);
-  PutVarint(cells_, 2 * stem.size() + (begins_value ? 1 : 0));
-  if (!stem.empty()) cells_->append(stem);
+bool CellWriter::CountValue(size_t bytes) {
+  if ((values_ < kMostDocumentValues && bytes_ + bytes <= kMostDocumentBytes) ||
+      (field_values_ < kSureValues && bytes <= kSureValueBytes)) {
+    ++values_;
+    ++field_values_;
+    bytes_ += bytes;
+    return true;
+  }
+  if (document_->failure.empty())
+    document_->failure =
+        Reason("is indexed only in part: the document has over 100,000 values or 16 MiB of them");
+  return false;
 }
 
 void CellWriter::AddTags(std::string_view value) {
   for (size_t begin = 0, end = 0; end != std::string_view::npos; begin = end + 1) {
     end = field().separator == 0 ? std::string_view::npos : value.find(field().separator, begin);
-    word_ = WithoutOuterBlanks(value.substr(begin, end - begin));
+    const std::string_view tag = value.substr(begin, end - begin);
+    if (!CountValue(tag.size())) return;
+    word_ = WithoutOuterBlanks(tag);
     if (!field().case_sensitive) FoldCase(&word_);
-    if (!word_.empty()) AddToken({}, true);
+    if (!word_.empty() || field().indexes_empty) AppendCellToken(word_, {}, true, cells_);
   }
 }
 
 void CellWriter::AddText(std::string_view value) {
+  if (value.empty()) {
+    if (field().indexes_empty && CountValue(0)) AppendCellToken({}, {}, true, cells_);
+    return;
+  }
+  if (text_bytes_ + value.size() > kMostTextBytesAtOnce)
+    return document_->long_texts.Add(field_, value);
+  text_bytes_ += value.size();
   Language& language = *definition_.language;
-  for (bool is_first = true; TakeTextWord(&value, &word_);) {
+  for (bool is_first = true; TakeTextWord(&value, &word_); ++words_) {
     if (language.IsStopWord(word_)) continue;
-    AddToken(field().no_stem ? "" : language.Stem(word_), std::exchange(is_first, false));
+    AppendCellToken(word_, field().no_stem ? "" : language.Stem(word_),
+                    std::exchange(is_first, false), cells_);
   }
 }
 
@@ -93,24 +107,23 @@ void CellWriter::AddPlace(std::string_view value) {
 }
 
 void CellWriter::AddVector(std::string_view value) {
-  if (value.size() != field().dimensions * sizeof(float))
-    Fail(fmt::format("has {} bytes, but needs {} numbers of 4 bytes", value.size(),
-                     field().dimensions));
-  cells_->append(value);
-  if (!PrepareVector(field().metric, std::span(*cells_).last(value.size())))
-    Fail("has a number that is not finite");
+  const size_t width = NumberBytes(field().vector_type);
+  if (value.size() != field().dimensions * width)
+    Fail(fmt::format("has {} bytes, but needs {} numbers of {} bytes", value.size(),
+                     field().dimensions, width));
+  ConvertVector(field().vector_type, value, &word_);
+  if (!PrepareVector(field().metric, word_)) Fail("has a number that is not finite as a FLOAT32");
+  cells_->append(word_);
 }
 
 // The reasons quote no value, because FT.INFO shows them to users who may not read the key.
 void CellWriter::Add(std::string_view value) {
+  is_present_ = true;
   BeginCell(value);
   if (field().no_index && field().type != FieldType::kNumeric) return;
-  bytes_ += value.size();
-  if (bytes_ > kMostDocumentBytes) Fail("takes the document past 512 KiB of indexed values");
-  budget_->Spend(4 * value.size());
   if (field().type == FieldType::kTag) return AddTags(value);
   if (field().type == FieldType::kText) return AddText(value);
-  CountValue();
+  if (!CountValue(value.size())) return;
   if (field().type == FieldType::kGeo) return AddPlace(value);
   if (field().type == FieldType::kVector) return AddVector(value);
   const auto number = ParseDouble(value);
@@ -134,6 +147,7 @@ void CellWriter::AddJsonScalar(const JsonNode& node) {
 }
 
 void CellWriter::Add(JsonDocument* document, const JsonNode& node) {
+  is_present_ = true;  // also with null or [], as in Redis
   if (node.type() != JsonType::kArray) return AddJsonScalar(node);
   if (field().type != FieldType::kVector) {
     document->ForEachChild(node, [this](const JsonNode& item) { AddJsonScalar(item); });
@@ -143,8 +157,7 @@ void CellWriter::Add(JsonDocument* document, const JsonNode& node) {
   document->ForEachChild(node, [&](const JsonNode& item) {
     if (item.type() != JsonType::kNumber) Fail("has an item that is no number");
     budget_->Spend(2 * kCompareWork);
-    PutFixed32(&vector,
-               std::bit_cast<uint32_t>(static_cast<float>(ReadJsonNumber(item.part.json).real)));
+    AppendVectorNumber(field().vector_type, ReadJsonNumber(item.part.json).real, &vector);
   });
   Add(vector);
 }

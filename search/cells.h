@@ -1,7 +1,8 @@
 // Cells: the fields of a document in the form that queries test. They exist only in memory.
 //
-//   cells := { end:fixed32 } { cell }       one for each field; a missing field's cell is empty
-//   cell  := sort:bytes { token } | { code:fixed64 } | { vector }       `sort` is for SORTBY
+//   cells := { end:fixed32 } { cell } missing       a cell for each field; it is empty without
+//   values missing := { field:fixed64 }            the fields with INDEXMISSING that the document
+//   lacks cell  := sort:bytes { token } | { code:fixed64 } | { vector }       `sort` is for SORTBY
 //   token := word:bytes head:varint stem    head: twice the stem's length, +1 for a value's first
 //
 // Tags and text have tokens. A stem that equals its word is left out. Numbers and places have
@@ -53,6 +54,20 @@ inline FieldCell CellOf(const IndexDefinition& definition, std::string_view cell
   return {true, sort, reader.rest()};
 }
 
+// The index lists these numbers as the codes of one more field.
+inline constexpr size_t kListOfMissing = 255;
+inline std::string_view MissingFieldsOf(const IndexDefinition& definition, std::string_view cells) {
+  return cells.empty() ? cells : cells.substr(GetFixed32(&cells[4 * definition.fields.size() - 4]));
+}
+
+inline bool LacksField(const IndexDefinition& definition, std::string_view cells, size_t field) {
+  const std::string_view missing = MissingFieldsOf(definition, cells);
+  for (size_t at = 0; at < missing.size(); at += sizeof(uint64_t)) {
+    if (GetFixed64(&missing[at]) == field) return true;
+  }
+  return false;
+}
+
 // Walks the tokens of a cell. It starts before the first.
 struct CellTokens {
   explicit CellTokens(std::string_view values) : reader(values) {}
@@ -70,5 +85,14 @@ struct CellTokens {
   std::string_view stem;
   bool begins_value = false;
 };
+
+// Calls visit(field, token) for each word of the indexed TEXT fields.
+template <typename Visit>
+void ForEachTextToken(const IndexDefinition& definition, std::string_view cells, Visit visit) {
+  for (size_t i = 0; i < definition.fields.size(); ++i) {
+    if (definition.fields[i].type != FieldType::kText) continue;
+    for (CellTokens token(CellOf(definition, cells, i).values); token.Next();) visit(i, token);
+  }
+}
 
 }  // namespace cartwheel

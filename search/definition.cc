@@ -13,6 +13,7 @@ namespace cartwheel {
 namespace {
 
 constexpr char kDefinitionForm = 1;
+constexpr char kRankingForm = 2;
 constexpr size_t kMostDefinitionBytes = 64 << 10;
 constexpr size_t kMostIndexFields = 128;
 constexpr uint32_t kMostPrefixes = 128;
@@ -37,8 +38,9 @@ void ParseVectorField(OptionWords* words, IndexField* field) {
   if (count % 2 != 0) words->Fail("VECTOR needs an even number of arguments");
   for (uint32_t i = 0; i < count; i += 2) {
     if (words->Take("TYPE")) {
-      has_type = words->Take("FLOAT32");
-      if (!has_type) words->Refuse("vector type", "FLOAT32");
+      field->vector_type = TakeChoice(words, VectorType::kFloat64, "vector type",
+                                      "FLOAT32, FLOAT16, BFLOAT16 or FLOAT64");
+      has_type = true;
     } else if (words->Take("DIM")) {
       field->dimensions = words->Count(1, kMostDimensions);
     } else if (words->Take("DISTANCE_METRIC")) {
@@ -74,10 +76,14 @@ bool TakeFieldOption(OptionWords* words, IndexField* field) {
     field->weight = words->Number();
     return true;
   }
-  // Otherwise these would pass for the name of the next field.
-  for (const char* option : {"PHONETIC", "INDEXMISSING", "INDEXEMPTY", "WITHSUFFIXTRIE"}) {
-    if (words->Take(option)) words->Fail(fmt::format("{} is not supported: leave it out", option));
+  // Otherwise this would pass for the name of the next field.
+  if (words->Take("PHONETIC")) words->Fail("PHONETIC is not supported: leave it out");
+  if (flag("INDEXEMPTY", &field->indexes_empty) ||
+      flag("WITHSUFFIXTRIE", &field->asks_for_suffix_trie)) {
+    if (!is_tag && !is_text) words->Fail("INDEXEMPTY and WITHSUFFIXTRIE need a TAG or TEXT field");
+    return true;
   }
+  if (flag("INDEXMISSING", &field->indexes_missing)) return true;
   return flag("SORTABLE", &field->sortable) || flag("UNF", &field->unnormalized) ||
          flag("NOINDEX", &field->no_index) ||
          (is_tag && flag("CASESENSITIVE", &field->case_sensitive)) ||
@@ -91,8 +97,16 @@ void ParseSchemaField(OptionWords* words, IndexDefinition* definition) {
   field.type = TakeChoice(words, FieldType::kVector, "field type",
                           "TAG, NUMERIC, TEXT, GEO or VECTOR for " + QuotedWord(field.name));
   if (field.type == FieldType::kVector) ParseVectorField(words, &field);
+  if (field.vector_type != VectorType::kFloat32) definition->newer = NameOf(field.vector_type);
   if (field.type == FieldType::kTag && !definition->on_json) field.separator = ',';
   while (TakeFieldOption(words, &field)) {
+  }
+  if (field.asks_for_suffix_trie) definition->newer = "WITHSUFFIXTRIE";
+  if (field.indexes_empty) definition->newer = "INDEXEMPTY";
+  if (field.indexes_missing) {
+    if (field.no_index) words->Fail("a field cannot have both NOINDEX and INDEXMISSING");
+    definition->newer = "INDEXMISSING";
+    definition->indexes_missing = true;
   }
   if (definition->on_json) {
     auto path = ParseJsonPath(field.identifier);
@@ -118,8 +132,14 @@ void ParseIndexOption(OptionWords* words, IndexDefinition* definition) {
     definition->stop_words.emplace(list.begin(), list.end());
   } else if (words->Take("SCORE")) {
     definition->score = words->Number();
+  } else if (words->Take("LANGUAGE")) {
+    definition->language_name = words->LanguageName();
+    definition->newer = "LANGUAGE";
+  } else if (words->Take("TEMPORARY")) {
+    words->Number();  // the index stays, because its end would delete its documents
+    definition->newer = "TEMPORARY";
   } else {
-    words->Refuse("option", "ON, PREFIX, STOPWORDS or SCORE before SCHEMA");
+    words->Refuse("option", "ON, PREFIX, STOPWORDS, LANGUAGE, TEMPORARY or SCORE before SCHEMA");
   }
 }
 
@@ -135,6 +155,11 @@ std::string_view NameOf(VectorMetric metric) {
   return kNames[static_cast<size_t>(metric)];
 }
 
+std::string_view NameOf(VectorType type) {
+  constexpr std::string_view kNames[] = {"FLOAT32", "FLOAT16", "BFLOAT16", "FLOAT64"};
+  return kNames[static_cast<size_t>(type)];
+}
+
 bool IndexDefinition::Covers(std::string_view key) const {
   return std::ranges::any_of(prefixes,
                              [key](const auto& prefix) { return key.starts_with(prefix); });
@@ -147,9 +172,11 @@ std::optional<size_t> IndexDefinition::FindField(std::string_view field_name) co
   return std::nullopt;
 }
 
-SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_view> words) {
+SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_view> words,
+                                                    bool ranks_text) {
   auto definition = std::make_shared<IndexDefinition>();
-  definition->stored = kDefinitionForm;
+  definition->ranks_text = ranks_text;
+  definition->stored = ranks_text ? kRankingForm : kDefinitionForm;
   PutVarint(&definition->stored, words.size());
   for (const std::string_view word : words) {
     if (definition->stored.size() + word.size() > kMostDefinitionBytes)
@@ -163,21 +190,28 @@ SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_
   if (rest.AtEnd()) rest.Fail("an index needs SCHEMA and at least one field");
   while (!rest.AtEnd()) ParseSchemaField(&rest, definition.get());
   if (definition->prefixes.empty()) definition->prefixes.emplace_back();
-  definition->language = std::make_shared<Language>(definition->stop_words);
+  definition->language =
+      std::make_shared<Language>(definition->language_name, definition->stop_words);
   if (!rest.error().empty()) return tl::make_unexpected(rest.error());
   return definition;
 }
 
+std::string WithRankedText(std::string stored) {
+  if (stored.starts_with(kDefinitionForm)) stored[0] = kRankingForm;
+  return stored;
+}
+
 SearchResult<SharedDefinition> DecodeIndexDefinition(std::string_view stored) {
   Reader reader(stored);
-  if (reader.Byte() != kDefinitionForm) reader.Fail();
+  const uint8_t form = reader.Byte();
+  if (form != kDefinitionForm && form != kRankingForm) reader.Fail();
   std::vector<std::string_view> words;
   uint64_t count = reader.Varint();
   if (count > kMostDefinitionBytes) reader.Fail();
   for (; count > 0 && reader.ok(); --count) words.push_back(reader.Bytes());
   if (!reader.done())
     return tl::make_unexpected("ERR the stored definition is damaged: create the index again");
-  return ParseIndexDefinition(words);
+  return ParseIndexDefinition(words, form == kRankingForm);
 }
 
 }  // namespace cartwheel

@@ -23,9 +23,11 @@ using SearchResult = tl::expected<T, std::string>;
 
 enum class FieldType : uint8_t { kTag, kNumeric, kText, kGeo, kVector };
 enum class VectorMetric : uint8_t { kL2, kCosine, kInnerProduct };
+enum class VectorType : uint8_t { kFloat32, kFloat16, kBFloat16, kFloat64 };
 // The words of FT.CREATE: "TAG", "COSINE".
 std::string_view NameOf(FieldType type);
 std::string_view NameOf(VectorMetric metric);
+std::string_view NameOf(VectorType type);
 
 struct IndexField {
   std::string identifier;                // a hash's field, or a JSON path
@@ -38,11 +40,15 @@ struct IndexField {
   bool no_index = false;
   bool sortable = false;
   bool unnormalized = false;  // UNF
-  uint32_t dimensions = 0;    // of FLOAT32
+  bool indexes_missing = false;
+  bool indexes_empty = false;
+  uint32_t dimensions = 0;
+  VectorType vector_type = VectorType::kFloat32;
   VectorMetric metric = VectorMetric::kL2;
-  // These change no answer. FT.INFO shows them.
+  // These two change no answer. FT.INFO shows them.
   bool asks_for_hnsw = false;
-  double weight = 1;
+  bool asks_for_suffix_trie = false;
+  double weight = 1;  // a factor of the scores of its words
 };
 
 struct IndexDefinition {
@@ -51,10 +57,16 @@ struct IndexDefinition {
   std::vector<std::string> prefixes;  // at least one, which may be empty
   std::vector<IndexField> fields;
   std::optional<std::vector<std::string>> stop_words;  // nothing: the default ones
-  double score = 1;                                    // changes no answer
+  double score = 1;                                    // a factor of all scores
+  std::string language_name = "english";
   std::shared_ptr<Language> language;
+  bool indexes_missing = false;  // some field does
+  std::string_view newer;        // names an option that needs Feature::kFullSearch, if it has one
 
-  //   stored := 1 count:varint { word:bytes }       the words behind FT.CREATE
+  bool ranks_text = false;  // also if the query names no SCORER
+
+  //   stored := form:byte count:varint { word:bytes }       the words behind FT.CREATE
+  //   form   := 1, or 2 for `ranks_text`, which needs Feature::kFullSearch
   std::string stored;
   uint64_t hash = 0;  // of `stored`
 
@@ -64,7 +76,10 @@ struct IndexDefinition {
 using SharedDefinition = std::shared_ptr<const IndexDefinition>;
 
 // words[0] is the index's name.
-SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_view> words);
+SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_view> words,
+                                                    bool ranks_text = false);
+// The same stored definition, but with `ranks_text`.
+std::string WithRankedText(std::string stored);
 // Accepts any bytes.
 SearchResult<SharedDefinition> DecodeIndexDefinition(std::string_view stored);
 

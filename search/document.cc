@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <tuple>
 
-#include "commands/json/path/matcher.h"
 #include "search/cell_writer.h"
+#include "search/cells.h"
 #include "search/evaluator.h"
 #include "search/option_words.h"
+#include "search/shared_paths.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/liveness.h"
 
@@ -14,6 +15,8 @@ namespace cartwheel {
 namespace {
 
 constexpr uint64_t kMostIndexingWork = 10'000'000;
+// Only a large document gets more.
+constexpr uint64_t kMostLargeIndexingWork = 2'000'000'000;
 constexpr uint64_t kMostContentsWork = 20'000'000;
 
 using Contents = decltype(FoundDocument::contents);
@@ -76,30 +79,58 @@ DocumentState ReadCells(const IndexDefinition& definition, const Object& object,
   NoteExpiries(object, view, &document->until_ms);
   if (TypeOf(object, view) != static_cast<KeyType>(kind)) return DocumentState::kAbsent;
   Collection elements = ReadOnly(definition, object, view);
-  CellWriter writer(definition, budget, &document->cells);
+  CellWriter writer(definition, budget, document);
   budget->Spend(kReadElementWork * definition.fields.size());
   if (!definition.on_json) {
     ReadHashFields(definition, view, &elements, &writer, &document->until_ms);
+    document->work += writer.work();
     return DocumentState::kIndexable;
   }
-  JsonDocument json(&elements, budget);
-  const auto root = json.Root();
-  if (!root) return DocumentState::kAbsent;
-  for (const IndexField& field : definition.fields) {
-    MatchJsonPath(field.path->segments, &json, *root,
-                  [&](const JsonNode& node) { writer.Add(&json, node); });
+  SharedPaths paths(&elements, budget);
+  if (!paths.has_root()) return DocumentState::kAbsent;
+  paths.Prepare(definition.fields);
+  for (size_t i = 0; i < definition.fields.size(); ++i) {
+    paths.Match(i, *definition.fields[i].path,
+                [&](const JsonNode& node) { writer.Add(paths.document(), node); });
     writer.EndField();
   }
+  document->work += paths.work() + writer.work();
   return DocumentState::kIndexable;
 }
 
+// Returns false if the paths need more work.
+bool ReadWithin(uint64_t most_work, const IndexDefinition& definition, const Object& object,
+                const View& view, SearchDocument* document) {
+  WorkMeter meter(most_work);
+  JsonBudget budget(&meter);
+  budget.AllowAll();
+  document->until_ms = 0;
+  document->failure.clear();
+  if (!document->long_texts.empty()) document->long_texts = {};
+  const bool is_whole = RunInterruptible(
+      [&] { document->state = ReadCells(definition, object, view, &budget, document); });
+  document->work += kReadElementWork + std::min(meter.spent(), most_work);
+  if (is_whole) return true;
+  constexpr uint64_t kUnwindingWork = 10'000;
+  document->work += kUnwindingWork;
+  document->long_texts = {};
+  document->failure = meter.stopped() ? "the schema's paths need too much work" : budget.error();
+  document->state =
+      document->failure.empty() ? DocumentState::kInterrupted : DocumentState::kFailed;
+  return !meter.stopped();
+}
+
+bool AsksForWords(const IndexDefinition& definition, const QueryNode& node) {
+  if (!node.words.empty()) return definition.fields[node.field].type == FieldType::kText;
+  return std::ranges::any_of(
+      node.children, [&](const QueryNode& child) { return AsksForWords(definition, child); });
+}
+
 // The first match, where a string has no quotes.
-std::optional<std::string> FirstMatchText(const JsonPath& path, JsonDocument* json) {
-  const auto root = json->Root();
+std::optional<std::string> FirstMatchText(size_t column, const JsonPath& path, SharedPaths* paths) {
   std::string text;
-  if (!root) return std::nullopt;
-  MatchJsonPath(path.segments, json, *root, [&](const JsonNode& node) {
-    if (text.empty()) json->Print(node, &text);
+  paths->Match(column, path, [&](const JsonNode& node) {
+    if (text.empty()) paths->document()->Print(node, &text);
   });
   if (text.empty()) return std::nullopt;
   if (JsonTypeOf(text) != JsonType::kString || path.segments.empty()) return text;
@@ -122,14 +153,16 @@ void AppendWholeHash(Collection* hash, JsonBudget* budget, Contents* contents) {
 
 void ReadContents(const SearchQuery& query, QueryEvaluator* evaluator, Collection* elements,
                   JsonBudget* budget, Contents* contents) {
-  JsonDocument json(elements, budget);
-  for (const QueryColumn& column : query.returned) {
+  std::optional<SharedPaths> paths;
+  for (size_t i = 0; i < query.returned.size(); ++i) {
+    const QueryColumn& column = query.returned[i];
     std::optional<std::string> value;
     if (column.distance) {
       if (const auto distance = evaluator->Distance(*column.distance))
         value = fmt::format("{:.12g}", static_cast<double>(*distance));
     } else if (column.path) {
-      value = FirstMatchText(*column.path, &json);
+      if (!paths) paths.emplace(elements, budget).Prepare(query.returned);
+      value = FirstMatchText(i, *column.path, &*paths);
     } else if (elements->kind() == ElementKind::kHash) {
       if (const auto bytes = elements->Get(column.identifier))
         budget->Append(*bytes, &value.emplace());
@@ -139,29 +172,66 @@ void ReadContents(const SearchQuery& query, QueryEvaluator* evaluator, Collectio
   if (query.returns_whole_hash) AppendWholeHash(elements, budget, contents);
 }
 
+Contents TagsOfReturnedField(const SearchRequest& request, std::string_view cells) {
+  Contents tags;
+  const std::vector<QueryColumn>& returned = request.query->returned;
+  const std::optional<size_t> field = returned.empty() ? std::nullopt : returned[0].field;
+  if (!field || request.definition->fields[*field].type != FieldType::kTag) return tags;
+  for (CellTokens token(CellOf(*request.definition, cells, *field).values); token.Next();)
+    tags.emplace_back("", token.word);
+  return tags;
+}
+
 }  // namespace
+
+void BeginSearchDocument(const IndexDefinition& definition, const Object& object, const View& view,
+                         SearchDocument* document) {
+  document->work = 0;
+  if (ReadWithin(kMostIndexingWork, definition, object, view, document)) return;
+  // A path with a wildcard may pass each byte, and the values themselves cost some more.
+  const uint64_t scans = ByteSize(object) * (32 + 4 * definition.fields.size());
+  ReadWithin(std::min(kMostIndexingWork + scans, kMostLargeIndexingWork), definition, object, view,
+             document);
+}
+
+void ContinueSearchDocument(const IndexDefinition& definition, SearchDocument* document) {
+  LongTexts& texts = document->long_texts;
+  document->work = texts.ReadSlice(definition, &document->cells);
+  if (!texts.empty()) return;
+  if (texts.is_cut())
+    document->failure =
+        "the TEXT fields are indexed only in part: they have over a million words or 16 MiB";
+  texts = {};
+}
 
 void ReadSearchDocument(const IndexDefinition& definition, const Object& object, const View& view,
                         SearchDocument* document) {
-  WorkMeter meter(kMostIndexingWork);
-  JsonBudget budget(&meter);
-  document->until_ms = 0;
-  document->failure.clear();
-  const bool is_whole = RunInterruptible(
-      [&] { document->state = ReadCells(definition, object, view, &budget, document); });
-  document->work = kReadElementWork + std::min(meter.spent(), kMostIndexingWork);
-  if (is_whole) return;
-  constexpr uint64_t kUnwindingWork = 10'000;
-  document->work += kUnwindingWork;
-  document->failure = meter.stopped() ? "the schema's paths need too much work" : budget.error();
-  document->state =
-      document->failure.empty() ? DocumentState::kInterrupted : DocumentState::kFailed;
+  BeginSearchDocument(definition, object, view, document);
+  while (!document->long_texts.empty()) {
+    const uint64_t before = document->work;
+    ContinueSearchDocument(definition, document);
+    document->work += before;
+  }
+}
+
+void BeginDocumentTest(const SearchRequest& request, const Object& object, const View& view,
+                       SearchDocument* document) {
+  BeginSearchDocument(*request.definition, object, view, document);
+  if (!document->long_texts.empty() && !AsksForWords(*request.definition, request.query->root))
+    document->long_texts = {};
 }
 
 DocumentTest TestSearchDocument(const SearchRequest& request, std::string_view key,
                                 const Object& object, const View& view, FoundDocument* found) {
   SearchDocument document;
-  ReadSearchDocument(*request.definition, object, view, &document);
+  BeginDocumentTest(request, object, view, &document);
+  while (!document.long_texts.empty()) ContinueSearchDocument(*request.definition, &document);
+  return EndDocumentTest(request, key, object, view, document, found);
+}
+
+DocumentTest EndDocumentTest(const SearchRequest& request, std::string_view key,
+                             const Object& object, const View& view, const SearchDocument& document,
+                             FoundDocument* found) {
   if (document.state == DocumentState::kInterrupted) return DocumentTest::kInterrupted;
   QueryEvaluator evaluator(request);
   if (document.state != DocumentState::kIndexable || !evaluator.Matches(document.cells))
@@ -169,7 +239,9 @@ DocumentTest TestSearchDocument(const SearchRequest& request, std::string_view k
   *found = {};
   found->hit = {std::string(evaluator.Rank()), std::string(key)};
   if (request.nearest) found->final_rank = evaluator.SortRank();
-  if (request.no_content) return DocumentTest::kMatch;
+  if (request.with_scores) found->score = evaluator.Score();
+  if (request.round.lists_tags) found->contents = TagsOfReturnedField(request, document.cells);
+  if (request.no_content || request.round.lists_tags) return DocumentTest::kMatch;
   WorkMeter meter(kMostContentsWork);
   JsonBudget budget(&meter);
   const bool is_whole = RunInterruptible([&] {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstring>
+#include <limits>
 
 #include "base/work_meter.h"
 #include "search/cells.h"
@@ -40,16 +41,30 @@ bool FitsPattern(const QueryNode& node, std::string_view word, uint64_t* work) {
     case QueryNode::Kind::kSuffix: return word.ends_with(pattern);
     case QueryNode::Kind::kInfix:
       return memmem(word.data(), word.size(), pattern.data(), pattern.size()) != nullptr;
-    default: return IsWithinEdits(word, pattern, node.edits);
+    default: return !word.empty() && IsWithinEdits(word, pattern, node.edits);
   }
 }
 
-bool QueryEvaluator::Matches(std::string_view cells, std::string_view next) {
+bool FitsToken(const QueryNode& node, const CellTokens& token, uint64_t* work) {
+  *work += kCompareWork;
+  return node.kind == QueryNode::Kind::kAnyOf ? IsAnyOf(token, node)
+                                              : FitsPattern(node, token.word, work);
+}
+
+bool QueryEvaluator::Matches(std::string_view cells, std::string_view next, std::string_view coarse,
+                             std::string_view next_coarse) {
   cells_ = cells;
+  coarse_cells_ = coarse;
+  next_coarse_ = next_coarse;
   next_ = next;
+  words_.reset();
   for (auto& distance : distances_) distance.reset();
-  if (query_.nearest && CellOf(definition_, cells, query_.distances.back().field).values.empty())
-    return false;
+  if (query_.nearest) {
+    // A copy proves that there is a vector, and the cells may be in no cache.
+    const size_t field = query_.distances.back().field;
+    if (!CellOf(definition_, coarse, field).exists && !CellOf(definition_, cells, field).exists)
+      return false;
+  }
   return Holds(query_.root);
 }
 
@@ -63,6 +78,7 @@ bool QueryEvaluator::Holds(const QueryNode& node) {
     case Node::kOr: return std::ranges::any_of(node.children, holds);
     case Node::kNot: return !Holds(node.children[0]);
     case Node::kNear: return Distance(node.distance).has_value();
+    case Node::kMissing: return LacksField(definition_, cells_, node.field);
     case Node::kRange:
     case Node::kCircle: return HasCode(node, cell().values);
     default: return HasToken(node, cell().values);
@@ -97,15 +113,44 @@ bool QueryEvaluator::HasCode(const QueryNode& node, std::string_view values) {
   return false;
 }
 
+double QueryEvaluator::LeastDistance(size_t index) {
+  const QueryDistance& from = query_.distances[index];
+  const IndexField& field = definition_.fields[from.field];
+  const size_t coarse = CoarseBytes(field.dimensions);
+  if (coarse == 0 || coarse_cells_.empty()) return -std::numeric_limits<double>::infinity();
+  coarse_.resize(distances_.size());
+  std::optional<CoarseQuery>& known = coarse_[index];
+  const CoarseQuery& query = known ? *known : known.emplace(field.metric, from.vector);
+  const std::string_view values = CellOf(definition_, coarse_cells_, from.field).values;
+  const std::string_view next = CellOf(definition_, next_coarse_, from.field).values;
+  double least = INFINITY;
+  for (size_t at = 0; at < values.size(); at += coarse) {
+    const char* const copy = &values[at];
+    least = std::min(least, query.LeastDistance(copy, next.empty() ? copy : next.data()));
+    work_ += kCompareWork + coarse / 8;
+  }
+  return least;
+}
+
+bool QueryEvaluator::IsSurelyBehind(std::string_view rank) {
+  if (!query_.nearest) return false;
+  return NumberCode(LeastDistance(distances_.size() - 1)) >
+         __builtin_bswap64(GetFixed64(rank.data()));
+}
+
 std::optional<float> QueryEvaluator::Distance(size_t index) {
   const QueryDistance& from = query_.distances[index];
   std::optional<float>& least = distances_[index];
   if (!least) {
+    if (from.radius && LeastDistance(index) > *from.radius) return std::nullopt;
+    const IndexField& field = definition_.fields[from.field];
+    const size_t coarse = CoarseBytes(field.dimensions);
     const std::string_view values = CellOf(definition_, cells_, from.field).values;
-    const std::string_view next = CellOf(definition_, next_, from.field).values;
+    // After a coarse copy, the next row's whole vector is seldom needed.
+    const std::string_view next = CellOf(definition_, coarse == 0 ? next_ : "", from.field).values;
     for (size_t at = 0; at < values.size(); at += from.vector.size()) {
-      const float distance = VectorDistance(definition_.fields[from.field].metric, from.vector,
-                                            &values[at], next.empty() ? &values[at] : next.data());
+      const float distance = VectorDistance(field.metric, from.vector, &values[at],
+                                            next.empty() ? &values[at] : next.data());
       least = std::min(least.value_or(INFINITY), distance);
       work_ += kCompareWork + from.vector.size() / 8;
     }
@@ -115,7 +160,49 @@ std::optional<float> QueryEvaluator::Distance(size_t index) {
 
 void QueryEvaluator::AppendCode(uint64_t code) { PutFixed64(&rank_, __builtin_bswap64(code)); }
 
+// A word scores only if all ANDs and phrases around it hold. Without `tests`, the caller needs no
+// answer, and a word is gathered untested, because it scores 0 if it is missing.
+bool QueryEvaluator::GatherLeaves(const QueryNode& node, bool tests) {
+  using Node = QueryNode::Kind;
+  const size_t before = leaves_.size();
+  bool holds = node.kind == Node::kAnd;
+  if (node.kind == Node::kAnd) {
+    for (const QueryNode& child : node.children) holds = holds && GatherLeaves(child, tests);
+  } else if (node.kind == Node::kOr) {
+    for (const QueryNode& child : node.children) {
+      const bool has_parts = child.kind == Node::kAnd || child.kind == Node::kPhrase;
+      holds = GatherLeaves(child, tests || has_parts) || holds;
+    }
+  } else {
+    holds = !tests || Holds(node);
+    if (IsScoredLeaf(definition_, node)) leaves_.push_back(&node);
+  }
+  if (!holds) leaves_.resize(before);
+  return holds;
+}
+
+double QueryEvaluator::Score() {
+  if (!scorer_) return 0;
+  if (!words_) words_ = scorer_->CountWords(cells_, &work_);
+  leaves_.clear();
+  GatherLeaves(query_.root, false);
+  return scorer_->Score(cells_, *words_, leaves_, &work_);
+}
+
+std::string_view QueryEvaluator::RankOfScore(double score) {
+  rank_.clear();
+  AppendCode(~NumberCode(score));
+  return rank_;
+}
+
+std::string_view QueryEvaluator::BestPossibleRank(std::span<const Fingerprint> fingerprints) {
+  words_ = fingerprints.size();
+  return RankOfScore(scorer_->Ceiling(fingerprints, &work_));
+}
+
 std::string_view QueryEvaluator::Rank() {
+  if (is_by_key_) return {};
+  if (ranks_by_score()) return RankOfScore(Score());
   if (!query_.nearest) return SortRank();
   rank_.clear();
   AppendCode(NumberCode(Distance(distances_.size() - 1).value_or(INFINITY)));

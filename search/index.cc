@@ -8,7 +8,9 @@
 #include "base/prefetch.h"
 #include "base/work_meter.h"
 #include "search/cells.h"
+#include "search/coarse_vector.h"
 #include "search/language.h"
+#include "search/word_counts.h"
 
 namespace cartwheel {
 namespace {
@@ -46,7 +48,8 @@ size_t SearchIndex::bytes() const {
       (codes_.size() + expiries_.size()) * sizeof(CodeEntry) + words_.size() * sizeof(WordEntry);
   // Entries fill about two thirds of a B-tree.
   return bytes_ + pointers * sizeof(void*) + free_ids_.size() * sizeof(uint32_t) +
-         in_trees * 3 / 2 + definition_->language->cache_bytes();
+         in_trees * 3 / 2 + definition_->language->cache_bytes() +
+         (word_counts_ ? word_counts_->bytes() : 0);
 }
 
 SearchIndex::~SearchIndex() {
@@ -57,6 +60,7 @@ SearchIndex::~SearchIndex() {
 
 bool SearchIndex::Dismantle(uint64_t budget) {
   is_dismantled_ = true;
+  word_counts_.reset();
   while (!watchers_.empty()) (*watchers_.back())(nullptr);
   for (uint64_t work = 0; !rows_.empty() && work <= budget; work += kCompareWork) {
     if (rows_.back()) work += Remove(rows_.back().get());
@@ -113,7 +117,9 @@ uint64_t SearchIndex::Put(const Position& position, std::string_view key,
   PrefetchRange(row->data.data(),
                 row->data.data() + std::min(row->data.size(), 4 * kCacheLineBytes));
   for (size_t i = 0; i < token_fields_; ++i) PrefetchLine(row->postings[i].data());
-  if (document.state == DocumentState::kFailed) {
+  const bool is_cut = document.state == DocumentState::kIndexable && !document.failure.empty();
+  counts_.failed += is_cut - std::exchange(row->is_cut, is_cut);
+  if (document.state == DocumentState::kFailed || is_cut) {
     counts_.last_failure = document.failure;
     counts_.last_failed_key = key.substr(0, kMostFailedKeyBytes);
   }
@@ -130,13 +136,18 @@ uint64_t SearchIndex::Put(const Position& position, std::string_view key,
   }
   row->data.assign(key).append(cells);
   row->key_bytes = key.size();
+  bytes_ -= AllocatedBy(row->coarse);
+  CoarseCellsOf(*definition_, cells).swap(row->coarse);
+  bytes_ += AllocatedBy(row->coarse);
+  work_ += 4 * row->coarse.size();
   return work_;
 }
 
 uint64_t SearchIndex::Remove(IndexRow* row) {
   if (row == nullptr) return kPostingWork;
+  counts_.failed -= row->is_cut ? 1 : 0;
   Change(row, DocumentState::kAbsent, 0, {});
-  bytes_ -= row_bytes_ + AllocatedBy(row->data);
+  bytes_ -= row_bytes_ + AllocatedBy(row->data) + AllocatedBy(row->coarse);
   by_position_.Remove(row);
   free_ids_.push_back(row->id);
   rows_[row->id].reset();
@@ -150,6 +161,7 @@ void SearchIndex::Change(IndexRow* row, DocumentState state, int64_t until_ms,
   counts_.documents +=
       (state == DocumentState::kIndexable) - (row->state == DocumentState::kIndexable);
   counts_.failed += (state == DocumentState::kFailed) - (row->state == DocumentState::kFailed);
+  ChangeText(row, state, cells);
   row->state = state;
   if (until_ms != row->until_ms) {
     expiries_.erase(EntryOf(0, row->until_ms, row->id));
@@ -170,6 +182,33 @@ void SearchIndex::Change(IndexRow* row, DocumentState state, int64_t until_ms,
       ChangeCodes(i, row->id, old, values);
     }
   }
+  if (!definition_->indexes_missing) return;
+  const std::string_view old = MissingFieldsOf(*definition_, row->cells());
+  const std::string_view missing = MissingFieldsOf(*definition_, cells);
+  if (old != missing) ChangeCodes(kListOfMissing, row->id, old, missing);
+}
+
+// Follows the row in all that only scores need.
+void SearchIndex::ChangeText(IndexRow* row, DocumentState state, std::string_view cells) {
+  bool differs = state != row->state;
+  for (size_t i = 0; i < definition_->fields.size() && !differs; ++i) {
+    differs = definition_->fields[i].type == FieldType::kText &&
+              CellOf(*definition_, row->cells(), i).values != CellOf(*definition_, cells, i).values;
+  }
+  if (!differs) return;
+  if (word_counts_ && row->state == DocumentState::kIndexable)
+    work_ += word_counts_->Change(*row, row->cells(), false);
+  bytes_ -= AllocatedBy(row->fingerprints);
+  ReadFingerprints(*definition_, cells, &row->fingerprints);
+  bytes_ += AllocatedBy(row->fingerprints);
+  work_ += row->fingerprints.size() * kCompareWork;
+  if (word_counts_ && state == DocumentState::kIndexable)
+    work_ += word_counts_->Change(*row, cells, true);
+}
+
+WordCounts* SearchIndex::CountWords(uint32_t partitions) {
+  if (!word_counts_) word_counts_ = std::make_unique<WordCounts>(this, partitions);
+  return word_counts_.get();
 }
 
 void SearchIndex::ChangeCodes(size_t field, uint32_t id, std::string_view old,

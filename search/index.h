@@ -19,6 +19,7 @@
 
 #include "search/document.h"
 #include "search/linear_table.h"
+#include "search/scores.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -32,7 +33,7 @@ struct IndexedKey {
 
 struct IndexCounts {
   uint64_t documents = 0;
-  uint64_t failed = 0;   // keys whose present value cannot be indexed
+  uint64_t failed = 0;   // keys whose present value cannot be indexed, or only in part
   uint64_t terms = 0;    // different words and tags
   uint64_t records = 0;  // entries in the lists of terms, numbers and places
   std::string last_failure;
@@ -40,6 +41,7 @@ struct IndexCounts {
 };
 
 struct IndexRow;
+class WordCounts;
 
 // A link in a term's circular list. The term itself has no row, and neither has a search's
 // bookmark.
@@ -74,10 +76,13 @@ struct IndexRow {
   uint32_t key_bytes = 0;
   uint32_t hash = 0;
   DocumentState state = DocumentState::kAbsent;
+  bool is_cut = false;  // indexable, but some values are left out
   IndexRow* next_in_bucket = nullptr;
   Position position;
   int64_t until_ms = 0;
   std::unique_ptr<std::vector<Posting>[]> postings;  // for each field with tokens
+  std::string coarse;                                // CoarseCellsOf its cells
+  std::vector<Fingerprint> fingerprints;             // of the words in its cells
 
   std::string_view key() const { return {data.data(), key_bytes}; }
   std::string_view cells() const { return std::string_view(data).substr(key_bytes); }
@@ -136,6 +141,10 @@ class SearchIndex {
   // Frees the term with its last link.
   void Unlink(Posting* posting);
 
+  // Only scores need these counts, so the index keeps none before the first call. Each call must
+  // name the same number of partitions.
+  WordCounts* CountWords(uint32_t partitions);
+
   // A watcher hears of each row whose cells change. It hears nullptr when the index ends, and
   // must then unlink its bookmarks and unwatch.
   void Watch(const Watcher* watcher) { watchers_.push_back(watcher); }
@@ -157,6 +166,7 @@ class SearchIndex {
   uint64_t Remove(IndexRow* row);
   IndexRow* AddRow(const Position& position);
   void Change(IndexRow* row, DocumentState state, int64_t until_ms, std::string_view cells);
+  void ChangeText(IndexRow* row, DocumentState state, std::string_view cells);
   void ChangeCodes(size_t field, uint32_t id, std::string_view old, std::string_view values);
   void ChangeTerms(size_t field, const IndexRow* row, std::string_view values,
                    std::vector<Posting>* postings);
@@ -177,6 +187,7 @@ class SearchIndex {
   std::vector<IndexTerm*> noted_;
   std::vector<const Watcher*> watchers_;
   IndexCounts counts_;
+  std::unique_ptr<WordCounts> word_counts_;
   uint64_t rows_made_ = 0;
   uint64_t work_ = 0;  // of the present change
   bool is_dismantled_ = false;

@@ -11,6 +11,8 @@ namespace {
 
 constexpr uint64_t kVisitWork = 100;
 constexpr uint64_t kHitWork = 500;
+// The evaluator prefetches the vector of a row this far ahead, which hides the wait for memory.
+constexpr size_t kRowsAhead = 4;
 
 }  // namespace
 
@@ -32,7 +34,7 @@ void IndexSearch::Detach() {
 bool IndexSearch::Step(uint64_t budget, IndexedKeyFilter admit) {
   CHECK(index_ != nullptr);
   for (const uint64_t before = work_; work_ - before <= budget;) {
-    if (queue_.size() < 2 && candidates_) {
+    if (queue_.size() <= kRowsAhead && candidates_) {
       Refill();
     } else if (queue_.empty()) {
       return true;
@@ -51,7 +53,10 @@ void IndexSearch::Enqueue(const IndexRow& row) {
   if (is_queued) return;
   is_queued = true;
   queue_.push_back(row.id);
-  PrefetchLine(row.data.data() + row.key_bytes);
+  const bool needs_only_copies = is_plain_knn_ && !row.coarse.empty();
+  if (!needs_only_copies) PrefetchLine(row.data.data() + row.key_bytes);
+  if (!request_.query->distances.empty()) PrefetchLine(row.coarse.data());
+  if (evaluator_.ranks_by_score()) PrefetchLine(row.fingerprints.data());
 }
 
 void IndexSearch::Refill() {
@@ -67,16 +72,26 @@ void IndexSearch::JudgeNext(IndexedKeyFilter admit) {
   queue_.pop_front();
   work_ += kVisitWork;
   if (row == nullptr || row->born >= began_ || row->state != DocumentState::kIndexable) return;
-  const IndexRow* const next = queue_.empty() ? nullptr : index_->RowAt(queue_.front());
-  if (evaluator_.Matches(row->cells(), next == nullptr ? "" : next->cells()) &&
-      admit(row->indexed())) {
+  const IndexRow* next = queue_.size() < kRowsAhead ? row : index_->RowAt(queue_[kRowsAhead - 1]);
+  if (next == nullptr) next = row;
+  if (evaluator_.Matches(row->cells(), next->cells(), row->coarse, next->coarse) &&
+      admit(row->indexed()) && !IsOutscored(*row)) {
     Offer(most_ == 0 ? "" : evaluator_.Rank(), row->key());
   }
   work_ += evaluator_.TakeWork();
 }
 
+// Most matches cannot enter a full heap, and so need no exact score or distance.
+bool IndexSearch::IsOutscored(const IndexRow& row) {
+  if (!has_more_ || best_.empty()) return false;
+  if (!evaluator_.ranks_by_score()) return evaluator_.IsSurelyBehind(best_[0].rank);
+  const int order = evaluator_.BestPossibleRank(row.fingerprints).compare(best_[0].rank);
+  return order > 0 || (order == 0 && row.key() > best_[0].key);
+}
+
 void IndexSearch::Offer(std::string_view rank, std::string_view key) {
   using Order = std::pair<std::string_view, std::string_view>;
+  if (request_.HasPassed(rank, key)) return;
   if (best_.size() < most_) {
     best_.emplace_back();
   } else {

@@ -44,12 +44,15 @@ class IndexSearch {
   void Enqueue(const IndexRow& row);
   void Refill();
   void JudgeNext(IndexedKeyFilter admit);
+  bool IsOutscored(const IndexRow& row);
   void Offer(std::string_view rank, std::string_view key);
 
   SearchIndex* index_;  // nullptr once it is dismantled
   const SearchRequest request_;
   const size_t most_;
   const uint64_t began_ = index_->rows_made();
+  const bool is_plain_knn_ = request_.nearest && request_.query->root.children.empty() &&
+                             request_.query->root.kind == QueryNode::Kind::kAnd;
   SearchIndex::Watcher watcher_;
   QueryEvaluator evaluator_{request_};
   std::unique_ptr<CandidateRows> candidates_ = CandidatesFor(request_.query->root, index_);

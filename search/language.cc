@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/sort.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -90,16 +91,16 @@ bool IsWithinEdits(std::string_view a, std::string_view b, size_t edits) {
   return true;
 }
 
-Language::Language(const std::optional<std::vector<std::string>>& stop_words)
-    : stemmer_(sb_stemmer_new("english", "UTF_8"), sb_stemmer_delete) {
-  CHECK(stemmer_ != nullptr);
+Language::Language(const std::string& name,
+                   const std::optional<std::vector<std::string>>& stop_words)
+    : stemmer_(sb_stemmer_new(name.c_str(), "UTF_8"), sb_stemmer_delete) {
   const auto usual = SplitAt(kDefaultStopWords, " ");
   stop_words_ = stop_words.value_or(std::vector<std::string>(usual.begin(), usual.end()));
   for (std::string& word : stop_words_) {
     FoldCase(&word);
     stop_lengths_[static_cast<uint8_t>(word[0])] |= 1U << word.size() % 32;
   }
-  std::sort(stop_words_.begin(), stop_words_.end());
+  Sort(&stop_words_);
 }
 
 bool Language::IsStopWord(std::string_view word) const {
@@ -109,6 +110,7 @@ bool Language::IsStopWord(std::string_view word) const {
 }
 
 std::string_view Language::Stem(std::string_view word) {
+  if (!stemmer_) return word;  // an older libstemmer lacks some languages
   if (word.size() < kLeastStemmedBytes || word.size() > kMostStemmedBytes) return word;
   if (word.back() >= '0' && word.back() <= '9') return word;  // identifiers would flood the cache
   if (misses_ >= cache_.size() && cache_.size() < kMostCachedStems)

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "search/language.h"
 #include "values/float_text.h"
 
 namespace cartwheel {
@@ -50,6 +51,15 @@ class OptionWords {
     const double number = ParseDouble(Next()).value_or(-1);
     if (number < 0) Fail(fmt::format("{} needs a number of 0 or more", option_));
     return number;
+  }
+  std::string LanguageName() {
+    const std::string_view word = Next();
+    for (const std::string_view name : SplitAt(kStemmedLanguages, " ")) {
+      if (EqualsIgnoreCase(word, name)) return std::string(name);
+    }
+    Fail(fmt::format("the language {} is not supported: use one of {}", QuotedWord(word),
+                     kStemmedLanguages));
+    return "english";
   }
   // A count, and that many words.
   std::span<const std::string_view> List(uint32_t most) {

@@ -1,18 +1,23 @@
 //   query := expression [ "=>" "[" KNN k @field $vector { name value } "]" [attributes] ]
 //   expression := all { "|" all }      all := unary { unary }      (DIALECT 1: "|" binds tighter)
-//   unary := "-" unary | "@" field ":" unary | "(" expression ")" | "'" expression "'" | "*"
-//          | "{" tag { "|" tag } "}" | "[" bounds "]" | '"' words '"' | ["*"] word ["*"] | %word%
+//   unary := ("-" | "~") unary | "@" field { "|" field } ":" unary | "@" field comparison | "*"
+//          | "(" expression ")" | "ismissing(@" field ")" | "{" tag { "|" tag } "}"
+//          | "[" bounds "]" | ["*"] ( word | quote words quote ) ["*"] | %word%
+//
+// In DIALECT 1, single quotes are brackets, and a minus covers all up to the next minus or phrase.
 #include "search/query.h"
 
 #include <algorithm>
-#include <cmath>
+#include <optional>
 #include <utility>
 
-#include "commands/collections/geo_words.h"
+#include "base/sort.h"
 #include "search/cells.h"
+#include "search/query_distances.h"
+#include "search/query_nodes.h"
 #include "search/query_scanner.h"
+#include "search/query_values.h"
 #include "search/request.h"
-#include "search/vectors.h"
 
 namespace cartwheel {
 namespace {
@@ -21,18 +26,29 @@ class QueryParser {
  public:
   QueryParser(const IndexDefinition& definition, const QuerySettings& settings,
               std::string_view text)
-      : definition_(definition), settings_(settings), in_(text, &settings) {}
+      : definition_(definition),
+        settings_(settings),
+        in_(text, &settings),
+        has_alternatives_(text.find('|') != std::string_view::npos) {}
 
   SearchResult<SearchQuery> Parse() {
-    Scope texts;
     for (size_t i = 0; i < definition_.fields.size(); ++i) {
-      if (FieldAt(i).type == FieldType::kText && !FieldAt(i).no_index) texts.push_back(i);
+      const auto& named = settings_.text_fields;
+      if (FieldAt(i).type == FieldType::kText && !FieldAt(i).no_index &&
+          (named.empty() || std::ranges::count(named, FieldAt(i).name) != 0))
+        texts_.push_back(i);
     }
-    query_.root = Expression(texts);
+    for (const std::string_view name : settings_.text_fields)
+      RequireType(FieldNamed(name), FieldType::kText);
+    query_.root = Expression(texts_);
     if (query_.root.kind == Node::kIgnored) query_.root.kind = Node::kOr;
     if (in_.Take("=>")) Nearest();
     if (!in_.AtEnd()) in_.Fail("unexpected " + QuotedWord(in_.Rest()));
+    for (const QueryFilter& filter : settings_.filters)
+      Join(Node::kAnd, &query_.root, Filter(filter));
     if (!in_.error().empty()) return tl::make_unexpected(in_.error());
+    SortListedWords(&query_.root);
+    query_.newer = in_.newer();
     return std::move(query_);
   }
 
@@ -41,102 +57,171 @@ class QueryParser {
   using Scope = std::vector<size_t>;  // the fields to which a condition applies
 
   static constexpr size_t kMostNesting = 128;
-  static constexpr size_t kMostPatternBytes = 128;
-  // These bound the test of one document, which is never sliced, and the memory of a query.
-  static constexpr size_t kMostWeight = 512;
-  static constexpr size_t kHeavyWeight = 32;
-  static constexpr size_t kMostTerms = 4096;
+  static constexpr size_t kHeavyWeight = QueryScanner::kHeavyWeight;
 
   const IndexField& FieldAt(size_t field) const { return definition_.fields[field]; }
   bool IsFirstDialect() const { return settings_.dialect == 1; }
 
-  void Charge(size_t weight, size_t terms) {
-    weight_ += weight;
-    terms_ += terms;
-    if (weight_ > kMostWeight || terms_ > kMostTerms)
-      in_.FailWith("ERR the query has too many conditions: split it, or list tags as in {a|b}");
+  void Charge(size_t weight, size_t terms) { in_.Charge(weight, terms); }
+
+  void Join(Node kind, QueryNode* list, QueryNode node) {
+    in_.Refund(JoinNodes(definition_, kind, list, std::move(node)));
   }
 
-  static QueryNode Simplified(QueryNode list) {
-    std::erase_if(list.children, [](const QueryNode& node) { return node.kind == Node::kIgnored; });
-    if (list.children.empty()) return {Node::kIgnored};
-    return std::move(list.children.size() == 1 ? list.children[0] : list);
+  void FailTooDeep() {
+    in_.FailWith(fmt::format("ERR the query is too deep: nest at most {} levels", kMostNesting));
   }
 
   QueryNode Expression(const Scope& scope) { return IsFirstDialect() ? All(scope) : Any(scope); }
 
   QueryNode Any(const Scope& scope) {
-    QueryNode any{Node::kOr};
+    QueryNode any{Node::kIgnored};
     do {
-      any.children.push_back(IsFirstDialect() ? Unary(scope) : All(scope));
+      Join(Node::kOr, &any, IsFirstDialect() ? Unary(scope) : All(scope));
     } while (in_.Take("|"));
-    return Simplified(std::move(any));
+    return any;
+  }
+
+  bool SeesOperand() {
+    return !in_.AtEnd() && !in_.Sees(")") && !in_.Sees("|") && !in_.Sees("=>") &&
+           !(is_quoted_ && in_.Sees("'"));
   }
 
   QueryNode All(const Scope& scope) {
-    QueryNode all{Node::kAnd};
+    QueryNode all{Node::kIgnored};
     do {
-      all.children.push_back(IsFirstDialect() ? Any(scope) : Unary(scope));
-    } while (!in_.AtEnd() && !in_.Sees(")") && !in_.Sees("|") && !in_.Sees("=>") &&
-             !(is_quoted_ && in_.Sees("'")));
-    return Simplified(std::move(all));
+      Join(Node::kAnd, &all, IsFirstDialect() ? Any(scope) : Unary(scope));
+    } while (SeesOperand());
+    return all;
   }
 
   QueryNode Unary(const Scope& scope) {
-    if (++depth_ > kMostNesting)
-      in_.FailWith(fmt::format("ERR the query is too deep: nest at most {} levels", kMostNesting));
-    Charge(0, 1);
+    if (++depth_ > kMostNesting) FailTooDeep();
+    if (depth_ + open_groups_ > kMostNesting) in_.NoteNewer("a query with so many brackets");
+    if (!closed_group_) in_.CountSymbols(1);
     in_.SkipSeparators();
-    QueryNode node = Operand(scope);
+    QueryNode node = closed_group_ ? *std::exchange(closed_group_, std::nullopt) : Operand(scope);
+    TakeWeight(&node);
     in_.SkipSeparators();
     --depth_;
     return node;
   }
 
-  static QueryNode Negated(QueryNode node) {
-    if (node.kind == Node::kIgnored) return node;
-    QueryNode negation{Node::kNot};
-    negation.children.push_back(std::move(node));
-    return negation;
+  QueryNode Negation(const Scope& scope) {
+    Charge(0, 1);
+    QueryNode node = Unary(scope);
+    const auto covers_next = [this] {
+      return SeesOperand() && !in_.Sees("\"") && !in_.Sees("~") &&
+             (!in_.Sees("-") || in_.SeesNegativeNumber());
+    };
+    if (IsFirstDialect() && (in_.Sees("|") || covers_next())) {
+      in_.NoteNewer("a minus before several conditions in DIALECT 1");
+      while (in_.Take("|")) Join(Node::kOr, &node, Unary(scope));
+      while (covers_next()) Join(Node::kAnd, &node, Any(scope));
+    }
+    return NegatedNode(std::move(node));
+  }
+
+  QueryNode Optional(QueryNode node) {
+    query_.shapes_scores = true;
+    return OptionalNode(std::move(node));
+  }
+
+  // Reads =>{$weight: 2}, if that follows.
+  void TakeWeight(QueryNode* node) {
+    constexpr double kMostFactor = 1e9;
+    if (!in_.Sees("=>")) return;
+    QueryScanner ahead = in_;
+    constexpr std::string_view kHead[] = {"=>", "{", "$weight", ":"};
+    if (!std::ranges::all_of(kHead, [&ahead](auto symbol) { return ahead.Take(symbol); })) return;
+    for (const std::string_view symbol : kHead) in_.Take(symbol);
+    const double weight = in_.Number();
+    if (weight < 0 || weight > kMostFactor) in_.Fail("$weight needs a number from 0 to 1e9");
+    if (in_.Take(";") && in_.Take("$")) distances_.Attribute(in_.Word(), nullptr);
+    in_.Expect("}");
+    query_.shapes_scores = true;
+    WeighNode(weight, node);
   }
 
   QueryNode Operand(const Scope& scope) {
-    if (in_.Take("-")) return Negated(Unary(scope));
+    const bool is_behind_field = std::exchange(is_behind_field_, false);
+    if (!in_.SeesNegativeNumber() && in_.Take("-")) return Negation(scope);
+    if (in_.Take("~")) return Optional(Unary(scope));
     if (in_.Take("@")) return InField();
-    if (in_.Take("(")) return Group(scope, ")");
-    if (!is_quoted_ && in_.Take("'")) return Group(scope, "'");
+    if (in_.Take("(")) return Groups(scope);
     if (in_.Take("{")) return Tags(OnlyField(scope));
     if (in_.Take("[")) return Bounds(OnlyField(scope));
-    if (in_.Take("\"")) return Phrase(scope);
+    if (SeesMissing()) return Missing();
     if (in_.Sees("%")) return Fuzzy(scope);
-    QueryNode words{Node::kAnd};
+    if (IsFirstDialect() && !is_quoted_ && !in_.Sees("''") && in_.Take("'")) return InQuotes(scope);
+    // In DIALECT 1, a run of plain words is one operand.
+    const bool begins_run = IsFirstDialect() && SeesPlainWord();
+    const bool is_phrase = in_.SeesQuote();
+    QueryNode words{Node::kIgnored};
     do {
-      words.children.push_back(TextWord(scope));
+      Join(Node::kAnd, &words, TextWord(scope));
       in_.SkipSeparators();
-    } while (IsFirstDialect() && in_.SeesWord());
-    return Simplified(std::move(words));
+    } while (begins_run && SeesPlainWord());
+    if (IsFirstDialect() && !is_phrase && in_.SeesWord() && (is_behind_field || has_alternatives_))
+      in_.NoteNewer("a pattern among words in DIALECT 1");
+    return words;
   }
 
-  QueryNode Group(const Scope& scope, std::string_view end) {
-    const bool was_quoted = std::exchange(is_quoted_, end == "'");
-    QueryNode node = Expression(scope);
-    is_quoted_ = was_quoted;
+  bool SeesPlainWord() {
+    if (!(in_.SeesWord() || in_.SeesNegativeNumber()) || SeesMissing()) return false;
+    QueryScanner ahead = in_;
+    ahead.Compound(is_quoted_ ? "" : "'");
+    return !ahead.TakeAdjacent("*");
+  }
+
+  void EndGroup(std::string_view end) {
     if (in_.Take("=>")) {
-      if (in_.Sees("{")) Attributes(nullptr);
+      if (in_.Sees("{")) distances_.Attributes(nullptr);
       in_.Fail("KNN must follow the whole filter, outside of all brackets");
     }
     in_.Expect(end);
+  }
+
+  // Libraries write a list of n conditions as (((a|b)|c)|d). So a run of opening brackets takes no
+  // recursion: each group that ends becomes the first operand of the group around it.
+  QueryNode Groups(const Scope& scope) {
+    size_t more = 0;
+    while (in_.Take("(")) ++more;
+    if (more >= QueryScanner::kMostTerms) FailTooDeep();
+    in_.CountSymbols(more);
+    open_groups_ += more;
+    const bool was_quoted = std::exchange(is_quoted_, false);
+    QueryNode node = Expression(scope);
+    for (EndGroup(")"); more > 0 && in_.error().empty(); EndGroup(")"), --more) {
+      --open_groups_;
+      if (in_.Sees(")")) continue;
+      closed_group_ = std::move(node);
+      node = Expression(scope);
+      if (HeightOfNode(node) > 2 * kMostNesting) FailTooDeep();
+    }
+    is_quoted_ = was_quoted;
+    return node;
+  }
+
+  QueryNode InQuotes(const Scope& scope) {
+    is_quoted_ = true;
+    QueryNode node = Expression(scope);
+    is_quoted_ = false;
+    EndGroup("'");
     return node;
   }
 
   // --- fields. After an error these return the first field, which every schema has.
 
   size_t Field() {
-    const std::string name = QueryScanner::WithoutEscapes(in_.Word("."));
+    in_.CountSymbols(1);
+    return FieldNamed(in_.Plain(in_.Word(".")));
+  }
+
+  size_t FieldNamed(std::string_view name) {
     const auto field = definition_.FindField(name);
     if (!field) in_.FailWith("Unknown field " + QuotedWord(name) + ": FT.INFO lists the fields");
     Require(!FieldAt(field.value_or(0)).no_index, field.value_or(0), "an index, but has NOINDEX");
-    Charge(0, 1);
     return field.value_or(0);
   }
 
@@ -156,10 +241,71 @@ class QueryParser {
   }
 
   QueryNode InField() {
-    const Scope scope = {Field()};
+    Scope scope = {Field()};
+    if (in_.Sees("<") || in_.Sees(">") || in_.Sees("==") || in_.Sees("!=")) {
+      RequireType(scope[0], FieldType::kNumeric);
+      return ParseNumberComparison(&in_, scope[0]);
+    }
+    while (in_.Take("|")) {
+      in_.NoteNewer("a list of fields");
+      in_.Take("@");
+      const size_t field = Field();
+      if (std::ranges::count(scope, field) == 0) scope.push_back(field);
+    }
     if (!in_.Take(":"))
       in_.Fail(QuotedWord(in_.Rest()) + " is not supported behind a field: use @a:b or @a:[1 2]");
-    return IsFirstDialect() && in_.SeesWord() ? Any(scope) : Unary(scope);
+    const bool is_word = in_.SeesWord();
+    is_behind_field_ = true;
+    QueryNode node = Unary(scope);
+    if (!IsFirstDialect() || FieldAt(scope[0]).type != FieldType::kText) return node;
+    while (in_.Take("|")) {
+      if (!is_word && !in_.Sees("@")) in_.NoteNewer("a | behind a field's brackets in DIALECT 1");
+      Join(Node::kOr, &node, Unary(scope));
+    }
+    return node;
+  }
+
+  bool SeesMissing() const {
+    QueryScanner ahead = in_;
+    return ahead.Take("ismissing") && ahead.Take("(") && ahead.Sees("@");
+  }
+
+  QueryNode Missing() {
+    for (const std::string_view symbol : {"ismissing", "(", "@"}) in_.Expect(symbol);
+    const size_t field = Field();
+    if (!FieldAt(field).indexes_missing)
+      in_.Fail("'ismissing' requires defining the field with 'INDEXMISSING'");
+    in_.Expect(")");
+    Charge(1, 1);
+    return {Node::kMissing, field};
+  }
+
+  // `*` finds all documents, and `@f:*` those with a value in that field.
+  QueryNode Star(const Scope& scope) {
+    Charge(0, 1);
+    if (&scope == &texts_) return {Node::kAnd};
+    in_.NoteNewer("a * behind a field");
+    QueryNode any{Node::kOr};
+    for (const size_t field : scope) {
+      Require(FieldAt(field).type != FieldType::kVector, field, "KNN or VECTOR_RANGE");
+      Charge(2, 1);
+      const Node kind = HasTokens(FieldAt(field).type) ? Node::kSuffix : Node::kRange;
+      any.children.push_back({.kind = kind, .field = field, .words = {""}, .most = UINT64_MAX});
+    }
+    return any;
+  }
+
+  QueryNode Filter(const QueryFilter& filter) {
+    const size_t field = FieldNamed(filter.field);
+    RequireType(field, filter.type);
+    QueryScanner bounds(filter.bounds, &settings_);
+    const bool is_geo = filter.type == FieldType::kGeo;
+    QueryNode node = is_geo ? ParseGeoCircle(&bounds, field) : ParseNumberRange(&bounds, field);
+    if (!bounds.AtEnd()) bounds.Fail("unexpected " + QuotedWord(bounds.Rest()));
+    if (!bounds.error().empty())
+      in_.FailWith(bounds.error() + (is_geo ? ", in GEOFILTER" : ", in FILTER"));
+    Charge(is_geo ? kHeavyWeight : 1, 1);
+    return node;
   }
 
   // --- text and tags
@@ -175,7 +321,7 @@ class QueryParser {
       if (stem.empty() || FieldAt(field).no_stem) continue;
       node.stem = stem;
       if (stem != node.words[0]) node.words.emplace_back(stem);
-      std::sort(node.words.begin(), node.words.end());
+      Sort(&node.words);
     }
     return any;
   }
@@ -192,191 +338,118 @@ class QueryParser {
     }
     if (leaf.words.size() > 1) return InTexts(scope, leaf);
     leaf.kind = Node::kAnyOf;
-    return InTexts(scope, leaf, stems ? definition_.language->Stem(leaf.words[0]) : "");
+    Language& language = settings_.language ? *settings_.language : *definition_.language;
+    return InTexts(scope, leaf,
+                   stems && !settings_.is_verbatim ? language.Stem(leaf.words[0]) : "");
   }
 
-  QueryNode Phrase(const Scope& scope) {
-    const std::string_view text = in_.Until("\"*");
-    if (in_.Sees("*")) in_.Fail("a phrase cannot have a *");
-    in_.Expect("\"");
-    if (text.empty()) in_.Fail("an empty phrase is not supported");
-    return Words(scope, text, false);
+  QueryNode EmptyText(Scope scope) {
+    std::erase_if(scope, [this](size_t field) { return !FieldAt(field).indexes_empty; });
+    return InTexts(scope, {.kind = Node::kAnyOf, .words = {""}});
   }
 
-  QueryNode Pattern(Node kind, std::string text, bool folds = true) {
-    if (text.empty() || text.size() > kMostPatternBytes)
-      in_.Fail(fmt::format("a pattern needs 1 to {} bytes", kMostPatternBytes));
-    if (folds) FoldCase(&text);
-    Charge(kind == Node::kInfix ? 8 : 2, 0);
-    return {.kind = kind, .words = {std::move(text)}};
+  QueryNode Phrase(const Scope& scope, std::string_view text) {
+    if (!text.empty()) return Words(scope, text, false);
+    QueryNode node = EmptyText(scope);
+    if (node.children.empty()) in_.Fail(kNeedsIndexEmpty);
+    return node;
   }
 
-  static Node AffixKind(bool star_before, bool star_behind) {
-    if (!star_before) return Node::kPrefix;
-    return star_behind ? Node::kInfix : Node::kSuffix;
+  // A document has covid-19 as two words, or as one if it has escaped the minus. It can have -19
+  // only as one word.
+  QueryNode Compound(const Scope& scope, std::string_view text) {
+    in_.NoteNewer("a word with a minus or a point before a number");
+    QueryNode whole{.kind = Node::kAnyOf, .words = {in_.Plain(text)}};
+    FoldCase(whole.words.data());
+    QueryNode node = InTexts(scope, whole);
+    if (text[0] != '-') Join(Node::kOr, &node, Words(scope, text, false));
+    return node;
   }
 
-  void RefuseWildcard() {
-    if (!is_quoted_ && in_.Sees("w'")) in_.Fail("w'...' is not supported: use a*, *a or *a*");
+  QueryNode TextParameter(const Scope& scope, const std::string& text) {
+    QueryNode node = text.empty() ? EmptyText(scope) : Words(scope, text, true);
+    // No value of a parameter may remove its condition from the query.
+    if (node.kind == Node::kIgnored) node.kind = Node::kOr;
+    return node;
+  }
+
+  QueryNode Affix(const Scope& scope, Node kind, std::string text) {
+    return InTexts(scope, PatternNode(&in_, kind, std::move(text)));
+  }
+
+  QueryNode QuotedText(const Scope& scope, bool star_before) {
+    const bool is_single = in_.Sees("'");
+    if (is_single) in_.NoteNewer("a phrase in single quotes");
+    const std::optional<std::string_view> quoted = in_.Quoted();
+    if (!quoted) in_.Fail("the phrase's closing quote is missing");
+    const std::string_view text = quoted.value_or("");
+    if (const bool behind = in_.TakeAdjacent("*"); star_before || behind) {
+      in_.NoteNewer("a pattern in quotes");
+      return Affix(scope, AffixKind(star_before, behind), in_.Plain(text));
+    }
+    if (QueryScanner inside(text, &settings_); !is_single) {
+      inside.Until("*");
+      if (inside.Sees("*")) in_.Fail("a phrase cannot have a *");
+    }
+    return Phrase(scope, text);
   }
 
   QueryNode TextWord(const Scope& scope) {
-    RefuseWildcard();
-    if (in_.Sees("~")) in_.Fail("~ is not supported, because text has no scores");
-    if (in_.Take("ismissing(")) in_.Fail("ismissing is not supported: mark such keys with a tag");
+    if (!is_quoted_) in_.RefuseWildcard();
+    const auto sees_quote = [this] { return is_quoted_ ? in_.Sees("\"") : in_.SeesQuote(); };
     const std::string_view rest = in_.Rest();
     const bool before = in_.Take("*");
-    if (before && (in_.Rest().size() + 1 < rest.size() || !(in_.SeesWord() || in_.Sees("$"))))
-      return {Node::kAnd};
-    const bool is_parameter = in_.Sees("$");
-    std::string text = is_parameter ? in_.Value() : std::string(in_.Word(is_quoted_ ? "" : "'"));
-    const bool behind = in_.TakeAdjacent("*");
-    if (before || behind) {
-      if (!is_parameter) text = QueryScanner::WithoutEscapes(text);
-      return InTexts(scope, Pattern(AffixKind(before, behind), std::move(text)));
+    if (before &&
+        (in_.Rest().size() + 1 < rest.size() || !(in_.SeesWord() || in_.Sees("$") || sees_quote())))
+      return Star(scope);
+    if (sees_quote()) return QuotedText(scope, before);
+    if (in_.Sees("$")) {
+      const std::string value = in_.Value();
+      const bool behind = in_.TakeAdjacent("*");
+      if (!before && !behind) return TextParameter(scope, value);
+      QueryNode node = Affix(scope, AffixKind(before, behind), value);
+      if (std::string plain = QueryScanner::WithoutEscapes(value); plain != value) {
+        in_.NoteNewer("an escape in a parameter");
+        Join(Node::kOr, &node, Affix(scope, AffixKind(before, behind), std::move(plain)));
+      }
+      return node;
     }
-    QueryNode node = Words(scope, text, true);
-    // No value of a parameter may remove its condition from the query.
-    if (is_parameter && node.kind == Node::kIgnored) node.kind = Node::kOr;
-    return node;
+    const std::string_view also = is_quoted_ ? "" : "'";
+    QueryScanner ahead = in_;
+    const std::string_view text = in_.Compound(also);
+    const bool is_compound = in_.error().empty() && ahead.Word(also) != text;
+    const bool behind = in_.TakeAdjacent("*");
+    if (!before && !behind) return is_compound ? Compound(scope, text) : Words(scope, text, true);
+    if (is_compound) in_.NoteNewer("a word with a minus or a point before a number");
+    return Affix(scope, AffixKind(before, behind), in_.Plain(text));
   }
 
   QueryNode Fuzzy(const Scope& scope) {
     size_t edits = 0;
     while (edits < 3 && in_.Take("%")) ++edits;
-    QueryNode leaf = Pattern(Node::kFuzzy, in_.Value(""));
+    QueryNode leaf = PatternNode(&in_, Node::kFuzzy, in_.Value(""));
     leaf.edits = edits;
     in_.Expect(std::string(edits, '%'));
     Charge(12 * edits * edits, 0);
     return InTexts(scope, leaf);
   }
 
-  std::string Tag() {
-    if (in_.Sees("$")) return in_.Value();
-    const bool has_quotes = in_.Take("\"");
-    const std::string_view tag = in_.Until(has_quotes ? "\"" : "|{}*");
-    if (has_quotes) in_.Expect("\"");
-    return QueryScanner::WithoutEscapes(tag);
-  }
-
   QueryNode Tags(size_t field) {
     RequireType(field, FieldType::kTag);
-    const bool folds = !FieldAt(field).case_sensitive;
-    QueryNode any{Node::kOr};
-    QueryNode exact{Node::kAnyOf, field};
-    do {
-      RefuseWildcard();
-      const bool before = in_.Take("*");
-      std::string tag = Tag();
-      if (tag.empty()) in_.Fail("an empty tag is not supported");
-      const bool behind = in_.Take("*");
-      Charge(0, 1);
-      if (before || behind) {
-        any.children.push_back(Pattern(AffixKind(before, behind), std::move(tag), folds));
-        any.children.back().field = field;
-      } else {
-        if (folds) FoldCase(&tag);
-        exact.words.push_back(std::move(tag));
-      }
-    } while (in_.Take("|"));
-    in_.Expect("}");
-    Charge(2 * std::bit_width(exact.words.size()), 0);
-    std::sort(exact.words.begin(), exact.words.end());
-    if (!exact.words.empty()) any.children.push_back(std::move(exact));
-    return Simplified(std::move(any));
+    return ParseTagList(&in_, definition_, field);
   }
 
   // --- numbers, places and vectors
 
   QueryNode Bounds(size_t field) {
-    if (in_.Take("VECTOR_RANGE")) return Near(field);
-    if (FieldAt(field).type == FieldType::kGeo) return Circle(field);
+    if (in_.Take("VECTOR_RANGE")) return distances_.Near(VectorField(field));
+    if (FieldAt(field).type == FieldType::kGeo) return ParseGeoCircle(&in_, field);
     RequireType(field, FieldType::kNumeric);
-    const uint64_t above = in_.Take("(") ? 1 : 0;
-    const uint64_t least = NumberCode(in_.Number());
-    if (in_.Sees("]")) in_.Fail("a range needs two bounds");
-    const uint64_t below = in_.Take("(") ? 1 : 0;
-    const uint64_t most = NumberCode(in_.Number());
-    in_.Expect("]");
-    Charge(1, 0);
-    return {.kind = Node::kRange, .field = field, .least = least + above, .most = most - below};
-  }
-
-  QueryNode Circle(size_t field) {
-    QueryNode node{Node::kCircle, field};
-    node.circle.centre = {WrappedLongitude(in_.Number()), in_.Number()};
-    if (!IsOnMap(node.circle.centre)) in_.Fail("the longitude or the latitude is out of range");
-    const double radius = in_.Number();
-    node.circle.radius = radius * ParseLengthUnit(in_.Value()).value_or(0);
-    if (!(node.circle.radius > 0)) in_.Fail("expected a radius above 0, and m, km, mi or ft");
-    in_.Expect("]");
-    Charge(kHeavyWeight, 0);
-    return node;
-  }
-
-  QueryDistance* Distance(size_t field) {
-    RequireType(field, FieldType::kVector);
-    Charge(kHeavyWeight, 0);
-    in_.Expect("$");
-    const std::string_view vector = in_.Parameter();
-    QueryDistance* const distance = &query_.distances.emplace_back();
-    distance->field = field;
-    const size_t bytes = FieldAt(field).dimensions * sizeof(float);
-    if (vector.size() == bytes) {
-      distance->vector = vector;
-    } else {
-      in_.FailWith(fmt::format("ERR the query vector has {} bytes, but the field {} needs {}",
-                               vector.size(), QuotedWord(FieldAt(field).name), bytes));
-    }
-    if (!PrepareVector(FieldAt(field).metric, distance->vector))
-      in_.FailWith("ERR the query vector has a number that is not finite");
-    return distance;
-  }
-
-  // Only a distance has attributes. Those that tune an approximate search change nothing.
-  void Attribute(std::string_view name, QueryDistance* distance) {
-    const auto is = [&](std::string_view known) {
-      return distance != nullptr && EqualsIgnoreCase(name, known);
-    };
-    if (is("AS") || is("YIELD_DISTANCE_AS")) {
-      distance->name = in_.Value();
-      if (definition_.FindField(distance->name))
-        in_.Fail("a field has the name " + QuotedWord(distance->name) + " already");
-    } else if (is("EF_RUNTIME") || is("EPSILON") || is("BATCH_SIZE")) {
-      in_.Number();
-    } else if (is("HYBRID_POLICY")) {
-      in_.Value();
-    } else {
-      in_.Fail("the attribute " + QuotedWord(name) + " is not supported");
-    }
-  }
-
-  void Attributes(QueryDistance* distance) {
-    in_.Expect("{");
-    do {
-      in_.Expect("$");
-      const std::string_view name = in_.Word();
-      in_.Expect(":");
-      Attribute(name, distance);
-    } while (in_.Take(";") && !in_.Sees("}"));
-    in_.Expect("}");
-  }
-
-  QueryNode Near(size_t field) {
-    const double radius = in_.Number();
-    if (radius < 0) in_.Fail("VECTOR_RANGE needs a radius of 0 or more");
-    QueryDistance* const distance = Distance(field);
-    distance->radius = static_cast<float>(radius);
-    in_.Expect("]");
-    if (QueryScanner ahead = in_; ahead.Take("=>") && ahead.Sees("{")) {
-      in_.Take("=>");
-      Attributes(distance);
-    }
-    return {.kind = Node::kNear, .field = field, .distance = query_.distances.size() - 1};
+    return ParseNumberRange(&in_, field);
   }
 
   void Nearest() {
-    if (in_.Sees("{")) Attributes(nullptr);
+    if (in_.Sees("{")) distances_.Attributes(nullptr);
     in_.Expect("[");
     in_.Expect("KNN");
     const uint64_t count = ParseUnsigned(in_.Value()).value_or(UINT64_MAX);
@@ -384,21 +457,26 @@ class QueryParser {
       in_.Fail(fmt::format("KNN needs a number from 0 to {}", kMostSearchResults));
     query_.nearest = static_cast<uint32_t>(count);
     in_.Expect("@");
-    QueryDistance* const distance = Distance(Field());
-    distance->name = "__" + FieldAt(distance->field).name + "_score";
-    while (in_.SeesWord()) Attribute(in_.Word(), distance);
-    in_.Expect("]");
-    if (in_.Take("=>")) Attributes(distance);
+    distances_.Nearest(VectorField(Field()));
+  }
+
+  size_t VectorField(size_t field) {
+    RequireType(field, FieldType::kVector);
+    return field;
   }
 
   const IndexDefinition& definition_;
   const QuerySettings& settings_;
   QueryScanner in_;
+  const bool has_alternatives_;
   SearchQuery query_;
-  bool is_quoted_ = false;  // within single quotes
+  DistanceParser distances_{definition_, &in_, &query_};
+  Scope texts_;                            // of a word without a field
+  std::optional<QueryNode> closed_group_;  // the next operand
+  size_t open_groups_ = 0;                 // that depth_ does not count
+  bool is_quoted_ = false;                 // within single quotes
+  bool is_behind_field_ = false;           // the next operand
   size_t depth_ = 0;
-  size_t weight_ = 0;
-  size_t terms_ = 0;
 };
 
 }  // namespace

@@ -28,7 +28,8 @@ struct QueryNode {
     kFuzzy,
     kRange,
     kCircle,
-    kNear,  // VECTOR_RANGE
+    kMissing,  // ismissing
+    kNear,     // VECTOR_RANGE
   };
 
   Kind kind = Kind::kAnd;
@@ -41,6 +42,7 @@ struct QueryNode {
   uint64_t most = 0;
   GeoShape circle = {};
   size_t distance = 0;  // of kNear: an index into SearchQuery::distances
+  double weight = 1;    // of a leaf: a factor of its score
 };
 
 // The distance of a field from a given vector.
@@ -68,14 +70,27 @@ struct SearchQuery {
   bool descends = false;
   std::vector<QueryColumn> returned;
   bool returns_whole_hash = false;
+  bool shapes_scores = false;  // it has `~` or $weight
+  std::string_view newer;      // names a part that needs Feature::kFullSearch, if there is one
+};
+
+// FILTER or GEOFILTER.
+struct QueryFilter {
+  FieldType type = FieldType::kNumeric;
+  std::string_view field;
+  std::string bounds;  // as in a query, behind the `[`
 };
 
 struct QuerySettings {
   std::map<std::string_view, std::string_view> parameters;
   uint32_t dialect = 1;
+  bool is_verbatim = false;            // words have no stems
+  std::shared_ptr<Language> language;  // for the stems; nullptr: that of the index
+  std::vector<QueryFilter> filters;
+  std::vector<std::string_view> text_fields;  // INFIELDS; none: all
 };
 
-// Fills `root`, `distances` and `nearest`.
+// Fills `root`, `distances`, `nearest` and `newer`.
 SearchResult<SearchQuery> ParseSearchQuery(const IndexDefinition& definition,
                                            const QuerySettings& settings, std::string_view text);
 

@@ -1,7 +1,9 @@
 // QueryScanner cuts a query into symbols, names and values, and looks up parameters. It keeps the
-// first error, and is at its end from then on. Its functions skip blanks before they read.
+// first error, and is at its end from then on. Its functions skip blanks before they read. It also
+// counts what the query costs.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,11 +18,19 @@ class QueryScanner {
   QueryScanner(std::string_view text, const QuerySettings* settings)
       : text_(text), settings_(settings) {}
 
+  // A backslash escapes punctuation and blanks. Before any other byte it stands for itself.
   static std::string WithoutEscapes(std::string_view text) {
     std::string plain;
     for (size_t i = 0; i < text.size(); ++i)
-      plain += text[text[i] == '\\' && i + 1 < text.size() ? ++i : i];
+      plain += text[text[i] == '\\' && i + 1 < text.size() && IsEscapable(text[i + 1]) ? ++i : i];
     return plain;
+  }
+  // The same for a part of the query.
+  std::string Plain(std::string_view text) {
+    for (size_t i = 0; i + 1 < text.size(); ++i) {
+      if (text[i] == '\\' && !IsEscapable(text[++i])) NoteNewer("a backslash that escapes nothing");
+    }
+    return WithoutEscapes(text);
   }
 
   std::string_view Rest() {
@@ -30,6 +40,8 @@ class QueryScanner {
   bool AtEnd() { return Rest().empty(); }
   bool Sees(std::string_view symbol) { return Rest().starts_with(symbol); }
   bool SeesWord() { return !AtEnd() && (IsWordByte(text_[at_]) || text_[at_] == '\\'); }
+  bool SeesQuote() { return Sees("\"") || Sees("'"); }
+  bool SeesNegativeNumber() { return Sees("-") && IsDigitAt(at_ + 1); }
   bool Take(std::string_view symbol) {
     const bool is_there = EqualsIgnoreCase(Rest().substr(0, symbol.size()), symbol);
     if (is_there) at_ += symbol.size();
@@ -47,11 +59,38 @@ class QueryScanner {
     while (!AtEnd() && IsIn(",./!?#&+^`", text_[at_])) ++at_;
   }
 
-  // These two keep the escapes.
+  void RefuseWildcard() {
+    if (Sees("w'")) Fail("w'...' is not supported: use a*, *a or *a*");
+  }
+
+  // These four keep the escapes.
   std::string_view Word(std::string_view also = {}) {
     const auto word = While([also](char byte) { return IsWordByte(byte) || IsIn(also, byte); });
     if (word.empty()) Fail("expected a word or a number");
     return word;
+  }
+  // A word with the numbers that are joined to it, such as covid-19, -5 or 3.14.
+  std::string_view Compound(std::string_view also) {
+    const bool has_sign = SeesNegativeNumber();
+    const size_t begin = at_;
+    if (has_sign) ++at_;
+    Word(also);
+    while (IsDigitAt(at_ + 1) && (text_[at_] == '-' || (text_[at_] == '.' && IsDigitAt(at_ - 1)))) {
+      ++at_;
+      Word(also);
+    }
+    return text_.substr(begin, at_ - begin);
+  }
+  // The text between two quotes of one kind. If there is none, it takes nothing.
+  std::optional<std::string_view> Quoted() {
+    if (!SeesQuote()) return std::nullopt;
+    const std::string_view rest = Rest();
+    for (size_t i = 1; i < rest.size(); i += rest[i] == '\\' ? 2 : 1) {
+      if (rest[i] != rest[0]) continue;
+      at_ += i + 1;
+      return rest.substr(1, i - 1);
+    }
+    return std::nullopt;
   }
   std::string_view Until(std::string_view ends) {
     return While([ends](char byte) { return !IsIn(ends, byte); });
@@ -66,7 +105,7 @@ class QueryScanner {
   }
   // A parameter or a word, which is no vector.
   std::string Value(std::string_view also = ".+-") {
-    if (!Take("$")) return WithoutEscapes(Word(also));
+    if (!Take("$")) return Plain(Word(also));
     const std::string_view value = Parameter();
     parameter_bytes_ += value.size();
     if (parameter_bytes_ <= kMostBytes) return std::string(value);
@@ -82,6 +121,23 @@ class QueryScanner {
     return is_negative ? -number.value_or(0) : number.value_or(0);
   }
 
+  // The weight bounds the test of one document, which is never sliced. The terms bound the memory.
+  void Charge(size_t weight, size_t terms) {
+    weight_ += weight;
+    terms_ += terms;
+    if (weight_ - saved_weight_ > kMostWeight || terms_ > kMostTerms)
+      FailWith("ERR the query has too many conditions: split it, or list tags as in {a|b}");
+  }
+  void Refund(size_t weight) { saved_weight_ += weight; }
+  // Nodes below Feature::kFullSearch fold no tags, and count each operand and field as a term.
+  void CountSymbols(size_t count) { symbols_ += count; }
+  // Those nodes refuse this part of the query, or read it in another way. Pass a literal.
+  void NoteNewer(std::string_view what) { newer_ = what; }
+  std::string_view newer() const {
+    const bool is_long = weight_ > kMostWeight || terms_ + symbols_ > kMostTerms;
+    return is_long ? "a query with so many conditions" : newer_;
+  }
+
   // Clients look for the first two words.
   void Fail(std::string_view reason) {
     FailWith(fmt::format("Syntax error at offset {}: {}", at_, reason));
@@ -93,8 +149,19 @@ class QueryScanner {
   const std::string& error() const { return error_; }
 
   static constexpr size_t kMostBytes = 64 << 10;
+  static constexpr size_t kMostTerms = 4096;
+  static constexpr size_t kHeavyWeight = 32;
 
  private:
+  static constexpr size_t kMostWeight = 512;
+
+  static bool IsEscapable(char byte) {
+    return byte == '_' || IsIn(kTextBlanks, byte) ||
+           (byte > ' ' && byte <= '~' && !IsWordByte(byte));
+  }
+  bool IsDigitAt(size_t at) const {
+    return at < text_.size() && text_[at] >= '0' && text_[at] <= '9';
+  }
   static bool IsIn(std::string_view set, char byte) {
     return set.find(byte) != std::string_view::npos;
   }
@@ -116,6 +183,11 @@ class QueryScanner {
   const QuerySettings* const settings_;
   size_t at_ = 0;
   size_t parameter_bytes_ = 0;
+  size_t weight_ = 0;
+  size_t saved_weight_ = 0;
+  size_t terms_ = 0;
+  size_t symbols_ = 0;
+  std::string_view newer_;
   std::string error_;
 };
 

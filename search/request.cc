@@ -6,6 +6,8 @@
 #include "commands/json/path/path.h"
 #include "search/option_words.h"
 #include "search/query.h"
+#include "search/query_options.h"
+#include "search/scores.h"
 
 namespace cartwheel {
 namespace {
@@ -33,17 +35,10 @@ void ParseParameters(OptionWords* words, QuerySettings* settings) {
 
 void ParseSearchOption(OptionWords* words, SearchRequest* request, QuerySettings* settings,
                        ColumnOptions* columns) {
-  for (const std::string_view option : {"WITHSCORES", "SCORER", "EXPLAINSCORE"}) {
-    if (words->Take(option))
-      return words->Fail(
-          fmt::format("{} is not supported, because text has no scores: use SORTBY", option));
-  }
+  if (TakeScoreOption(words, request)) return;
   if (words->Take("LIMIT")) {
-    request->offset = words->Count(0, kMostSearchResults);
-    request->limit = words->Count(0, kMostSearchResults);
-    if (request->offset + request->limit > kMostSearchResults)
-      words->Fail(
-          fmt::format("LIMIT reaches past {} results: narrow the query", kMostSearchResults));
+    request->offset = words->Count(0, kMostLimit);
+    request->limit = words->Count(0, kMostLimit);
   } else if (words->Take("SORTBY")) {
     columns->sort = words->Next();
     columns->descends = !words->Take("ASC") && words->Take("DESC");
@@ -56,8 +51,11 @@ void ParseSearchOption(OptionWords* words, SearchRequest* request, QuerySettings
     ParseParameters(words, settings);
   } else if (words->Take("DIALECT")) {
     settings->dialect = words->Count(1, 2);
-  } else {
-    words->Refuse("option", "LIMIT, SORTBY, RETURN, NOCONTENT, PARAMS or DIALECT");
+  } else if (!TakeQueryOption(words, request, settings)) {
+    words->Refuse(
+        "option",
+        "LIMIT, SORTBY, RETURN, NOCONTENT, WITHSCORES, SCORER, PARAMS, DIALECT, VERBATIM, "
+        "LANGUAGE, TIMEOUT, FILTER, GEOFILTER or INFIELDS");
   }
 }
 
@@ -132,6 +130,7 @@ SearchResult<SearchRequest> ParseSearchRequest(SharedDefinition definition,
   query->descends = columns.descends;
   ChooseReturned(*definition, columns.returned, &*query, &rest);
   if (!rest.error().empty()) return tl::make_unexpected(rest.error());
+  if (!query->newer.empty()) request.newer = query->newer;
   request.nearest = query->nearest;
   request.query = std::make_shared<SearchQuery>(std::move(*query));
   request.definition = std::move(definition);

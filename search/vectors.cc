@@ -1,5 +1,6 @@
 #include "search/vectors.h"
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstring>
@@ -15,6 +16,27 @@ using FourFloats = float __attribute__((vector_size(16)));
 constexpr size_t kLanes = 32;
 
 float FloatAt(const char* bytes) { return std::bit_cast<float>(GetFixed32(bytes)); }
+
+// The two types of 16 bits differ only in how many of them the fraction has.
+uint16_t ShortFloatOf(double number, int fraction_bits) {
+  const int bias = (1 << (14 - fraction_bits)) - 1;
+  const int exponent = std::clamp(std::ilogb(number), 1 - bias, bias + 1);
+  // The significand's leading bit, and a carry of the rounding, both add to the exponent.
+  const double bits = ((exponent + bias - 1) << fraction_bits) +
+                      std::nearbyint(std::ldexp(std::abs(number), fraction_bits - exponent));
+  const double infinity = (2 * bias + 1) << fraction_bits;
+  return static_cast<uint16_t>(std::min(infinity, bits) + (std::signbit(number) ? 0x8000 : 0));
+}
+
+float VectorNumberAt(VectorType type, const char* bytes) {
+  if (type == VectorType::kFloat64)
+    return static_cast<float>(std::bit_cast<double>(GetFixed64(bytes)));
+  const uint32_t bits = static_cast<uint8_t>(bytes[0]) | static_cast<uint8_t>(bytes[1]) << 8;
+  if (type == VectorType::kBFloat16) return std::bit_cast<float>(bits << 16);
+  if ((bits & 0x7c00) == 0x7c00) return INFINITY;
+  // The factor makes up for the bias of the exponent.
+  return std::bit_cast<float>((bits & 0x8000) << 16 | (bits & 0x7fff) << 13) * 0x1p112F;
+}
 
 template <bool kIsL2, typename Floats>
 [[gnu::always_inline]] inline void AddProduct(const char* a, const char* b, Floats* sum) {
@@ -61,11 +83,40 @@ template <typename Floats>
 [[gnu::target("avx2")]] float DistanceWithAvx2(VectorMetric metric, std::string_view a,
                                                const char* b, const char* next) {
   using EightFloats = float __attribute__((vector_size(32)));
-  return DistanceBy<EightFloats>(metric, a, b, next);
+  const float distance = DistanceBy<EightFloats>(metric, a, b, next);
+  // With our flags g++ leaves this out, and each switch between AVX and SSE then stalls.
+  __builtin_ia32_vzeroupper();
+  return distance;
 }
 #endif
 
 }  // namespace
+
+size_t NumberBytes(VectorType type) {
+  return type == VectorType::kFloat32 ? 4 : type == VectorType::kFloat64 ? 8 : 2;
+}
+
+void AppendVectorNumber(VectorType type, double number, std::string* out) {
+  if (type == VectorType::kFloat64) return PutFixed64(out, std::bit_cast<uint64_t>(number));
+  if (type == VectorType::kFloat32)
+    return PutFixed32(out, std::bit_cast<uint32_t>(static_cast<float>(number)));
+  const uint16_t bits = ShortFloatOf(number, type == VectorType::kFloat16 ? 10 : 7);
+  out->push_back(static_cast<char>(bits));
+  out->push_back(static_cast<char>(bits >> 8));
+}
+
+void ConvertVector(VectorType type, std::string_view numbers, std::string* floats) {
+  if (type == VectorType::kFloat32) {
+    floats->assign(numbers);
+    return;
+  }
+  const size_t width = NumberBytes(type);
+  floats->resize(numbers.size() / width * sizeof(float));
+  for (size_t i = 0; i < numbers.size() / width; ++i) {
+    const float number = VectorNumberAt(type, &numbers[i * width]);
+    std::memcpy(floats->data() + i * sizeof(number), &number, sizeof(number));
+  }
+}
 
 bool PrepareVector(VectorMetric metric, std::span<char> vector) {
   double squares = 0;

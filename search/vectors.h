@@ -3,11 +3,19 @@
 #pragma once
 
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "search/definition.h"
 
 namespace cartwheel {
+
+// Clients send vectors with numbers of their field's type, the low byte first.
+size_t NumberBytes(VectorType type);
+// Rounds to the nearest number of that type, which may be infinite.
+void AppendVectorNumber(VectorType type, double number, std::string* out);
+// Replaces `floats`. Only FLOAT64 loses digits.
+void ConvertVector(VectorType type, std::string_view numbers, std::string* floats);
 
 // For COSINE, scales a vector to length 1. Returns false if a number is not finite.
 bool PrepareVector(VectorMetric metric, std::span<char> vector);

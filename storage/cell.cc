@@ -152,16 +152,19 @@ uint64_t Cell::VersionHash(const Position& position) const {
 [[gnu::flatten]] void Cell::Encode(const Counter* counter, Writer* out) const {
   out->Varint(actor_count_);
   for (const auto& [actor, highest] : actors()) {
-    out->Fixed64(actor.node);
-    out->Fixed64(actor.birth);
-    out->Varint(highest);
+    char* at = out->MakeRoom(2 * sizeof(uint64_t) + kMostVarintBytes);
+    at = WriteFixed<uint64_t>(actor.node, at);
+    at = WriteFixed<uint64_t>(actor.birth, at);
+    out->EndAt(WriteVarint(highest, at));
   }
-  out->Raw({"\0\1", 2});  // no cloud, one sibling
-  out->Varint(FindActor(actors(), sibling_.dot.actor));
-  out->Varint(sibling_.dot.counter);
-  out->Fixed64(hybrid_time());
-  out->Fixed64(operation());
-  out->Varint(static_cast<uint64_t>(expires_at_ms()));
+  char* at = out->MakeRoom(2 + 2 * sizeof(uint64_t) + 3 * kMostVarintBytes);
+  *at++ = 0;  // no cloud
+  *at++ = 1;  // one sibling
+  at = WriteVarint(FindActor(actors(), sibling_.dot.actor), at);
+  at = WriteVarint(sibling_.dot.counter, at);
+  at = WriteFixed<uint64_t>(hybrid_time(), at);
+  at = WriteFixed<uint64_t>(operation(), at);
+  out->EndAt(WriteVarint(static_cast<uint64_t>(expires_at_ms()), at));
   const bool cuts = counter != nullptr && counter->has_cuts;
   const uint8_t counts = cuts ? kSiblingHasCuts : counter != nullptr ? kSiblingCounts : 0;
   out->Byte(static_cast<uint8_t>(sibling_.kind) | sibling_.flags | counts);

@@ -8,6 +8,7 @@
 #include "storage/collection/paged_record.h"
 #include "storage/collection/removal.h"
 #include "storage/collection/roots.h"
+#include "storage/conflict.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
 
@@ -37,7 +38,12 @@ int64_t LastEventOf(uint64_t hybrid_time, int64_t expires_at_ms) {
 [[gnu::noinline]] DueTimes DueOfDecoded(std::string_view image) {
   const auto record = ReadOutline(image);
   Object object;
-  return record && DecodeOutline(record->outline, &object) ? DueOf(object) : DueTimes();
+  if (!record || !DecodeOutline(record->outline, &object)) return {};
+  DueTimes times = DueOf(object);
+  const bool may_conflict = object.siblings.size() > 1 && HoldsValue(object);
+  const bool is_in_conflict = may_conflict && ShowsConflict(record->outline, HasOutline(image));
+  times[DueKind::kConflict] = is_in_conflict ? kConflictDueMs : kNotDue;
+  return times;
 }
 
 }  // namespace
@@ -64,6 +70,8 @@ void DueTimes::Lower(const DueTimes& other) {
     last_ms = std::max(last_ms, LastEventOf(sibling.time, sibling.EndMs()));
   }
   if (may_go && !object.siblings.empty() && !object.elements) times[DueKind::kReaping] = last_ms;
+  if (object.siblings.size() > 1 && IsInConflict(object))
+    times[DueKind::kConflict] = kConflictDueMs;
   return times;
 }
 

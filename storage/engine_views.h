@@ -21,8 +21,10 @@ struct Sequences {
 };
 
 struct EngineStats {
-  uint64_t records = 0;       // the node's own: without hints
-  uint64_t memory_bytes = 0;  // really held for records and buffers
+  uint64_t records = 0;         // the node's own: without hints
+  uint64_t memory_bytes = 0;    // really held for records and buffers
+  uint64_t tombstones = 0;      // records without a value; only the memory engine counts them
+  uint64_t reserved_bytes = 0;  // of its strings in the databases that are never evicted
   uint64_t disk_bytes = 0;
   uint64_t checkpoints = 0;
   uint64_t holds = 0;    // times that a WriteHold has begun
@@ -52,6 +54,8 @@ class DiskState {
   // True while Full() holds and tombstones must be refused, too: they would only pile up in memory.
   // Drops are still allowed.
   virtual bool TakesNothing() const { return false; }
+  // Whether a full engine still takes the copies of values that other nodes have accepted.
+  virtual bool HasSpareRoom() const { return false; }
   // It changes only at a Flush. The engine takes every write, so only its callers bound its memory.
   virtual WriteHold hold() const { return WriteHold::kNone; }
   bool HoldsBulkWork() const { return hold() != WriteHold::kNone; }
@@ -100,6 +104,8 @@ class DueWork {
   virtual Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const = 0;
   // The earliest times of all records that were stored or indexed since the caller reset them.
   virtual DueTimes& new_due() = 0;
+  // How many of the clients' keys are in conflict here. Hints do not count.
+  virtual uint64_t CountConflicts() const = 0;
   // Names the flushes whose records are all dropped. A note becomes durable some time after the
   // writes before it. 0: unknown.
   virtual uint64_t swept_flushes() const { return 0; }

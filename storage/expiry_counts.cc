@@ -1,6 +1,7 @@
 #include "storage/expiry_counts.h"
 
 #include <algorithm>
+#include <numeric>
 
 namespace cartwheel {
 
@@ -14,7 +15,13 @@ namespace cartwheel {
 }
 
 void ExpiryCounts::Add(const ExpiryChanges& changes) {
-  for (const auto& [place, change] : changes) Add(place.first, place.second, change);
+  for (const auto& [place, change] : changes) {
+    if (place == kPlaceOfConflicts) {
+      conflicts_ += change;
+    } else {
+      Add(place.first, place.second, change);
+    }
+  }
 }
 
 KeyCount ExpiryCounts::Count(const LeafTable& leaves, uint32_t db, uint16_t first,
@@ -23,8 +30,12 @@ KeyCount ExpiryCounts::Count(const LeafTable& leaves, uint32_t db, uint16_t firs
   const auto found = counts_.find(db);
   if (keys == 0 || found == counts_.end()) return {keys, 0};
   int64_t sum = 0;
-  for (size_t slot = first; slot <= last; ++slot) {
-    if (const auto& page = found->second[slot / kPageSlots]) sum += (*page)[slot % kPageSlots];
+  for (size_t slot = first; slot <= last;) {
+    const size_t at = slot % kPageSlots;
+    const size_t count = std::min<size_t>(kPageSlots - at, last + 1 - slot);
+    if (const auto& page = found->second[slot / kPageSlots])
+      sum = std::accumulate(page->data() + at, page->data() + at + count, sum);
+    slot += count;
   }
   return {keys, std::min(static_cast<uint64_t>(std::max<int64_t>(sum, 0)), keys)};
 }

@@ -1,5 +1,6 @@
-// ExpiryCounts: how many values of each database and slot have an expiry, for INFO. The counts
-// follow the index of due times (storage/due.h). Hints have no share. One thread.
+// ExpiryCounts: how many values of each database and slot have an expiry, for INFO, and how many
+// records are in conflict. The counts follow the index of due times (storage/due.h). Hints have no
+// share. One thread.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -25,16 +26,30 @@ inline bool CountsAsExpiring(const RecordHead& head, const DueTimes& due) {
   return head.has_value && due[DueKind::kExpiry] != kNotDue;
 }
 
+// The conflicts of all databases and slots have this place among the counts.
+inline constexpr ExpiryChanges::key_type kPlaceOfConflicts{UINT32_MAX, 0};
+inline bool CountsAsConflict(const RecordHead& head, const DueTimes& due) {
+  return due[DueKind::kConflict] != kNotDue && head.db < kSelectableDatabases;
+}
+// A record comes (1) or goes (-1).
+inline void NoteInCounts(const Position& position, const RecordHead& head, const DueTimes& due,
+                         int change, ExpiryChanges* counts) {
+  if (CountsAsExpiring(head, due)) (*counts)[{head.db, position.slot}] += change;
+  if (CountsAsConflict(head, due)) (*counts)[kPlaceOfConflicts] += change;
+}
+
 class ExpiryCounts {
  public:
   // A record comes (1) or goes (-1).
   void Note(const Position& position, const RecordHead& head, const DueTimes& due, int change) {
     if (CountsAsExpiring(head, due) && !IsHint(position)) Add(head.db, position.slot, change);
+    if (CountsAsConflict(head, due) && !IsHint(position)) conflicts_ += change;
   }
   void Add(uint32_t db, uint16_t slot, int64_t change);
   void Add(const ExpiryChanges& changes);
-  // False if no value of the database has ever counted.
-  bool Knows(uint32_t db) const { return counts_.contains(db); }
+  // False if no value of the database counts, or has ever had an expiry.
+  bool Knows(uint32_t db) const { return conflicts_ != 0 || counts_.contains(db); }
+  uint64_t conflicts() const { return conflicts_ > 0 ? static_cast<uint64_t>(conflicts_) : 0; }
   // The keys of the slots from `first` to `last`.
   KeyCount Count(const LeafTable& leaves, uint32_t db, uint16_t first, uint16_t last) const;
 
@@ -46,6 +61,7 @@ class ExpiryCounts {
 
   // While the index is built anew, a count may be negative.
   absl::btree_map<uint32_t, std::vector<std::unique_ptr<Page>>> counts_;
+  int64_t conflicts_ = 0;
 };
 
 }  // namespace cartwheel

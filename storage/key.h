@@ -9,6 +9,11 @@ namespace cartwheel {
 
 inline constexpr size_t kMaxKeyBytes = 64 << 10;
 
+inline constexpr uint32_t kMaxDatabases = 65536;
+// Clients can select all databases but the last two. In those two, the ring keeps its scripts and
+// its libraries of functions. FLUSHALL spares them.
+inline constexpr uint32_t kSelectableDatabases = kMaxDatabases - 2;
+
 struct Key {
   uint32_t db = 0;
   std::string bytes;

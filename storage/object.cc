@@ -151,6 +151,12 @@ void MergeSiblings(Object* mine, Object* theirs) {
 
 }  // namespace
 
+Object::Object(CausalContext seen, Siblings versions, Boxed<Elements> parts)
+    : context(std::move(seen)), siblings(std::move(versions)), elements(std::move(parts)) {}
+Object::Object(const Object&) = default;
+Object& Object::operator=(const Object&) = default;
+Object& Object::operator=(Object&&) noexcept = default;
+
 const Sibling* Object::Find(uint64_t operation) const {
   for (const Sibling& sibling : siblings) {
     if (sibling.operation == operation) return &sibling;
@@ -281,7 +287,7 @@ void PutInto(Object* object, const CausalContext& given, Sibling sibling) {
   if (!siblings.empty()) MarkOrphans(given, object);
   if (object->elements) {
     // This same event ends the covered elements.
-    Object ended{.context = given, .siblings = siblings};
+    Object ended(given, siblings);
     ended.context.Add(sibling.dot);
     MergeInto(object, std::move(ended));
   }

@@ -120,6 +120,14 @@ struct Object {
   // chunks.
   Boxed<Elements> elements = {};
 
+  Object() = default;
+  Object(CausalContext seen, absl::InlinedVector<Sibling, 1> versions, Boxed<Elements> parts = {});
+  Object(const Object&);
+  Object(Object&&) noexcept = default;
+  Object& operator=(const Object&);
+  Object& operator=(Object&&) noexcept;
+  ~Object() = default;
+
   // The sibling of an operation, the newest of its twins, or nullptr.
   const Sibling* Find(uint64_t operation) const;
   // Whether a sibling replaces that operation.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/sort.h"
+
 namespace cartwheel {
 namespace {
 
@@ -21,7 +23,7 @@ std::vector<Dot> OriginsReplacedBy(const Object& side, const Object& of) {
   for (const Sibling& sibling : side.siblings) {
     if (!sibling.is_orphan()) held.push_back(sibling.OwnOrigin().dot);
   }
-  std::ranges::sort(held);
+  Sort(&held);
   std::vector<Dot> replaced;
   for (const Sibling& copy : of.siblings) {
     if (!copy.origin || copy.is_orphan()) continue;
@@ -35,7 +37,7 @@ std::vector<Dot> OriginsReplacedBy(const Object& side, const Object& of) {
       replaced.push_back(dot);
     }
   }
-  std::ranges::sort(replaced);
+  Sort(&replaced);
   return replaced;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "storage/conflict.h"
 
 namespace cartwheel {
 namespace {
@@ -37,6 +38,7 @@ std::string OutlineOf(const Object& object) {
   for (size_t i = 0; i < object.siblings.size(); ++i) {
     if (object.siblings[i].IsCounted()) outline.siblings[i] = object.siblings[i];
   }
+  AddStandIns(object, &outline);
   std::string bytes;
   EncodeObject(outline, &bytes);
   return bytes;

@@ -77,7 +77,7 @@ void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* ima
 void AppendRecordOfBytes(const RecordView& head, uint8_t form, std::string_view outline,
                          std::string_view object, std::string* image);
 
-// Encodes the object without its strings.
+// Encodes the object without its strings. Several values get stand-ins (storage/conflict.h).
 std::string OutlineOf(const Object& object);
 // Whether the object's record has an outline and pieces.
 bool NeedsPieces(const Object& object);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/sort.h"
 #include "storage/orphans.h"
 
 namespace cartwheel {
@@ -131,8 +132,8 @@ absl::InlinedVector<const Sibling*, 1> InShownOrder(const Object& object) {
   absl::InlinedVector<const Sibling*, 1> order;
   for (const Sibling& sibling : object.siblings) order.push_back(&sibling);
   if (order.size() > 1) {
-    std::ranges::stable_sort(order, std::greater<>(),
-                             [](const Sibling* one) { return one->OwnOrigin().Rank(); });
+    StableSort(&order, std::greater<>(),
+               [](const Sibling* one) { return one->OwnOrigin().Rank(); });
   }
   return order;
 }
@@ -144,13 +145,19 @@ void UniteSiblings(Object* object, const View& view) {
   if (std::ranges::any_of(object->siblings, shares)) ShareParts(object, view);
 }
 
+bool MayUnite(const Object& object) {
+  return std::ranges::any_of(object.siblings,
+                             [](const Sibling& one) { return one.origin || one.counter; });
+}
+
 size_t CountVersions(const Object& object) {
-  if (object.siblings.size() < 2 || !HasCopies(object)) return object.siblings.size();
+  if (object.siblings.size() < 2 || !HasCopies(object))
+    return static_cast<size_t>(std::ranges::count(object.siblings, Kind::kValue, &Sibling::kind));
   std::vector<uint64_t> bases;
   for (const Sibling& sibling : object.siblings) {
-    if (!sibling.is_orphan()) bases.push_back(sibling.base());
+    if (sibling.kind == Kind::kValue && !sibling.is_orphan()) bases.push_back(sibling.base());
   }
-  std::ranges::sort(bases);
+  Sort(&bases);
   return static_cast<size_t>(std::unique(bases.begin(), bases.end()) - bases.begin());
 }
 

@@ -22,12 +22,15 @@ inline bool IsUnited(const Object& object) {
          (object.siblings.size() == 1 && !object.siblings[0].is_orphan());
 }
 
+// False if the siblings are plain writes, which UniteSiblings leaves as they are.
+bool MayUnite(const Object& object);
+
 // Leaves one sibling for each version. It has the newest dot, the shared expiry, and the number
 // that clients see. A write that replaces the result replaces them all. Never store the result:
 // two nodes would unite them in different ways.
 void UniteSiblings(Object* object, const View& view);
 
-// How many versions the siblings are. Orphans are none.
+// How many versions with a value the siblings are. Orphans are none.
 size_t CountVersions(const Object& object);
 
 // The counter that an INCR of this number continues. Nothing if the value cannot be added up.

@@ -6,9 +6,11 @@
 #include <absl/container/btree_map.h>
 
 #include <cstdint>
+#include <iterator>
 #include <utility>
 #include <vector>
 
+#include "base/prefetch.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -42,6 +44,13 @@ class SlotMap {
     const Slot& slot = slots_[position.slot];
     const auto found = slot.find(HashOf(position));
     return found == slot.end() ? nullptr : &found->second;
+  }
+
+  // The first two misses of a search. Call each for several positions in turn.
+  void PrefetchSlot(const Position& position) const { PrefetchWhole(&slots_[position.slot]); }
+  void PrefetchNode(const Position& position) const {
+    const Slot& slot = slots_[position.slot];
+    if (slot.size() > 1) PrefetchLine(&*std::prev(slot.end()));
   }
 
   // Adds a new position, without a second search. `place` is its LowerBound.

@@ -1,6 +1,10 @@
 #include "storage/successor.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "storage/collection/events.h"
+#include "storage/collection/merge.h"
 
 namespace cartwheel {
 
@@ -65,6 +69,46 @@ void Complete(const Succession& write, const Counter* replaced, SiblingCopy* ver
   if (replaced != nullptr) counter->TakeAsCut(replaced->parts);
   if (version->counts) counter->Add(write.dot, version->added);
   if (counter->parts.empty()) counter = {};
+}
+
+Object SuccessorOf(Object* old, std::vector<SiblingCopy>&& versions, Succession* write) {
+  const std::vector<Replaced> replaces = ReplacedWith(*old);
+  const bool deletes = versions.empty();
+  if (deletes) versions.emplace_back();
+  const bool has_origins = write->has_origins || HasLevel2Form(*old);
+  const Boxed<Counter> cuts = has_origins ? CutsOf(*old, old->context) : Boxed<Counter>();
+  if (has_origins && versions.size() > 1) KeepOneNumber(versions);
+  // The cuts go with the number, or else with the first version.
+  const auto number = std::ranges::find_if(versions, [](const SiblingCopy& version) {
+    return version.counter && !version.counter->parts.empty();
+  });
+  const SiblingCopy* const keeper = number != versions.end() ? &*number : versions.data();
+
+  Object next;
+  CausalContext seen;
+  if (old->elements) seen = SeenIn(*old);
+  next.context = std::move(old->context);
+  next.siblings.resize(versions.size());
+  Dot& dot = write->dot;
+  for (size_t i = versions.size(); i-- > 0; ++dot.counter) {
+    next.context.Add(dot);
+    SiblingCopy& version = versions[i];
+    Complete({dot, write->time, write->operation + i, has_origins},
+             cuts && &version == keeper ? &*cuts : nullptr, &version);
+    next.siblings[i] = {.dot = dot,
+                        .time = write->time,
+                        .operation = write->operation + i,
+                        .expires_at_ms = version.expires_at_ms,
+                        .kind = deletes ? Kind::kTombstone : Kind::kValue,
+                        .attempt = 0,
+                        .bytes = std::move(version.bytes),
+                        .replaces = replaces,
+                        .counter = std::move(version.counter),
+                        .stands_apart = version.stands_apart};
+    if (version.origin.dot.counter != 0) next.siblings[i].origin = version.origin;
+  }
+  CoverReplaced(std::move(seen), write->time, &next);
+  return next;
 }
 
 [[gnu::noinline]] Boxed<Counter> CompleteOver(const Cell& cell, Succession write,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <span>
+#include <vector>
 
 #include "storage/cell.h"
 #include "storage/object.h"
@@ -34,7 +35,11 @@ struct Succession {
 // Gives the version the counter and the origin that it is stored with. Its origin has no dot if it
 // is no copy. It gets the `replaced` parts that it lacks as cuts; that may be nullptr.
 void Complete(const Succession& write, const Counter* replaced, SiblingCopy* version);
-// The same for a write over a cell. Without a version, it returns the counter of the tombstone.
+// The object in which these versions, newest first, have replaced all of `old`. Without a version
+// it has a tombstone. They get the next dots and operations, and `write->dot` becomes the dot after
+// those. It takes the context of `old` away.
+Object SuccessorOf(Object* old, std::vector<SiblingCopy>&& versions, Succession* write);
+// Complete, for a write over a cell. Without a version, it returns the counter of the tombstone.
 Boxed<Counter> CompleteOver(const Cell& cell, Succession write, SiblingCopy* version);
 
 }  // namespace cartwheel

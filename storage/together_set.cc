@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/sort.h"
+
 namespace cartwheel {
 namespace {
 
@@ -31,8 +33,7 @@ std::optional<TogetherSet> TogetherSet::Parse(std::string_view text) {
     if (!first || !last || *last < *first || read.size() == kMostRanges) return std::nullopt;
     read.push_back({*first, *last});
   }
-  std::sort(read.begin(), read.end(),
-            [](const Range& a, const Range& b) { return a.first < b.first; });
+  Sort(&read, [](const Range& a, const Range& b) { return a.first < b.first; });
   for (const Range& range : read) {
     if (!set.ranges_.empty() && range.first <= set.ranges_.back().last + 1) {
       set.ranges_.back().last = std::max(set.ranges_.back().last, range.last);

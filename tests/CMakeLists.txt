@@ -31,7 +31,7 @@ unit_test(base)
 unit_test(protocol)
 unit_test(storage)
 unit_test(values)
-unit_test(moving)
+unit_test(migration)
 unit_test(commands)
 # In one unit with key_runner.h, g++ warns that JsonType::kNull shadows that header's kNull.
 file(GLOB json_tests CONFIGURE_DEPENDS unit/commands/json/*.cc)
@@ -74,6 +74,9 @@ set_tests_properties(windows_clone PROPERTIES LABELS rules TIMEOUT 300 SKIP_RETU
 add_test(NAME build_scripts
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build_scripts_test.py ${CMAKE_BINARY_DIR})
 set_tests_properties(build_scripts PROPERTIES LABELS rules TIMEOUT 300)
+
+add_test(NAME parts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/parts_test.py)
+set_tests_properties(parts PROPERTIES LABELS rules TIMEOUT 300)
 
 add_test(NAME instruction_table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instruction_table_test.py)
 add_test(NAME workloads COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/workloads_test.py)

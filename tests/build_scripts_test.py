@@ -220,7 +220,7 @@ class Selections(Machine):
     def test_each_test_that_a_change_selects_exists(self):
         every = "\n".join(self.listed())
         paths = ("base bench cluster cmake commands console ctl deploy examples/cart io legacy "
-                 "moving scripts search server tests redis-tests/chaos").split()
+                 "migration scripts search server tests redis-tests/chaos").split()
         for pattern in self.changed(*paths).stdout.split()[1:]:
             self.assertRegex(every, f"(?m)^{pattern}$")
 

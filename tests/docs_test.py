@@ -10,13 +10,14 @@ import pathlib
 import re
 import sys
 
-FOLDERS = ("base protocol storage values moving commands search cluster legacy io server tests "
+FOLDERS = ("base protocol storage values migration commands search cluster legacy io server tests "
            "redis-tests bench console ctl deploy examples docs scripts .ci").split()
 MOST_LINES = 400
 MOST_COLUMNS = 120
 GENERATED = "<!-- The table of"
 # This page tells the released commits apart.
 NAMES_COMMITS = "upgrading.md"
+BENCHMARKS = "bench/README.md"
 
 
 def read(path):
@@ -45,6 +46,16 @@ def missing_commands(root):
         yield f"{page} does not name {name.upper()}"
     for name in sorted(listed - known):
         yield f"{page} names {name.upper()}, which is not in the command table"
+
+
+def missing_benchmarks(root):
+    """Both ways: scripts that the index lacks, and lines of it that have no script."""
+    scripts = {path.name for path in root.glob("bench/run_*")}
+    listed = set(re.findall(r"^\| `(run_\w+)` \|", read(root / BENCHMARKS), re.M))
+    for name in sorted(scripts - listed):
+        yield f"{BENCHMARKS} has no line for {name}"
+    for name in sorted(listed - scripts):
+        yield f"{BENCHMARKS} names {name}, which is not there"
 
 
 def anchors(page):
@@ -123,8 +134,9 @@ def citations(root, pages):
 
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
-    pages = sorted([*root.glob("*.md"), *root.glob("docs/**/*.md")])
+    pages = sorted([*root.glob("*.md"), *root.glob("docs/**/*.md"), root / BENCHMARKS])
     findings = [*missing_commands(root), *unreachable(root, pages), *citations(root, pages)]
+    findings += missing_benchmarks(root)
     findings += [f"{page.relative_to(root)} {finding}" for page in pages
                  for finding in (*broken_references(root, page), *bad_form(root, page))]
     for finding in findings:

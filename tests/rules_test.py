@@ -6,9 +6,9 @@
 
 1. A folder includes only the folders below it. Only one library sees each foreign header, such as
    uv.h or lmdb.h.
-2. The core is base, protocol, storage, values, moving, legacy, commands, search and cluster, without
-   storage/lmdb and legacy/conversion. It has no I/O, clock, randomness of its own, threads, logging
-   or environment. It keeps nothing static that changes.
+2. The core is base, protocol, storage, values, migration, legacy, commands, search and cluster,
+   without storage/lmdb and legacy/conversion. It has no I/O, clock, randomness of its own, threads,
+   logging or environment. It keeps nothing static that changes.
 3. The core does not walk hash maps. Their order would change how nodes act, and a simulation would
    not repeat. If the order provably stays inside, say so with `// order stays inside: why`. Put
    that comment on the line or the one above.
@@ -42,44 +42,53 @@ MAY_INCLUDE = {
     "protocol": {"base", "protocol"},
     "storage": {"base", "storage"},
     "values": {"base", "values"},
-    "moving": {"base", "protocol", "values", "moving"},
+    "migration": {"base", "protocol", "values", "migration"},
     "legacy": {"base", "storage", "values", "legacy"},
     "commands": {"base", "protocol", "storage", "values", "legacy", "commands"},
     "search": {"base", "storage", "values", "commands", "search"},
 }
 # The rooms of cluster/, and the rooms that stand below each.
+SHARED = ("api", "ring", "messages", "replica", "shared")
+LINKS = (*SHARED, "links")
+QUORUM = (*LINKS, "leases", "pubsub", "cache", "quorum")
+REQUESTS = (*QUORUM, "programs", "requests")
 BELOW = {
     "api": (),
     "ring": ("api",),
     "messages": ("api",),
     "replica": ("api",),
-    "context": ("api", "ring", "messages", "replica"),
     "membership": ("api", "ring", "messages"),
-    "cache": ("api", "ring", "messages", "replica", "context"),
-    "requests": ("api", "ring", "messages", "replica", "context", "cache"),
-    "repair": ("api", "ring", "messages", "replica", "context"),
-    "strict": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair"),
-    "sites": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
-              "strict"),
-    "search": ("api", "ring", "messages", "replica", "context", "strict"),
-    "backup": ("api", "ring", "messages", "replica", "context", "repair", "strict"),
-    "rebalance": ("api", "ring", "messages", "replica", "context", "membership", "requests",
-                  "repair", "strict"),
-    "node": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
-             "rebalance", "cache", "backup", "strict", "sites", "search"),
+    "shared": ("api", "ring", "messages", "replica"),
+    "links": SHARED,
+    "leases": SHARED,
+    "users": SHARED,
+    "tracking": SHARED,
+    "pubsub": LINKS,
+    "cache": LINKS,
+    "repair": LINKS,
+    "quorum": (*LINKS, "leases", "pubsub", "cache"),
+    "programs": QUORUM,
+    "requests": (*QUORUM, "programs"),
+    "strict": (*REQUESTS, "membership", "repair"),
+    "sites": (*REQUESTS, "membership", "repair", "strict"),
+    "search": (*SHARED, "strict"),
+    "backup": (*SHARED, "repair", "strict"),
+    "rebalance": (*REQUESTS, "membership", "repair", "strict"),
+    "health": (*SHARED, "strict"),
 }
+BELOW["node"] = tuple(BELOW)
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():
     MAY_INCLUDE[f"cluster/{room}"] = {"base", "protocol", "storage", "values", "legacy", "commands",
                                       "search", f"cluster/{room}",
                                       *(f"cluster/{other}" for other in below)}
-CORE = {"base", "protocol", "storage", "storage/memory", "values", "moving", "legacy", "commands",
-        "search", *ROOMS}
+CORE = {"base", "protocol", "storage", "storage/memory", "values", "migration", "legacy",
+        "commands", "search", *ROOMS}
 WITH_IO = {"storage/lmdb", "legacy/conversion", "io", "server"}
 MAY_INCLUDE["legacy/conversion"] = CORE | {"storage/lmdb", "legacy/conversion"}
 MAY_INCLUDE["server"] = CORE | WITH_IO
 MAY_INCLUDE["io"] = {"base", "values", "io"}
-MAY_INCLUDE["ctl"] = {"base", "protocol", "values", "moving", "io", "ctl"}
+MAY_INCLUDE["ctl"] = {"base", "protocol", "values", "migration", "io", "ctl"}
 NO_LAYER = ("tests", "bench", "examples", "redis-tests")
 OURS = {*MAY_INCLUDE, *NO_LAYER}
 
@@ -91,9 +100,9 @@ FOREIGN = [
     (r"spdlog/.*", {"io"}),
     (r"http_parser\.h", {"server"}),
     (r"lua.*|lauxlib\.h", {"commands"}),
-    (r"simdjson\.h|re2/.*", {"commands"}),
+    (r"simdjson\.h|pcre2\.h", {"commands"}),
     (r"libstemmer\.h|utf8proc\.h", {"search"}),
-    (r"xxhash\.h|zstd\.h", {"base"}),
+    (r"xxhash\.h|lz4frame\.h|zstd\.h", {"base"}),
     (r"openssl/.*", {"base", "io", "server"}),
     (r"hiredis/.*|gtest/.*|gmock/.*|benchmark/.*", set()),
     (r"chrono|ctime|time\.h|sys/time\.h|sys/times\.h|absl/time/.*", WITH_IO | {"ctl"}),

@@ -12,12 +12,14 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/resolver_change.h"
 #include "cluster/api/search.h"
 #include "cluster/api/sites.h"
 #include "cluster/api/strict.h"
 #include "cluster/api/tool_note.h"
 #include "cluster/api/types.h"
 #include "commands/execution.h"
+#include "commands/reply_bound.h"
 #include "commands/running_script.h"
 #include "storage/object.h"
 
@@ -39,6 +41,8 @@ struct ReadOperation {
   bool explain = false;
   bool peeks = false;    // the read counts as no use, and its answer reports the uses
   bool watches = false;  // the answer may have `watched` in the place of the object
+  // If a copy is larger, the answer is a ProgramAnswer whose reply is a refusal.
+  ReplyBound bound = {};
 };
 
 // A write that needs no read. Without a context it is a plain SET, which replaces all of the
@@ -71,6 +75,7 @@ struct ProgramOperation {
   Bytes call;  // a ProgramCall, encoded
   uint8_t r = 0;
   uint8_t w = 0;
+  uint32_t connection = 0;  // the writes of one connection keep their order; several may share one
   // For a call that may wait: the same call for its keys in other slots. The coordinator tries them
   // in order, until one finds something.
   std::vector<std::pair<Key, std::string>> others = {};
@@ -102,7 +107,8 @@ struct ScanOperation {
   uint64_t cursor = 0;
   uint32_t count = 10;  // about how many keys to look at, at least 1
   uint8_t r = 0;
-  bool whole = false;  // covers all slots, whatever the mode
+  bool whole = false;      // covers all slots, whatever the mode
+  bool conflicts = false;  // lists only the keys in conflict; it needs Feature::kSiblings
 };
 
 // How many keys of a db have a value, over the whole ring.
@@ -148,10 +154,11 @@ struct EventOperation {
   std::string message;
 };
 
-// Waits until the live peers know this node's subscribers and events (cluster/context/audience.h).
+// Waits until the live peers know this node's subscribers and events
+// (cluster/pubsub/ring_subscriptions.h).
 struct AudienceOperation {};
 
-// Waits until the live peers have this node's users (cluster/context/ring_users.h).
+// Waits until the live peers have this node's users (cluster/users/ring_users.h).
 struct UsersOperation {};
 
 // For WAITAOF: asks the live nodes what they hold of these keys and slots, and has them sync it.
@@ -178,15 +185,34 @@ struct BackupOperation {
   bool force = false;  // for a new backup: take the best copies in reach, also without a quorum
 };
 
+// DYN.LAYOUT db TOGETHER | SPREAD [FLUSH]. It answers Done when the change is complete, or else a
+// Status.
+struct LayoutOperation {
+  uint32_t db = 0;
+  bool together = false;
+  bool flushes = false;
+};
+
+struct AnyOperation
+    : std::variant<ReadOperation, PutOperation, DeleteOperation, ProgramOperation, ScanOperation,
+                   CountOperation, JoinOperation, LeaveOperation, RemoveOperation,
+                   SettingsOperation, FlushOperation, RepairOperation, PublishOperation,
+                   EndWaitOperation, ScriptsOperation, UpgradeOperation, EventOperation,
+                   AudienceOperation, UsersOperation, SyncOperation, BackupOperation, ToolNote,
+                   StrictOperation, SitesOperation, SearchOperation, LayoutOperation,
+                   ResolverChange> {
+  using variant::variant;
+  AnyOperation();
+  AnyOperation(const AnyOperation&);
+  AnyOperation(AnyOperation&&) noexcept;
+  AnyOperation& operator=(const AnyOperation&);
+  AnyOperation& operator=(AnyOperation&&) noexcept;
+  ~AnyOperation();
+};
+
 struct ClientOp {
   uint64_t id = 0;  // the caller's, returned with the answer
-  std::variant<ReadOperation, PutOperation, DeleteOperation, ProgramOperation, ScanOperation,
-               CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
-               FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
-               ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
-               UsersOperation, SyncOperation, BackupOperation, ToolNote, StrictOperation,
-               SitesOperation, SearchOperation>
-      operation;
+  AnyOperation operation;
   uint8_t sites = 0;  // a write is answered when so many sites have it; 0 and 1: its own
 };
 
@@ -266,6 +292,7 @@ struct BackupAnswer {
   uint32_t partitions = 0;
   std::string_view signature;      // only in the last answer: it replaces the file's first bytes
   uint32_t partitions_behind = 0;  // so far; they may lack acknowledged writes
+  bool has_unresolved = false;     // so far, a resolver has failed for some key
 };
 // The sum of a backup's answers.
 struct SavedBackup {
@@ -284,13 +311,23 @@ struct Unknown {};
 // The ring is not known yet.
 struct Loading {};
 
+struct AnyResult
+    : std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer,
+                   Done, NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer,
+                   SyncAnswer, BackupAnswer, SearchAnswer> {
+  using variant::variant;
+  AnyResult();
+  AnyResult(const AnyResult&);
+  AnyResult(AnyResult&&) noexcept;
+  AnyResult& operator=(const AnyResult&);
+  AnyResult& operator=(AnyResult&&) noexcept;
+  ~AnyResult();
+};
+
 struct Answer {
   uint64_t id = 0;
   uint64_t after = 0;  // the storage sequence it must wait for
-  std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer, Done,
-               NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer,
-               SyncAnswer, BackupAnswer, SearchAnswer>
-      result;
+  AnyResult result;
   bool sloppy = false;  // the quorum needed fallbacks, so it may not overlap other quorums
 };
 

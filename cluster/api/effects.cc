@@ -19,6 +19,11 @@ void Outbox::Clear() {
   if (frames.capacity() > kKeptFrameBytes) frames.shrink_to_fit();
 }
 
+Effects::Effects() = default;
+Effects::Effects(Effects&&) noexcept = default;
+Effects& Effects::operator=(Effects&&) noexcept = default;
+Effects::~Effects() = default;
+
 void Effects::Clear() {
   control.reset();
   outbox.Clear();

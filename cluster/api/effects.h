@@ -75,7 +75,7 @@ struct Published {
   std::string message;
 };
 
-// Asks the driver for records or memory that a step waits for (cluster/context/waits.h). The input
+// Asks the driver for records or memory that a step waits for (cluster/shared/waits.h). The input
 // MemoryReady follows.
 struct MemoryWanted {
   static constexpr size_t kLeastBytes = DiskReads::kLargeValueBytes;  // smaller ones need no wait
@@ -111,6 +111,11 @@ struct Effects {
   std::vector<uint64_t> blocked;    // operations that have begun to wait for keys
   std::optional<std::string> stop;  // why this node must exit with 1, such as its removal
   bool departed = false;            // this node has left the ring, and must exit with 0
+
+  Effects();
+  Effects(Effects&&) noexcept;
+  Effects& operator=(Effects&&) noexcept;
+  ~Effects();
 
   void Clear();
 };

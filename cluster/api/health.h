@@ -32,12 +32,22 @@ struct IndexTotals {
   bool operator==(const IndexTotals&) const = default;
 };
 
+// They are told from level 4 on.
+struct ConflictTotals {
+  uint64_t copies = 0;              // that are in conflict on one node
+  uint64_t resolver_failed_ms = 0;  // since 1970; 0: never
+
+  bool operator==(const ConflictTotals&) const = default;
+};
+
 // What only the process knows, and its peers must hear at once.
 struct Notices {
   uint64_t certificate_end_s = 0;  // since 1970; 0 without certificates
   uint64_t stop_asked_ms = 0;      // since 1970: from then on a supervisor waits to stop the node
   uint64_t cross_slot_db = 0;      // 1 + the first spread database that has given -CROSSSLOT, or 0
   IndexTotals indexes = {};
+  ConflictTotals conflicts = {};
+  uint64_t crowding_db = 0;  // 1 + the unsharded database that fills it beside idle nodes, or 0
 
   bool operator==(const Notices&) const = default;
 };

@@ -21,7 +21,7 @@ struct Release {
   bool operator==(const Release&) const = default;
 };
 
-inline constexpr Release kThisRelease{kHighestLevel, VersionNumber(0, 4, 0)};
+inline constexpr Release kThisRelease{kHighestLevel, VersionNumber(0, 5, 0)};
 
 // Such as "0.2.0".
 inline std::string VersionText(const Release& release) {

@@ -13,6 +13,7 @@
 
 #include "commands/command_row.h"
 #include "commands/execution.h"
+#include "commands/reply_bound.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -26,9 +27,7 @@ struct NamedKeys {
   uint32_t count = 0;
 };
 
-inline NamedKeys KeysOf(const CommandRow& row, std::span<const std::string_view> words) {
-  const KeyRange& range = row.keys[0];
-  if (range.first == 1 && range.last == 1 && row.keys[1].first == 0) return {1, 1};
+inline NamedKeys WalkKeys(const CommandRow& row, std::span<const std::string_view> words) {
   NamedKeys keys;
   ForEachKey(row, words, [&keys](size_t index) {
     if (keys.count++ == 0) keys.first = static_cast<uint32_t>(index);
@@ -36,10 +35,22 @@ inline NamedKeys KeysOf(const CommandRow& row, std::span<const std::string_view>
   return keys;
 }
 
+[[gnu::always_inline]] inline NamedKeys KeysOf(const CommandRow& row,
+                                               std::span<const std::string_view> words) {
+  const KeyRange& range = row.keys[0];
+  if (range.first == 1 && range.last == 1 && row.keys[1].first == 0) return {1, 1};
+  return WalkKeys(row, words);
+}
+
 // Whether the command may be in a run, if it names a key. In a run it never waits for data.
 inline bool MayBeInRun(const CommandRow& row) {
   return row.action.program != nullptr && (row.flags & kAllKeys) == 0 &&
          ((row.flags & kBlocking) == 0 || row.keys[0].with_ids);
+}
+
+// Such as BRPOP. It may be in a run only in place, where it counts only if it finds an element.
+inline bool PopsOrWaits(const CommandRow& row) {
+  return (row.flags & kBlocking) != 0 && !row.keys[0].with_ids && row.action.program != nullptr;
 }
 
 // Where this node's runs go just now.
@@ -90,10 +101,13 @@ struct CommandRun {
     KeyNeed wanted = KeyNeed::kValue;
     uint8_t flags = 0;
     bool only_reads = false;    // commands/reading_calls.h; only its coordinator knows this
+    ReplyBound bound = {};      // see Bound
     uint16_t queued = 0;        // the further commands of a transaction
     uint32_t first_queued = 0;  // the index of the first of them in CommandRun::queued
 
     bool Has(Flag flag) const { return (flags & flag) != 0; }
+    // A command with a bound may be refused, and is then sent again.
+    ReplyBound Bound() const { return Has(kKeepsOrder) ? ReplyBound() : bound; }
     bool RunsScript() const { return (row->flags & kRunsScript) != 0; }
     // Whether its first argument begins with the SHA1 of a script or a library.
     bool NamesScript() const {
@@ -115,6 +129,7 @@ struct CommandRun {
   uint8_t r = 0;
   uint8_t w = 0;
   uint8_t sites = 0;
+  uint32_t connection = 0;    // of a sent run: ProgramOperation::connection
   uint64_t layout_epoch = 0;  // of a sent run: Layouts::epoch when its keys got their positions
 
   Words WordsOf(const Command& command) const {

@@ -80,6 +80,17 @@ SentRun RunPlan::NextWave(uint64_t id) {
   return {id + first, run_, std::span(commands_).subspan(first, sent_ - first)};
 }
 
+SentRun RunPlan::NextPartOfWave(uint64_t id) {
+  SentRun wave = NextWave(id);
+  if (steps_.empty()) return wave;  // the only wave leaves as soon as it is planned
+  const auto several = std::ranges::find_if(
+      wave.commands, [](const CommandRun::Command& command) { return command.keys.count > 1; });
+  const auto count = std::max<size_t>(several - wave.commands.begin(), 1);
+  sent_ -= wave.commands.size() - count;
+  wave.commands = wave.commands.first(count);
+  return wave;
+}
+
 bool RunPlan::MayUseSpare(size_t command, absl::FunctionRef<bool(size_t)> has_failed) const {
   const std::vector<CommandRun::Command>& all = run_->commands;
   CHECK(all[command].Has(CommandRun::kKeepsOrder));

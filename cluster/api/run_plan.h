@@ -44,6 +44,9 @@ class RunPlan {
   bool HasNextWave() const { return sent_ < size(); }
   // Step i gets the id `id + i`.
   SentRun NextWave(uint64_t id);
+  // The same for keys whose slots may have changed. A command with several keys then goes alone,
+  // because their home no longer orders it. The rest of the wave becomes the next one.
+  SentRun NextPartOfWave(uint64_t id);
   // Whether a wave has taken the command.
   bool IsSent(size_t command) const {
     return !HasNextWave() || (!steps_.empty() && notes_[command].wave < steps_[sent_].wave);

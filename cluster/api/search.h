@@ -26,17 +26,34 @@ inline constexpr size_t kMostIndexes = 1000;
 // A query may wait for kMostSearchUs while replicas work on it.
 inline constexpr int64_t kMostSearchUs = 30'000'000;
 struct SearchOperation {
-  enum class Verb : uint8_t { kCreate, kDrop, kDropAll, kList, kInfo, kQuery };
+  // Those behind kQuery need Feature::kFullSearch.
+  enum class Verb : uint8_t {
+    kCreate,
+    kDrop,
+    kDropAll,
+    kList,
+    kInfo,
+    kQuery,
+    kAggregate,
+    kTagValues,
+    kReadCursor,
+    kDeleteCursor,
+    kAddAlias,
+    kUpdateAlias,
+    kDeleteAlias,
+  };
 
   Verb verb = Verb::kQuery;
   uint8_t r = 0;
   uint8_t w = 0;
-  uint32_t db = 0;  // kDropAll also takes kAllDbs
-  std::string name = {};
-  // kCreate: one word, the IndexDefinition::stored. kQuery: the words behind the index's name.
+  uint32_t db = 0;        // kDropAll also takes kAllDbs
+  std::string name = {};  // of an index or an alias
+  // kCreate: one word, the IndexDefinition::stored. Otherwise the command's words behind that name.
   std::vector<std::string> words = {};
   // Only keys that match one of these globs are found and counted. Nothing: all keys.
   std::optional<std::vector<std::string>> readable = {};
+  uint64_t owner = 0;  // stands for the user and its rights; a cursor serves no other
+  bool is_resp3 = false;
 };
 
 // For FT.INFO. Documents and failures count each key once. The sizes are sums over the nodes that
@@ -57,6 +74,7 @@ struct SearchFindings {
   struct Hit {
     std::string key;
     std::vector<std::pair<std::string, std::string>> contents;
+    double score = 0;
   };
 
   Outcome outcome = Outcome::kDone;
@@ -65,7 +83,10 @@ struct SearchFindings {
   std::shared_ptr<const IndexDefinition> definition;  // of the named index, unless the verb writes
   uint64_t total = 0;                                 // the matches; for kInfo, the documents
   bool no_content = false;
+  bool with_scores = false;
   std::vector<Hit> hits;
+  // Of kAggregate to kDeleteCursor: the whole reply in RESP, because the core writes it in slices.
+  std::string reply;
   IndexFigures figures;
 };
 // Never nullptr. The pointer keeps all other answers small.

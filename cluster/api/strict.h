@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "cluster/api/types.h"
@@ -24,9 +23,6 @@ struct StrictOperation {
   bool on = true;
   bool force = false;
   NodeId home = 0;  // if not 0: DYN.STRICT db HOME, which answers Done when that replica serves
-  // If set: DYN.LAYOUT db TOGETHER or SPREAD, which is a switch too. `force` is then its FLUSH,
-  // and `on` is false.
-  std::optional<bool> together = {};
 };
 
 // A strict database, as one node sees it.

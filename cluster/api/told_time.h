@@ -1,5 +1,5 @@
 // ToldTime: what a node tells its peers about the ring's time, beside its machine's clock
-// (cluster/context/ring_clock.h). Plain data.
+// (cluster/shared/ring_clock.h). Plain data.
 #pragma once
 
 #include <cstdint>

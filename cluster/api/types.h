@@ -19,10 +19,6 @@ namespace cartwheel {
 using NodeId = uint64_t;
 
 // An engine keeps counts for each database.
-inline constexpr uint32_t kMaxDatabases = 65536;
-// Clients can select all databases but the last two. In those two, the ring keeps its scripts and
-// its libraries of functions. FLUSHALL spares them.
-inline constexpr uint32_t kSelectableDatabases = kMaxDatabases - 2;
 inline constexpr uint32_t kScriptsDb = kSelectableDatabases;
 inline constexpr uint32_t kLibrariesDb = kSelectableDatabases + 1;
 inline constexpr std::string_view kLibrariesKey = "libraries";
@@ -95,6 +91,7 @@ struct QuorumSettings {
   uint8_t r = 0;
   uint8_t w = 0;
   std::optional<PlacementStrategy> placement = std::nullopt;
+  std::optional<uint8_t> read_lease_ms = std::nullopt;  // 0: off
 
   bool operator==(const QuorumSettings&) const = default;
 };

@@ -6,6 +6,9 @@
 #include <iterator>
 #include <utility>
 
+#include "values/rdb/dump_writer.h"
+#include "values/rdb/rdb_format.h"
+
 namespace cartwheel {
 namespace {
 
@@ -14,6 +17,18 @@ constexpr int64_t kBackupRefusedUs = 200'000;
 // The client gets an answer with this many bytes, or after this time.
 constexpr size_t kBackupAnswerBytes = 64 << 10;
 constexpr int64_t kBackupAnswerUs = 200'000;
+
+std::string ResolverEntries(const Resolvers& resolvers) {
+  DumpWriter out;
+  for (const auto& one : resolvers) {
+    std::string text;
+    EncodeResolver(one, &text);
+    out.Type(kRdbAux);
+    out.String(kRdbResolverAux);
+    out.String(text);
+  }
+  return out.Take();
+}
 
 }  // namespace
 
@@ -72,6 +87,9 @@ Result<BackupReader::Backups::iterator> BackupReader::Begin(const NodeStep& step
   }
   backup.answer.bytes =
       backup.framing.Begin(VersionText(context_->options.release), step.now.wall_ms);
+  const std::string resolvers = ResolverEntries(context_->state->resolvers);
+  backup.framing.Add(resolvers);
+  backup.answer.bytes += resolvers;
   return at;
 }
 
@@ -103,7 +121,14 @@ void BackupReader::GoOn(const NodeStep& step, Backups::iterator at) {
   answer.partitions_done = backup.request.partition;
   answer.partitions = context_->ring->partition_count();
   answer.partitions_behind = backup.partitions_behind;
+  answer.has_unresolved = backup.has_unresolved;
   const bool is_last = IsComplete(backup);
+  if (is_last && backup.has_unresolved) {
+    step.effects->log.push_back(
+        {LogLevel::kWarning,
+         "a resolver has failed, so the backup has the newest value of some "
+         "keys in the place of its result"});
+  }
   if (is_last && backup.partitions_behind > 0) {
     step.effects->log.push_back(
         {LogLevel::kWarning,
@@ -201,6 +226,7 @@ void BackupReader::Take(const NodeStep& step, const BackupResponse& response, Ba
   backup->answer.bytes.append(response.bytes);
   backup->answer.keys += response.keys;
   backup->has_deadlines = backup->has_deadlines || response.has_deadlines;
+  backup->has_unresolved = backup->has_unresolved || response.has_unresolved;
   request.offset += response.bytes.size();
   if (response.status == BackupStatus::kDone || !response.bytes.empty()) backup->trouble_us = 0;
   if (response.status == BackupStatus::kDone) EndPart(response.is_behind, backup);

@@ -13,7 +13,7 @@
 #include "cluster/api/client_op.h"
 #include "cluster/backup/backup_source.h"
 #include "cluster/backup/forced_plan.h"
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 #include "values/rdb/rdb_framing.h"
 
 namespace cartwheel {
@@ -47,6 +47,7 @@ class BackupReader {
 
     RdbFraming framing;
     bool has_deadlines = false;
+    bool has_unresolved = false;
     BackupAnswer answer;  // as far as it is known
     uint64_t after = 0;   // the storage sequence that it waits for
     std::optional<Status> failure;

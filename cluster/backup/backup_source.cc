@@ -70,6 +70,7 @@ void BackupSource::Serve(const NodeStep& step, const BackupRequest& request, Ask
   response.keys = slice->keys;
   response.work = slice->work;
   response.has_deadlines = asker->dump->has_deadlines();
+  response.has_unresolved = asker->dump->has_unresolved();
   asker->offset += slice->bytes.size();
   asker->bytes = std::move(slice->bytes);
   if (!slice->is_last) return;

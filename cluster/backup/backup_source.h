@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "cluster/backup/partition_dump.h"
-#include "cluster/context/node_context.h"
 #include "cluster/messages/backup_messages.h"
 #include "cluster/repair/anti_entropy.h"
+#include "cluster/shared/node_context.h"
 #include "cluster/strict/snapshot_gate.h"
 
 namespace cartwheel {

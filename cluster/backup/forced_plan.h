@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/context/node_context.h"
 #include "cluster/messages/backup_messages.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

@@ -4,6 +4,9 @@
 #include <utility>
 
 #include "cluster/api/search.h"
+#include "commands/siblings/stored_value.h"
+#include "storage/conflict.h"
+#include "storage/shown.h"
 
 namespace cartwheel {
 namespace {
@@ -71,7 +74,7 @@ Result<void> PartitionDump::Work() {
       if (records_.empty() && !is_done_) spent_ += 4 * kSnapshotTakeWork;
     } else if (!is_wanted_(records_.front().key.db)) {
       records_.pop_front();
-    } else if (IsWrittenAtOnce(records_.front().object)) {
+    } else if (IsWrittenAtOnce(records_.front().object) && !NeedsResolver(records_.front())) {
       WriteFirst([this](uint64_t work) { spent_ += work; });
       records_.pop_front();
     } else {
@@ -81,10 +84,30 @@ Result<void> PartitionDump::Work() {
   return {};
 }
 
+bool PartitionDump::NeedsResolver(const Snapshot::Record& record) const {
+  return record.object.siblings.size() > 1 &&
+         FindResolver(context_->state->resolvers, record.key) != nullptr &&
+         IsInConflict(record.object, state_.ViewOf(record.key.db, wall_ms_));
+}
+
+// On the fiber.
+std::optional<std::string> PartitionDump::Resolve(const Snapshot::Record& record) {
+  const View view = state_.ViewOf(record.key.db, wall_ms_);
+  Object united = record.object;
+  UniteSiblings(&united, view);
+  std::optional<std::string> value =
+      ResolveCopy(context_->options.programs, record.key, std::move(united), view,
+                  large_->MakeMeter(kBackupSliceWork));
+  has_unresolved_ = has_unresolved_ || !value;
+  return value;
+}
+
 void PartitionDump::WriteFirst(SpendWork spend) {
+  const bool resolves = large_ && NeedsResolver(records_.front());
+  const std::optional<std::string> resolved = resolves ? Resolve(records_.front()) : std::nullopt;
   auto& [key, object] = records_.front();
   const View view = state_.ViewOf(key.db, wall_ms_);
-  if (key.db < kSelectableDatabases) writer_.WriteKey(key, &object, view, spend);
+  if (key.db < kSelectableDatabases) writer_.WriteKey(key, &object, view, spend, resolved);
   if (key.db == kLibrariesDb && key.bytes == kLibrariesKey)
     writer_.WriteLibraries(&object, view, spend);
   if (key.db == kLibrariesDb && key.bytes == kIndexesKey)

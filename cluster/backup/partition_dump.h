@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
-#include "cluster/context/node_context.h"
 #include "cluster/replica/snapshot.h"
+#include "cluster/shared/node_context.h"
 #include "commands/keys/entry_writer.h"
 #include "storage/collection/pausing_work.h"
 
@@ -36,9 +36,12 @@ class PartitionDump {
   // After an error, the dump is of no use.
   Result<Slice> Next();
   bool has_deadlines() const { return writer_.has_deadlines(); }
+  bool has_unresolved() const { return has_unresolved_; }
 
  private:
   Result<void> Work();
+  bool NeedsResolver(const Snapshot::Record& record) const;
+  std::optional<std::string> Resolve(const Snapshot::Record& record);
   void WriteFirst(SpendWork spend);
   void WriteFirstInSlices();
 
@@ -52,6 +55,7 @@ class PartitionDump {
   uint64_t told_keys_ = 0;
   uint64_t spent_ = 0;  // in this slice
   bool is_done_ = false;
+  bool has_unresolved_ = false;  // a resolver has failed, so its key has its newest value
   std::string unsent_;
   size_t sent_bytes_ = 0;             // of unsent_
   std::optional<PausingWork> large_;  // writes the first of records_

@@ -23,6 +23,7 @@ void CacheOp::AddFloors(std::string_view floors) {
 }
 
 bool CacheOp::HasVouchers(size_t key, uint64_t time) const {
+  CHECK(key < floors_.size());
   const auto vouches = [time](uint64_t floor) { return floor <= time; };
   return static_cast<size_t>(std::ranges::count_if(floors_[key], vouches)) >= needed_;
 }
@@ -43,6 +44,8 @@ void CacheOp::BringBack(const KeyRef& key, const Object& version, const Now& now
   if (AllFlushed(version, context_->ViewOf(key.db, now).flushed_before)) return;
   if (version.LatestTime() >= replica.FloorAt(key.position) ||
       replica.floors()->WasSettled(key.position, began_ms_, context_->timeouts.SettleMs())) {
+    CODE_PROBE_IF(context_, "cache/evicted-version-brought-back",
+                  version.LatestTime() < replica.FloorAt(key.position));
     replica.BringBack(key, version);
   }
   // This node may hold an earlier version.
@@ -67,6 +70,7 @@ bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
   if (is_holder ? MayReturn(number, key.db, own.object) : !replica.MayEvict(key.db, own.object)) {
     return false;
   }
+  CODE_PROBE(context_, "cache/copy-without-vouchers-dropped");
   replica.Evict(key.position);
   return true;
 }
@@ -80,6 +84,7 @@ bool CacheOp::IsOverdue(const Now& now) {
   // The last quarter is a margin for clocks that differ.
   const int64_t most_ms = context_->timeouts.SettleMs() * 3 / 4;
   overdue_ = now.wall_ms - HybridClock::ToWall(written_time_) > most_ms;
+  CODE_PROBE_IF(context_, "cache/write-overdue", overdue_);
   return overdue_;
 }
 

@@ -13,7 +13,8 @@
 #include <map>
 #include <string_view>
 
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
+#include "storage/collection/parts.h"
 
 namespace cartwheel {
 

@@ -177,6 +177,8 @@ void CacheWatch::Renew(int64_t now_us) {
   const bool has_waited = leases.back() > now_us || now_us >= half_since_us_ + LeaseUs();
   const bool has_lapsed = !context_->cache_trust.HasLeases(now_us);
   if (has_lapsed && !has_waited) return;
+  CODE_PROBE_IF(context_, "cache/lease-regained-without-a-peer",
+                has_lapsed && half_until_us_ > now_us && leases.back() <= now_us);
   if (has_lapsed) back_us_ = now_us;
   context_->cache_trust.ExtendLease(half_until_us_);
 }
@@ -201,6 +203,7 @@ void CacheWatch::Ask(const NodeStep& step) {
     const bool is_mute =
         step.now.mono_us - peer.asked_us > LeaseUs() / 2 && context_->liveness.IsAlive(member.id);
     const std::string untaken = is_mute ? NotesFor(member.id, peer.has_taken) : "";
+    CODE_PROBE_IF(context_, "cache/notes-pushed-to-mute-peer", !untaken.empty());
     step.Request(member.id, MissesRequest{context_->epoch(), context_->StampOf(step.now),
                                           peer.taken, untaken});
   }

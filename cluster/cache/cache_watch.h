@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "cluster/cache/held_answers.h"
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/links/pulls.h"
 #include "storage/collection/liveness.h"
 
 namespace cartwheel {

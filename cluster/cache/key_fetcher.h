@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "cluster/cache/cache_op.h"
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

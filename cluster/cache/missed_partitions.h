@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "cluster/context/known_ring.h"
+#include "cluster/shared/known_ring.h"
 
 namespace cartwheel {
 

@@ -83,8 +83,10 @@ bool Refill::MayBegin(const Now& now) const {
 }
 
 void Refill::BeginPass(const NodeStep& step) {
+  CHECK(!pass_ && !listing_);
   const auto is_open = [this](uint32_t partition) { return HasSources(partition, true); };
   if (std::ranges::none_of(pending_, is_open)) {
+    CODE_PROBE(context_, "cache/refill-waits-for-replicas");
     progress_.is_announced = true;
     return Rest(step, LogLevel::kWarning,
                 fmt::format("goes on in {} partitions when the replicas that are down return",
@@ -117,6 +119,7 @@ void Refill::GoOn(const NodeStep& step) {
     return Rest(step, LogLevel::kNotice, "has no room for more");
   }
   if (listing_ && listing_->HasFailed()) {
+    CODE_PROBE(context_, "cache/refill-loses-its-peer");
     pass.has_listed_all = false;
     listing_.reset();
   }

@@ -19,7 +19,7 @@
 #include "cluster/api/rate_limit.h"
 #include "cluster/cache/key_fetcher.h"
 #include "cluster/cache/key_listing.h"
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

@@ -115,9 +115,9 @@ void Membership::Tick(Now now, Effects* effects) {
 
 int64_t Membership::NextDeadline() const {
   if (removed()) return departure_.NextDeadline();
-  return std::min({gossip_.NextDeadline(), flush_waits_.NextDeadline(), decider_.NextDeadline(),
-                   removals_.NextDeadline(), joiner_.NextDeadline(), pledge_.NextDeadline(),
-                   raiser_.NextDeadline()});
+  return Earliest(gossip_.NextDeadline(), flush_waits_.NextDeadline(), decider_.NextDeadline(),
+                  removals_.NextDeadline(), joiner_.NextDeadline(), pledge_.NextDeadline(),
+                  raiser_.NextDeadline());
 }
 
 // --- messages ---
@@ -240,10 +240,19 @@ void Membership::Note(Now now, uint64_t client_op_id, ToolNote note, Effects* ef
   decider_.SubmitUnlessTrue(step, std::move(wish));
 }
 
+void Membership::ChangeResolver(Now now, uint64_t client_op_id, ResolverChange change,
+                                Effects* effects) {
+  const ControlStep step{now, effects};
+  if (!ready()) return step.Reply(client_op_id, Loading{});
+  Wish wish = WishOfClient(now, Wish::Kind::kResolver, client_op_id);
+  wish.resolver = std::move(change);
+  decider_.SubmitUnlessTrue(step, std::move(wish));
+}
+
 void Membership::EndPhase(Now now, uint64_t placement_version, Effects* effects) {
   if (decider_.Wishes(Wish::Kind::kPhase, placement_version)) return;
-  decider_.Submit({now, effects},
-                  {.kind = Wish::Kind::kPhase, .placement_version = placement_version});
+  decider_.SubmitAfterLeases({now, effects},
+                             {.kind = Wish::Kind::kPhase, .placement_version = placement_version});
 }
 
 void Membership::Depart(Now now, Effects* effects) {
@@ -266,20 +275,20 @@ void Membership::ChangeSites(Now now, uint64_t client_op_id, SitesOperation oper
 
 void Membership::TakeSiteStep(Now now, SiteStep site_step, Effects* effects) {
   if (decider_.Wishes(Wish::Kind::kSiteStep)) return;
-  decider_.Submit(
+  decider_.SubmitAfterLeases(
       {now, effects},
       {.kind = Wish::Kind::kSiteStep, .state_hash = ring_.hash(), .site_step = site_step});
 }
 
 void Membership::ChangeLayout(Now now, const LayoutChange& change, Effects* effects) {
   if (decider_.Wishes(Wish::Kind::kLayout)) return;
-  decider_.Submit({now, effects},
-                  {.kind = Wish::Kind::kLayout, .state_hash = ring_.hash(), .layout = change});
+  decider_.SubmitAfterLeases(
+      {now, effects}, {.kind = Wish::Kind::kLayout, .state_hash = ring_.hash(), .layout = change});
 }
 
 void Membership::SetStrictMode(Now now, uint32_t db, StrictMode mode, Effects* effects) {
   if (decider_.Wishes(Wish::Kind::kStrict)) return;
-  decider_.Submit(
+  decider_.SubmitAfterLeases(
       {now, effects},
       {.kind = Wish::Kind::kStrict, .db = db, .mode = mode, .state_hash = ring_.hash()});
 }

@@ -98,6 +98,7 @@ class Membership {
   // replica-timeout. Answers NoQuorum without a majority.
   void Flush(Now now, uint64_t client_op_id, std::optional<uint32_t> db, Effects* effects);
   void Note(Now now, uint64_t client_op_id, ToolNote note, Effects* effects);
+  void ChangeResolver(Now now, uint64_t client_op_id, ResolverChange change, Effects* effects);
   // A data message carried this epoch. If it is newer, asks for the state. If it is older, sends
   // ours. Call it before the message is answered.
   void SawEpoch(Now now, NodeId from, uint64_t epoch, Effects* effects) {

@@ -132,6 +132,7 @@ void Register::CountPromise(At at, NodeId from, const Promise& promise, Output* 
 }
 
 void Register::BeginAccepting(At at, Output* out) {
+  CHECK(phase_ == BallotPhase::kPreparing && acceptor_.promised >= ballot_);
   own_ = best_accepted_.counter == 0;
   if (own_) {
     std::optional<std::string> value = change_(highest_clock_);
@@ -154,6 +155,7 @@ void Register::BeginAccepting(At at, Output* out) {
 }
 
 void Register::CountAccepted(NodeId from, Output* out) {
+  CHECK(phase_ == BallotPhase::kAccepting && !out->decision);
   if (Contains(guests_, from) || !AddOnce(from, &granted_)) return;
   if (granted_.size() != majority()) return;
   phase_ = BallotPhase::kIdle;

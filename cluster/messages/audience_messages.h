@@ -1,5 +1,5 @@
 // The messages about subscribers and expired keys. They need level 1, and those of relays level 3.
-// audience.h, relays.h and expired_events.h in cluster/context/ have their rules.
+// audience.h, relays.h and expired_events.h in cluster/shared/ have their rules.
 #pragma once
 
 #include <compare>

@@ -18,7 +18,8 @@ bool Layout(auto& frame, Is<BackupRequest> auto& m) {
 bool Layout(auto& frame, Is<BackupResponse> auto& m) {
   frame.Fixed(m.backup).Number(m.number).StatusAndFlags(m.status, m.has_deadlines);
   frame.Number(m.keys).Number(m.work);
-  if (frame.GoesOn(m.is_behind || m.is_full)) frame.Flags(m.is_behind, m.is_full);
+  if (frame.GoesOn(m.is_behind || m.is_full || m.has_unresolved))
+    frame.Flags(m.is_behind, m.is_full, m.has_unresolved);
   return frame.End(m.bytes);
 }
 

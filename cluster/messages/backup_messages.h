@@ -59,6 +59,7 @@ struct BackupResponse {
   std::string_view bytes = {};  // or the reason of a refusal or a failure
   bool is_behind = false;       // with kDone: the partition may lack acknowledged writes
   bool is_full = false;         // with kRefused: the asker should try another replica
+  bool has_unresolved = false;  // a resolver has failed in the partition; from level 4 on
 };
 
 }  // namespace cartwheel

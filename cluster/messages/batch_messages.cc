@@ -23,7 +23,7 @@ bool Layout(auto& frame, Is<BatchResponse> auto& m) {
 bool Layout(auto& frame, Is<MintsRequest> auto& m) {
   return frame.Fixed(m.request)
              .Number(m.epoch)
-             .Flags(m.may_pass)
+             .Flags(m.may_pass, m.spreads, m.deletes)
              .Micros(m.patience_us)
              .Sent(m.stamp)
              .End(m.puts) &&
@@ -31,11 +31,16 @@ bool Layout(auto& frame, Is<MintsRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<MintsResponse> auto& m) {
-  return frame.Fixed(m.request).Number(m.placement).End(m.heads);
+  frame.Fixed(m.request).Number(m.placement);
+  bool has_holders = !m.holders.empty();
+  if (frame.GoesOn(m.has_spread || has_holders)) frame.Flags(m.has_spread, has_holders);
+  return has_holders ? frame.End(m.heads, m.holders) : frame.End(m.heads);
 }
 
 bool Layout(auto& frame, Is<ValuesRequest> auto& m) {
-  return frame.Fixed(m.request).Number(m.epoch).End(m.keys);
+  frame.Fixed(m.request).Number(m.epoch);
+  if (frame.GoesOn(m.bound.bits != 0)) frame.Number(m.bound.bits, ReplyBound::kMostBits);
+  return frame.End(m.keys);
 }
 
 bool Layout(auto& frame, Is<ValuesResponse> auto& m) {

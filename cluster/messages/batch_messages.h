@@ -1,12 +1,13 @@
 // The messages of batches: many commands on single keys, for one home or one minter
-// (docs/internals/runs.md). They exist from level 2 on. cluster/requests/in_place/batch_coding.h
-// and cluster/requests/writes/batched_put.h have their bodies.
+// (docs/internals/runs.md). They exist from level 2 on. cluster/programs/in_place/batch_coding.h
+// and cluster/quorum/writes/batched_put.h have their bodies.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
 
 #include "cluster/messages/transit.h"
+#include "commands/reply_bound.h"
 
 namespace cartwheel {
 
@@ -48,6 +49,10 @@ struct MintsRequest {
   int64_t patience_us = 0;  // likewise
   Stamp stamp;
   std::string_view puts;
+  // From level 4 on: the minter should send the new cells to the other replicas itself, in a
+  // WritesRequest with the id `request + kMostPuts`. They answer the sender of this request.
+  bool spreads = false;
+  bool deletes = false;  // likewise from level 4 on: it has DELs in place of SETs
 };
 
 struct MintsResponse {
@@ -57,6 +62,8 @@ struct MintsResponse {
   // { head:bytes }, one for each SET. A head and the SET's value make the minted object. A SET with
   // an empty head gets a MintResponse of its own.
   std::string_view heads;
+  bool has_spread = false;        // MintsRequest::spreads
+  std::string_view holders = {};  // as in MintResponse
 };
 
 // It means one ReadRequest for each key, from level 3 on. Each gets its answer in the
@@ -67,6 +74,7 @@ struct ValuesRequest {
   uint64_t request = 0;
   uint64_t epoch = 0;
   std::string_view keys;
+  ReplyBound bound = {};  // of each key, as in ReadRequest
 };
 
 // The sender has stored these versions, is not behind in their slots, and vouches for them.

@@ -34,14 +34,11 @@ bool UnpackEntries(std::string_view bytes, ScanResponse* m) {
 }  // namespace
 
 bool Layout(auto& frame, Is<ReadRequest> auto& m) {
-  return frame.Slot(m.slot)
-             .Number(m.request)
-             .Number(m.epoch)
-             .Number(m.have)
-             .Db(m.db)
-             .Flags(m.fallback, m.peeks, m.wants_hash)
-             .End(m.key) &&
-         IsKey(m.key);
+  frame.Slot(m.slot).Number(m.request).Number(m.epoch).Number(m.have).Db(m.db);
+  bool has_bound = m.bound.bits != 0;
+  frame.Flags(m.fallback, m.peeks, m.wants_hash, has_bound);
+  if (has_bound) frame.Number(m.bound.bits, ReplyBound::kMostBits);
+  return frame.End(m.key) && IsKey(m.key);
 }
 
 bool Layout(auto& frame, Is<ReadResponse> auto& m) {
@@ -58,16 +55,23 @@ bool Layout(auto& frame, Is<ReadResponse> auto& m) {
 
 bool Layout(auto& frame, Is<SameRequest> auto& m) {
   frame.Number(m.request).Number(m.epoch);
-  if (frame.GoesOn(m.has_sums)) frame.Flags(m.has_sums);
+  bool has_bound = m.bound.bits != 0;
+  if (frame.GoesOn(m.has_sums || has_bound)) frame.Flags(m.has_sums, has_bound);
+  if (has_bound) frame.Number(m.bound.bits, ReplyBound::kMostBits);
   return frame.End(m.keys);
 }
 
 bool Layout(auto& frame, Is<SameResponse> auto& m) {
-  return frame.Number(m.request).Number(m.placement).End(m.same);
+  frame.Number(m.request).Number(m.placement);
+  bool has_others = !m.others.empty();
+  if (frame.GoesOn(has_others)) frame.Flags(has_others);
+  return has_others ? frame.End(m.same, m.others) : frame.End(m.same);
 }
 
 bool Layout(auto& frame, Is<LargeAnswer> auto& m) {
-  return frame.Slot(m.slot).Number(m.request).Number(m.bytes).End();
+  frame.Slot(m.slot).Number(m.request).Number(m.bytes);
+  if (frame.GoesOn(m.is_refusal)) frame.Flags(m.is_refusal);
+  return frame.End();
 }
 
 bool Layout(auto& frame, Is<CompareRequest> auto& m) {
@@ -93,19 +97,20 @@ bool Layout(auto& frame, Is<MintRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<MintResponse> auto& m) {
-  return frame.Slot(m.slot)
+  bool has_holders = !m.holders.empty();
+  frame.Slot(m.slot)
       .Number(m.request)
       .Number(m.status, MintStatus::kPrepared)
-      .Flags(m.fresh)
-      .Number(m.placement)
-      .End(m.object, m.error);
+      .Flags(m.fresh, m.may_be_stale, has_holders)
+      .Number(m.placement);
+  return has_holders ? frame.End(m.object, m.error, m.holders) : frame.End(m.object, m.error);
 }
 
 bool Layout(auto& frame, Is<MergeRequest> auto& m) {
   return frame.Slot(m.slot)
              .Number(m.request)
              .Number(m.epoch)
-             .Flags(m.exchange, m.synced, m.compared)
+             .Flags(m.exchange, m.synced, m.compared, m.wants_report, m.is_plain)
              .Db(m.db)
              .Sent(m.stamp)
              .Number(m.hint_for)
@@ -114,13 +119,18 @@ bool Layout(auto& frame, Is<MergeRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<MergeResponse> auto& m) {
-  return frame.Slot(m.slot).Number(m.request).Flags(m.stored).Number(m.placement).End();
+  bool has_report = !m.report.empty();
+  bool has_holders = !m.holders.empty();
+  frame.Slot(m.slot).Number(m.request);
+  frame.Flags(m.stored, m.behind, has_report, has_holders).Number(m.placement);
+  if (has_holders) return frame.End(m.report, m.holders);
+  return has_report ? frame.End(m.report) : frame.End();
 }
 
 bool Layout(auto& frame, Is<ScanRequest> auto& m) {
   frame.Number(m.request).Number(m.epoch).Db(m.db);
   frame.Number(m.cursor, kCursorEnd).Slot(m.last_slot).Number(m.count);
-  if (frame.GoesOn(m.lean)) frame.Flags(m.lean);
+  if (frame.GoesOn(m.lean || m.conflicts)) frame.Flags(m.lean, m.conflicts);
   return frame.End();
 }
 
@@ -169,12 +179,19 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
   frame.Flags(m.time.is_known, m.time.is_backed).Number(m.time.backed_size);
   frame.Number(m.time.correction_ms);
   auto& indexes = notices.indexes;
-  if (!frame.GoesOn(notices.cross_slot_db != 0 || indexes != IndexTotals())) return frame.End();
+  const bool has_conflicts = notices.conflicts != ConflictTotals() || notices.crowding_db != 0;
+  const bool has_totals = indexes != IndexTotals() || has_conflicts;
+  if (!frame.GoesOn(notices.cross_slot_db != 0 || has_totals)) return frame.End();
   frame.Number(notices.cross_slot_db, kSelectableDatabases);
-  if (!frame.GoesOn(indexes != IndexTotals())) return frame.End();
+  if (!frame.GoesOn(has_totals)) return frame.End();
   for (auto* const number :
        {&indexes.count, &indexes.building, &indexes.past_memory, &indexes.bytes})
     frame.Number(*number, Vitals::kMost);
+  if (!frame.GoesOn(has_conflicts)) return frame.End();
+  frame.Number(notices.conflicts.copies, Vitals::kMost);
+  frame.Number(notices.conflicts.resolver_failed_ms, Vitals::kMost);
+  if (!frame.GoesOn(notices.crowding_db != 0)) return frame.End();
+  frame.Number(notices.crowding_db, kSelectableDatabases);
   return frame.End();
 }
 

@@ -24,6 +24,7 @@
 #include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
 #include "cluster/messages/frame.h"
+#include "cluster/messages/lease_messages.h"
 #include "cluster/messages/long_turn_messages.h"
 #include "cluster/messages/part_messages.h"
 #include "cluster/messages/program_messages.h"
@@ -36,6 +37,7 @@
 #include "cluster/messages/transit.h"
 #include "cluster/messages/tree_coding.h"
 #include "cluster/messages/user_messages.h"
+#include "commands/reply_bound.h"
 #include "storage/object.h"
 
 namespace cartwheel {
@@ -53,6 +55,7 @@ struct ReadRequest {
   bool peeks = false;  // ReadOperation::peeks
   uint16_t slot = 0;
   bool wants_hash = false;  // from level 3 on: a replica sends its VersionHash, and no object
+  ReplyBound bound = {};    // from level 4 on: a replica with a larger object sends only its size
 };
 enum class ReadStatus : uint8_t { kObject = 0, kSame = 1, kNothing = 2, kFailed = 3 };
 struct ReadResponse {
@@ -60,7 +63,7 @@ struct ReadResponse {
   uint64_t request = 0;
   ReadStatus status = ReadStatus::kNothing;
   bool behind =
-      false;  // may lack acknowledged writes, so does not count (cluster/context/catch_up.h)
+      false;  // may lack acknowledged writes, so does not count (cluster/shared/catch_up.h)
   uint64_t placement = 0;        // as the answering node knows it
   std::string_view object = {};  // with kObject, encoded
   uint64_t floor = 0;            // NodeContext::FloorOf
@@ -72,7 +75,7 @@ struct ReadResponse {
 };
 
 // Asks a replica whether it has the same versions of these keys
-// (cluster/requests/reads/read_batches.h). Each key that is not the same also gets a
+// (cluster/quorum/reads/read_batches.h). Each key that is not the same also gets a
 // ReadResponse. Its request id is `request` plus the key's index.
 struct SameRequest {
   static constexpr uint8_t kType = 113;
@@ -80,12 +83,15 @@ struct SameRequest {
   uint64_t epoch = 0;
   std::string_view keys;  // as in ConfirmRequest
   bool has_sums = false;
+  ReplyBound bound = {};  // of each key, as in ReadRequest
 };
 struct SameResponse {
   static constexpr uint8_t kType = 114;
   uint64_t request = 0;
   uint64_t placement = 0;  // as the answering node knows it
   std::string_view same;   // a byte for each key: 1 if the version is the same, and counts
+  // From level 4 on: small versions that differ, as in a ValuesResponse. They get no ReadResponse.
+  std::string_view others = {};
 };
 
 // The request makes its replica read or write a large record, so the answer takes longer.
@@ -94,6 +100,7 @@ struct LargeAnswer {
   uint64_t request = 0;
   uint32_t bytes = 0;
   uint16_t slot = 0;
+  bool is_refusal = false;  // the object exceeds ReadRequest::bound, so no response follows
 };
 
 // Read repair for a replica that a read did not ask. It names the version of `holder`, another
@@ -156,6 +163,8 @@ struct MintResponse {
   std::string_view object;  // the delta with empty bytes, encoded
   std::string_view error;
   uint16_t slot = 0;
+  bool may_be_stale = false;      // the minter of a plain write may lack acknowledged writes
+  std::string_view holders = {};  // of the sender's read leases (cluster/messages/lease_messages.h)
 };
 
 // "Merge this object into your copy": replication, read repair, hints, anti-entropy and transfer.
@@ -172,6 +181,8 @@ struct MergeRequest {
   std::string_view key;
   std::string_view object = {};
   uint16_t slot = 0;
+  bool wants_report = false;  // the object is the delta of a put (cluster/replica/unreplaced.h)
+  bool is_plain = false;      // that put has no context
 
   std::string_view& body() { return object; }
 };
@@ -181,6 +192,10 @@ struct MergeResponse {
   bool stored = false;
   uint64_t placement = 0;  // as the answering node knows it
   uint16_t slot = 0;
+  // These answer the deltas of puts. Releases before 0.5.0 send neither.
+  bool behind = false;            // as in ReadResponse
+  std::string_view report = {};   // cluster/replica/unreplaced.h
+  std::string_view holders = {};  // as in MintResponse
 };
 
 // Asks for the keys of a run of slots, from a cursor on.
@@ -192,7 +207,8 @@ struct ScanRequest {
   uint64_t cursor = 0;
   uint16_t last_slot = 0;
   uint32_t count = 0;
-  bool lean = false;  // the answer may leave out the records without a value
+  bool lean = false;       // the answer may leave out the records without a value
+  bool conflicts = false;  // only the keys in conflict; from level 4 on
 };
 struct ScanResponse {
   static constexpr uint8_t kType = 21;
@@ -233,10 +249,10 @@ struct Ping {
   uint64_t request = 0;  // when it was sent, in the sender's mono_us
   uint64_t epoch = 0;
   Stamp stamp;
-  bool off_duty = false;  // the sender runs no programs (cluster/requests/home/home_duty.h)
+  bool off_duty = false;  // the sender runs no programs (cluster/requests/home_duty.h)
   bool full = false;      // the sender's disk has no room for values
   Release release = {};
-  // Optional (cluster/context/tool_watch.h).
+  // Optional (cluster/shared/tool_watch.h).
   uint64_t backup_ms = 0;
   std::string imports = {};  // { id:varint heard_ms:varint }
 };
@@ -318,7 +334,7 @@ struct TreeRequest {
   uint64_t request = 0;
   uint64_t epoch = 0;
   TreeLevel level = TreeLevel::kRoot;
-  bool catching_up = false;  // the asker needs this comparison (cluster/context/catch_up.h)
+  bool catching_up = false;  // the asker needs this comparison (cluster/shared/catch_up.h)
   uint64_t placement = 0;    // both nodes must know the same placement
   bool brief = false;        // the answer may carry only the low 16 bits of each sum
   Position from;             // with kLeaf and kMissed: earlier positions are done
@@ -372,7 +388,7 @@ struct TransferResponse {
   bool behind = false;       // the source may lack acknowledged writes, so it does not count
   bool more = false;         // the answer ends before `next`
   Position next;             // when there is more
-  std::string_view objects;  // a batch (cluster/context/object_batch.h)
+  std::string_view objects;  // a batch (cluster/links/object_batch.h)
 };
 
 // "My part of this phase of the motion is done" (cluster/rebalance/motion.h).
@@ -424,7 +440,8 @@ using DataMessage = std::variant<
     SwitchResponse, SiteWrites, SiteStored, SiteQuestion, SiteAnswer, SiteMarks, SitesRequest,
     SitesResponse, BirthRequest, BirthResponse, HomeCall, HomeAnswer, HomeRenewal, DrainReport,
     SiteFull, StopNotice, StopHeard, LongTurnNotice, LongTurnHeard, FrameSegment, SegmentHeard,
-    SiteProgress, ValuesRequest, ValuesResponse, MatchesRequest, MatchesResponse, IndexesNotice>;
+    SiteProgress, ValuesRequest, ValuesResponse, MatchesRequest, MatchesResponse, IndexesNotice,
+    LeaseRequest, LeaseResponse, LeaseReturn, RevokeRequest, RevokeResponse, UsesNotice>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -144,7 +144,8 @@ bool Layout(auto& frame, Is<ConfirmResponse> auto& m) {
 
 bool Layout(auto& frame, Is<WritesRequest> auto& m) {
   frame.Slot(m.slot).Number(m.request).Number(m.epoch).Number(m.hint_for).Sent(m.stamp);
-  if (frame.GoesOn(m.is_plain)) frame.Flags(m.is_plain);
+  if (frame.GoesOn(m.is_plain || m.answer_to != 0)) frame.Flags(m.is_plain);
+  if (frame.GoesOn(m.answer_to != 0)) frame.Fixed(m.answer_to);
   return frame.End(m.receipts, m.pops, m.writes);
 }
 

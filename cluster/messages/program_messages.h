@@ -13,7 +13,7 @@
 
 namespace cartwheel {
 
-// Asks the home of a slot to run a program (cluster/requests/home/home.h). The home refuses
+// Asks the home of a slot to run a program (cluster/programs/home/home.h). The home refuses
 // a request that was delayed for long.
 struct ProgramRequest {
   static constexpr uint8_t kType = 61;
@@ -143,11 +143,12 @@ struct WritesRequest {
   std::string_view pops = {};      // of the home's own clients, for PopKeeper::KeepAll
   uint16_t slot = 0;               // the round's first slot
   bool is_plain = false;           // from level 2 on: these are SETs, which keep no order by slot
+  NodeId answer_to = 0;            // MintsRequest::spreads; 0: the sender gets the answer
 
   std::string_view& body() { return writes; }
 };
 
-// "The home of these programs is silent. What have you seen of them?" (cluster/context/witness.h)
+// "The home of these programs is silent. What have you seen of them?" (cluster/shared/witness.h)
 struct InquiryRequest {
   static constexpr uint8_t kType = 80;
   uint64_t epoch = 0;
@@ -165,7 +166,7 @@ void EncodeOutcome(const ProgramOutcome& outcome, std::string* out);
 bool DecodeOutcome(std::string_view bytes, ProgramOutcome* outcome);
 
 // "These pops have reached their clients, or I put them back. Keep them no longer."
-// (cluster/requests/waiting/pop_keeper.h)
+// (cluster/programs/waiting/pop_keeper.h)
 struct PopsSettled {
   static constexpr uint8_t kType = 82;
   uint64_t epoch = 0;
@@ -185,7 +186,7 @@ struct SilenceResponse {
   uint64_t silent_us = 0;
 };
 
-// "I cannot reach this node. Can you, and is it on duty?" (cluster/requests/home/hearsay.h)
+// "I cannot reach this node. Can you, and is it on duty?" (cluster/programs/home/indirect_probe.h)
 struct ReachRequest {
   static constexpr uint8_t kType = 85;
   uint64_t request = 0;
@@ -199,7 +200,7 @@ struct ReachResponse {
   bool hears = false;
 };
 
-// The sender stops or resumes running programs as a home (cluster/requests/home/home_duty.h).
+// The sender stops or resumes running programs as a home (cluster/requests/home_duty.h).
 struct DutyNotice {
   static constexpr uint8_t kType = 66;
   uint64_t epoch = 0;

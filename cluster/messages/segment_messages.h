@@ -1,4 +1,4 @@
-// The messages that carry a long message in segments (cluster/context/segment_sender.h). They need
+// The messages that carry a long message in segments (cluster/links/segment_sender.h). They need
 // level 3. A frame's *content* is all that follows its head field, as RESP.
 #pragma once
 

@@ -6,7 +6,9 @@ namespace cartwheel {
 namespace coding {
 
 bool Layout(auto& frame, Is<TroubleRequest> auto& m) {
-  return frame.Number(m.request).End(m.user, m.browser);
+  frame.Number(m.request);
+  if (frame.GoesOn(m.wants_load)) frame.Flags(m.wants_load);
+  return frame.End(m.user, m.browser);
 }
 
 bool Layout(auto& frame, Is<TroubleResponse> auto& m) {

@@ -1,5 +1,5 @@
-// The messages of the console's page Trouble, from level 3 on. They concern a process's clients,
-// which the core does not know. So the driver handles them (server/process/trouble_requests.h).
+// The messages of the console's pages Trouble and Top, from level 3 on. The core knows no clients,
+// so the driver handles them (server/process/trouble_requests.h).
 #pragma once
 
 #include <cstdint>
@@ -15,11 +15,13 @@ struct TroubleRequest {
   uint64_t request = 0;
   std::string_view user;
   std::string_view browser;  // its address, for ACL LOG
+  bool wants_load = false;   // for the page Top; an older node ignores it
 };
 struct TroubleResponse {
   static constexpr uint8_t kType = 231;
   uint64_t request = 0;
-  // In RESP3: one error, or +OK and the replies to SLOWLOG GET and CLIENT LIST.
+  // In RESP3: one error, or +OK and the replies to SLOWLOG GET and CLIENT LIST. With
+  // `wants_load`, those to INFO, HOTKEYS GET and HOTKEYS START follow.
   std::string_view replies;
 };
 

@@ -1,5 +1,5 @@
 // The ring's users, and the messages that spread them. They need level 1.
-// cluster/context/ring_users.h has their rules.
+// cluster/users/ring_users.h has their rules.
 //
 //   table := { name:bytes life:varint time:varint follows:varint rules:bytes }     by name
 #pragma once

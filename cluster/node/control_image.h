@@ -22,7 +22,7 @@ struct ControlImage {
   uint64_t births = 0;  // the bound of cluster/replica/births.h
   bool may_have_lost = false;
   std::string membership;   // cluster/membership/membership_image.h
-  std::string users = {};   // cluster/context/ring_users.h
+  std::string users = {};   // cluster/users/ring_users.h
   std::string strict = {};  // cluster/strict/databases.h
   std::string sites = {};   // cluster/sites/progress_exchange.h
 };

@@ -53,6 +53,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   auto parts = std::make_unique<Parts>(std::move(options), engine,
                                        Births(parsed->births, now.wall_ms, leap), !control.empty());
   parts->context.options.programs.pages = parts->context.replica.page_cache();
+  parts->context.options.programs.siblings = &parts->siblings;
   const auto restored = parts->membership.Restore(parsed->membership, parsed->level);
   if (!restored) return tl::unexpected(restored.error());
   if (!parts->context.users.Restore(parsed->users)) {
@@ -71,6 +72,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->last_step_us = now.mono_us;
   parts->prober.Start(now);
   parts->context.expired_events.Start(now);
+  if (!control.empty()) parts->context.grants.DoubtEarlierRun(now);
   parts->context.witness = Witness(now.mono_us);
   parts->context.replica.set_knows_time(false);
   parts->ApplyOptions(now, !control.empty());
@@ -93,6 +95,7 @@ void Node::Reconfigure(const Now& now, const LiveOptions& options) {
   own.programs.site = site;
   own.programs.scripts = scripts_.get();
   own.programs.pages = pages();
+  own.programs.siblings = siblings();
   parts_->ApplyOptions(now, false);
 }
 
@@ -132,10 +135,11 @@ void Node::Step(const Now& now, ClientOp&& op, Effects* effects) {
 }
 RunPlace Node::PlaceOfRuns(uint32_t db, uint8_t sites) const {
   if (!ready()) return RunPlace::kNowhere;
+  const ClusterState& known = state();
+  // A run would rely on slots that are about to change.
+  if (known.layouts.closed == db) return RunPlace::kNowhere;
   if (sites > 1 || (parts_->sites.is_in_use() && !parts_->sites.AllowsRuns(db)))
     return RunPlace::kSingly;
-  const ClusterState& known = state();
-  if (known.layouts.closed == db) return RunPlace::kSingly;
   const StrictMode mode = known.StrictModeOf(db);
   if (mode == StrictMode::kOff) return parts_->coordinator.runs().Place();
   return mode == StrictMode::kOn ? RunPlace::kInLane : RunPlace::kSingly;
@@ -158,11 +162,8 @@ void Node::Step(const Now& now, const SentRun& sent, Effects* effects) {
     case RunPlace::kInBatches: runs.Start(step, sent); break;
     case RunPlace::kInLane: parts_->strict.Start(step, sent); break;
     default:
-      MGetBound bound(&parts_->context, sent.run);
-      for (size_t i = 0; i < sent.commands.size(); ++i) {
-        if (is_outdated || !ready() || bound.Admits(step, sent.id + i, sent.commands[i]))
-          parts_->Dispatch(step, runs.OperationOf(now, sent, i));
-      }
+      for (size_t i = 0; i < sent.commands.size(); ++i)
+        parts_->Dispatch(step, runs.OperationOf(now, sent, i));
   }
   parts_->Finish(step);
 }
@@ -293,26 +294,26 @@ std::optional<Address> Node::AddressOf(NodeId member) const {
 }
 
 int64_t Node::NextDeadline() const {
-  const int64_t always = std::min({parts_->membership.NextDeadline(), slicer()->NextDeadline(),
-                                   parts_->survey.NextDeadline(), parts_->syncs.NextDeadline()});
+  const int64_t always = Earliest(parts_->membership.NextDeadline(), slicer()->NextDeadline(),
+                                  parts_->survey.NextDeadline(), parts_->syncs.NextDeadline());
   if (!serves()) return always;
   const int64_t serving =
-      std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-                audience()->NextDeadline(), users()->NextDeadline(), parts_->backups.NextDeadline(),
-                parts_->backup_source.NextDeadline(), parts_->context.offers.NextDeadline(),
-                parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline(),
-                parts_->context.long_turns.NextDeadline(), parts_->pacer.NextDeadline(),
-                parts_->search.NextDeadline(),
-                parts_->sites.is_in_use() ? parts_->sites.NextDeadline() : INT64_MAX});
+      Earliest(always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
+               audience()->NextDeadline(), users()->NextDeadline(), parts_->backups.NextDeadline(),
+               parts_->backup_source.NextDeadline(), parts_->context.offers.NextDeadline(),
+               parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline(),
+               parts_->context.long_turns.NextDeadline(), parts_->pacer.NextDeadline(),
+               parts_->search.NextDeadline(),
+               parts_->sites.is_in_use() ? parts_->sites.NextDeadline() : INT64_MAX);
   if (!ready()) return serving;
-  return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
-                   parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
-                   parts_->motion.NextDeadline(), parts_->duty.NextDeadline(),
-                   parts_->expiry.NextDeadline(), parts_->fields.NextDeadline(),
-                   parts_->flushes.NextDeadline(), parts_->census.NextDeadline(),
-                   parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(),
-                   parts_->cache.NextDeadline(), parts_->refill.NextDeadline(),
-                   parts_->prober.NextDeadline(), parts_->disk_watch.NextDeadline()});
+  return Earliest(
+      serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
+      parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
+      parts_->motion.NextDeadline(), parts_->duty.NextDeadline(), parts_->expiry.NextDeadline(),
+      parts_->fields.NextDeadline(), parts_->flushes.NextDeadline(), parts_->census.NextDeadline(),
+      parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(), parts_->cache.NextDeadline(),
+      parts_->refill.NextDeadline(), parts_->prober.NextDeadline(),
+      parts_->disk_watch.NextDeadline(), parts_->context.leases.NextDeadline());
 }
 
 bool Node::HasSlices() const {
@@ -354,8 +355,9 @@ Position Node::Place(const KeyName& key) const {
   return parts_->context.Locate(key.db, key.bytes).position;
 }
 ScriptEngine* Node::scripts() const { return scripts_.get(); }
+SiblingHost* Node::siblings() const { return &parts_->siblings; }
 PageCache* Node::pages() const { return parts_->context.replica.page_cache(); }
-Audience* Node::audience() const { return &parts_->context.audience; }
+RingSubscriptions* Node::audience() const { return &parts_->context.audience; }
 RingUsers* Node::users() const { return &parts_->context.users; }
 ToolWatch* Node::tools() const { return &parts_->context.tools; }
 bool Node::IsFirstLiveReplica(const KeyName& key) const {

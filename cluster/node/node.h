@@ -28,7 +28,7 @@
 
 namespace cartwheel {
 
-class Audience;
+class RingSubscriptions;
 class RingUsers;
 class ToolWatch;
 
@@ -137,7 +137,7 @@ class Node {
   std::optional<Release> ReleaseOf(NodeId member) const;
   // The bus must refuse peers that do not support this level.
   uint32_t LevelOfPeers() const;
-  // Whether the node may lack writes that it acknowledged before (cluster/context/catch_up.h).
+  // Whether the node may lack writes that it acknowledged before (cluster/shared/catch_up.h).
   bool MayHaveLost() const;
   View ViewOf(uint32_t db, Now now) const;
   // Only while the node serves.
@@ -166,7 +166,7 @@ class Node {
   std::vector<StrictStatus> StrictDatabases() const;
   std::vector<LocalIndexStatus> Indexes() const;
   // The subscribers of the ring.
-  Audience* audience() const;
+  RingSubscriptions* audience() const;
   RingUsers* users() const;
   ToolWatch* tools() const;
   bool IsFirstLiveReplica(const KeyName& key) const;
@@ -185,6 +185,7 @@ class Node {
   void SetActiveExpire(bool active);
   // Runs the scripts of this node's programs.
   ScriptEngine* scripts() const;
+  SiblingHost* siblings() const;
   // For ProgramSettings.
   PageCache* pages() const;
   // Runs this node's long programs, a slice in each Tick.

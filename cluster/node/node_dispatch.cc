@@ -34,7 +34,7 @@ constexpr int64_t kPauseUs = 100'000;
 constexpr int64_t kReadingUs = 50'000;
 
 // Sends a published message to the members that may listen.
-void SpreadPublish(const NodeStep& step, Audience* audience, uint64_t client,
+void SpreadPublish(const NodeStep& step, RingSubscriptions* audience, uint64_t client,
                    const PublishOperation& operation) {
   audience->Spread(step, operation.sharded, operation.channel, operation.message);
   step.effects->answers.emplace_back().id = client;
@@ -46,7 +46,8 @@ template <typename Message>
 constexpr bool kRestsOnCopy =
     std::is_same_v<Message, ReadRequest> || std::is_same_v<Message, ProgramRequest> ||
     std::is_same_v<Message, BatchRequest> || std::is_same_v<Message, MintRequest> ||
-    std::is_same_v<Message, MintsRequest> || std::is_same_v<Message, ValuesRequest>;
+    std::is_same_v<Message, MintsRequest> || std::is_same_v<Message, ValuesRequest> ||
+    std::is_same_v<Message, LeaseRequest>;
 
 }  // namespace
 
@@ -81,6 +82,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           membership.Flush(step.now, op.id, operation.db, step.effects);
         } else if constexpr (std::is_same_v<Type, ToolNote>) {
           membership.Note(step.now, op.id, std::move(operation), step.effects);
+        } else if constexpr (std::is_same_v<Type, ResolverChange>) {
+          membership.ChangeResolver(step.now, op.id, std::move(operation), step.effects);
         } else if constexpr (std::is_same_v<Type, LeaveOperation>) {
           membership.Leave(step.now, op.id, step.effects);
         } else if constexpr (std::is_same_v<Type, RemoveOperation>) {
@@ -96,7 +99,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           search.Start(step, op.id, std::move(operation));
         } else if constexpr (std::is_same_v<Type, ScriptsOperation>) {
           survey.Start(step, op.id, operation);
-        } else if constexpr (std::is_same_v<Type, StrictOperation>) {
+        } else if constexpr (std::is_same_v<Type, StrictOperation> ||
+                             std::is_same_v<Type, LayoutOperation>) {
           strict.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, SitesOperation>) {
           sites.Start(step, op.id, std::move(operation));
@@ -239,6 +243,10 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   handoff.Tick(step);
   reaper.Tick(step);
   anti_entropy.Tick(step);
+  context.leases.Tick(step, [this](NodeId peer, int64_t at_us) {
+    return anti_entropy.HasAllOf(peer, at_us) && !anti_entropy.WasBehind(peer);
+  });
+  context.key_uses.Tick(step);
   transfer.Tick(step);
   refill.Tick(step);
   motion.Tick(step);
@@ -265,6 +273,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
 void Node::Parts::Dispatch(const NodeStep& step, const Ending&) {
   coordinator.waiting_clients().EndAll();
   context.slicer.End();
+  context.leases.GiveBack(step);
   strict.OnEnding(step);
   sites.OnEnding(step);
   duty.Leave(step);

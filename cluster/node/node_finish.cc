@@ -69,6 +69,8 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.liveness.SetMembers(whole.members, step.now.mono_us, context.site);
   context.options.programs.site =
       whole.has_several_sites() ? std::optional(context.site) : std::nullopt;
+  context.grants.OnState(step.now);
+  context.leases.Forget(step.now);
   sites.OnState(step);
   strict.OnState(step);
   if (moved && context.replica.is_cache()) MoveCache(step, before ? &*before : nullptr);
@@ -120,6 +122,7 @@ void Node::Parts::NoticeComplete(const NodeStep& step) {
 
 void Node::Parts::NoteLost(const NodeStep& step) {
   context.catch_up.Lose();
+  context.leases.Forget(step.now);
   control_dirty = true;
   anti_entropy.CompareAll(step);
 }
@@ -138,7 +141,7 @@ void Node::Parts::Finish(const NodeStep& step) {
     strict.OnDamage(step);
     replica_log.LogSalvaged(step);
     if (replica_log.LogSetAside(step) && membership.ready()) NoteLost(step);
-    replica_log.LogManySiblings(step);
+    siblings.TellNews(step, &replica_log);
   }
   AdoptState(step);
   while (sites.HasReady()) {

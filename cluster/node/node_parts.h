@@ -12,16 +12,20 @@
 #include "cluster/backup/backup_source.h"
 #include "cluster/cache/cache_watch.h"
 #include "cluster/cache/refill.h"
-#include "cluster/context/node_context.h"
+#include "cluster/health/disk_watch.h"
+#include "cluster/health/health_watch.h"
 #include "cluster/membership/membership.h"
 #include "cluster/messages/messages.h"
-#include "cluster/node/change_follower.h"
-#include "cluster/node/change_reporter.h"
-#include "cluster/node/disk_watch.h"
-#include "cluster/node/health_watch.h"
+#include "cluster/node/full_context.h"
 #include "cluster/node/node.h"
+#include "cluster/node/node_siblings.h"
 #include "cluster/node/prober.h"
 #include "cluster/node/replica_log.h"
+#include "cluster/programs/shared/inquiry.h"
+#include "cluster/quorum/ranges/range_answers.h"
+#include "cluster/quorum/ranges/range_coordinator.h"
+#include "cluster/quorum/replica_service.h"
+#include "cluster/quorum/writes/batch_minter.h"
 #include "cluster/rebalance/motion.h"
 #include "cluster/rebalance/transfer.h"
 #include "cluster/repair/anti_entropy.h"
@@ -32,12 +36,8 @@
 #include "cluster/replica/flush_sweep.h"
 #include "cluster/replica/scrub.h"
 #include "cluster/replica/value_census.h"
-#include "cluster/requests/batch_minter.h"
 #include "cluster/requests/coordinator.h"
-#include "cluster/requests/home/home_duty.h"
-#include "cluster/requests/ranges/range_answers.h"
-#include "cluster/requests/ranges/range_coordinator.h"
-#include "cluster/requests/replica_service.h"
+#include "cluster/requests/home_duty.h"
 #include "cluster/requests/script_survey.h"
 #include "cluster/requests/sync_survey.h"
 #include "cluster/search/ring_search.h"
@@ -45,6 +45,8 @@
 #include "cluster/sites/sites.h"
 #include "cluster/strict/databases.h"
 #include "cluster/strict/switch/early_requests.h"
+#include "cluster/tracking/change_follower.h"
+#include "cluster/tracking/change_reporter.h"
 
 namespace cartwheel {
 
@@ -73,7 +75,7 @@ struct Node::Parts {
         follower(&context),
         cache(&context),
         refill(&context),
-        prober(&context, &membership),
+        prober(&context, &membership, &context.tools),
         outages(&context, &strict),
         health(&context, &outages),
         replica_log(&context.replica),
@@ -133,6 +135,21 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const MissesResponse& m) {
     if (cache.OnResponse(step, from, m)) NoteLost(step);
   }
+  void On(const NodeStep& step, NodeId from, const LeaseRequest& m) {
+    context.grants.OnRequest(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const LeaseResponse& m) {
+    context.leases.OnResponse(step, from, m);
+  }
+  void On(const NodeStep&, NodeId from, const LeaseReturn& m) { context.grants.OnReturn(from, m); }
+  void On(const NodeStep& step, NodeId from, const RevokeRequest& m) {
+    step.Respond(from,
+                 RevokeResponse{m.request, m.holder, context.grants.Revoke(step.now, m.holder)});
+  }
+  void On(const NodeStep& step, NodeId from, const RevokeResponse& m) {
+    coordinator.OnRevokeResponse(step, from, m);
+  }
+  void On(const NodeStep&, NodeId, const UsesNotice& m) { context.key_uses.OnNotice(m); }
   void On(const NodeStep& step, NodeId from, const ReadRequest& m) {
     service.OnRead(step, from, m);
   }
@@ -213,7 +230,7 @@ struct Node::Parts {
     coordinator.keeper().OnSilenceResponse(m, step.now);
   }
   void On(const NodeStep& step, NodeId from, const InquiryRequest& m) {
-    service.OnInquiry(step, from, m);
+    AnswerInquiry(&context, step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const InquiryResponse& m) {
     coordinator.OnInquiryResponse(step, from, m);
@@ -395,7 +412,8 @@ struct Node::Parts {
   void RunCollected(const NodeStep& step);
   void RunSearches(const NodeStep& step);
 
-  NodeContext context;
+  FullContext context;
+  NodeSiblings siblings{&context};
   Membership membership;
   ReplicaService service;
   Coordinator coordinator;

@@ -7,6 +7,7 @@
 #include <map>
 #include <vector>
 
+#include "cluster/links/link_gauge.h"
 #include "cluster/ring/sites.h"
 
 namespace cartwheel {
@@ -36,7 +37,7 @@ std::vector<RingClock::Voter> WeighClocks(const ClusterState& whole) {
 Ping Prober::MakePing(const Now& now) {
   Ping ping = context_.MakePing(now);
   if (!membership_.ready()) ping.epoch = 0;
-  if (Has(context_.options.release.highest_level, Feature::kImports)) context_.tools.AddTo(&ping);
+  if (Has(context_.options.release.highest_level, Feature::kImports)) tools_.AddTo(&ping);
   return ping;
 }
 
@@ -61,7 +62,16 @@ void Prober::Probe(const NodeStep& step) {
   for (const NodeId node : context_.liveness.ToProbe(step.now.mono_us)) {
     step.Request(node, MakePing(step.now));
   }
+  if (context_.full_disks.HasNews()) AnnounceRoom(step);
   AskClocks(step);
+}
+
+// Memory fills fast. The peers must stop minting values before this node's spare room is gone.
+void Prober::AnnounceRoom(const NodeStep& step) {
+  constexpr int64_t kPauseUs = 20'000;
+  announces_us_ = step.now.mono_us + kPauseUs;
+  context_.full_disks.Announce();
+  PingNext(step, SIZE_MAX);
 }
 
 void Prober::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {

@@ -47,14 +47,13 @@ bool ReplicaLog::LogSetAside(const NodeStep& step) {
   return lost;
 }
 
-void ReplicaLog::LogManySiblings(const NodeStep& step) {
-  const auto many = replica_.TakeManySiblings();
-  if (!many || step.now.mono_us < many_siblings_us_) return;
+void ReplicaLog::LogManySiblings(const NodeStep& step, const SiblingWatch::Many& many) {
+  if (step.now.mono_us < many_siblings_us_) return;
   many_siblings_us_ = step.now.mono_us + kManySiblingsPauseUs;
   step.effects->log.push_back(
       {LogLevel::kWarning,
        fmt::format("key '{}' has {} versions, past siblings-warn: its clients do not merge them",
-                   KeyForLog(many->key), many->siblings)});
+                   KeyForLog(many.key), many.versions)});
 }
 
 }  // namespace cartwheel

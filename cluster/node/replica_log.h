@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "cluster/context/node_step.h"
 #include "cluster/replica/replica.h"
+#include "cluster/shared/node_step.h"
 
 namespace cartwheel {
 
@@ -18,7 +18,7 @@ class ReplicaLog {
   // Returns true if the replica has lost a key. A lost hint does not count.
   bool LogSetAside(const NodeStep& step);
   void LogSalvaged(const NodeStep& step);
-  void LogManySiblings(const NodeStep& step);
+  void LogManySiblings(const NodeStep& step, const SiblingWatch::Many& many);
   void set_names_keys(bool names) { names_keys_ = names; }
 
  private:

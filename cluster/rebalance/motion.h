@@ -15,11 +15,11 @@
 #include <cstdint>
 #include <vector>
 
-#include "cluster/context/node_context.h"
 #include "cluster/membership/membership.h"
 #include "cluster/messages/messages.h"
+#include "cluster/programs/shared/hand_over.h"
 #include "cluster/rebalance/transfer.h"
-#include "cluster/requests/home/hand_over.h"
+#include "cluster/shared/node_context.h"
 #include "cluster/strict/databases.h"
 
 namespace cartwheel {

@@ -6,7 +6,12 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "cluster/context/object_batch.h"
+#include "base/sort.h"
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/object_batch.h"
+#include "cluster/links/offers.h"
+#include "cluster/links/pulls.h"
+#include "cluster/links/segment_sender.h"
 #include "storage/bucket.h"
 #include "storage/record.h"
 
@@ -170,7 +175,7 @@ void Transfer::OnPlacementChanged(const NodeStep& step, uint64_t before) {
     }
     const auto target = ring.OtherReplicas(ring.FirstSlot(partition));
     gain.target.assign(target.begin(), target.end());
-    std::sort(gain.target.begin(), gain.target.end());
+    Sort(&gain.target);
     const auto known = gained.find(partition);
     if (known != gained.end() && missed_none && known->second.target == gain.target) {
       gain.compared = known->second.compared;

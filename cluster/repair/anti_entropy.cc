@@ -371,9 +371,11 @@ void AntiEntropy::Conclude(const NodeStep& step) {
     if (began_us_ >= ahead_us_) context_->catch_up.OnLevel(peer);
   }
   comparison_.reset();
+  if (keys > 0 || state != ComparisonState::kDone) cache_rest_factor_ = kLeastCacheRestFactor;
   if (context_->replica.is_cache() && state == ComparisonState::kDone) {
     const int64_t took_us = step.now.mono_us - began_us_;
-    regular_us_ = std::max(regular_us_, step.now.mono_us + kCacheRestFactor * took_us);
+    regular_us_ = std::max(regular_us_, step.now.mono_us + cache_rest_factor_ * took_us);
+    cache_rest_factor_ = std::min(2 * cache_rest_factor_, kMostCacheRestFactor);
   }
   counters.anti_entropy_keys_repaired += keys;
   if (state == ComparisonState::kDone) {

@@ -12,12 +12,12 @@
 #include <string>
 #include <vector>
 
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/repair/bucket_reads.h"
 #include "cluster/repair/comparison.h"
 #include "cluster/repair/missed_writes.h"
 #include "cluster/repair/object_sender.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 
@@ -101,7 +101,9 @@ class AntiEntropy {
   // A comparison with an equal peer costs a few bytes, and the sums of all shared partitions.
   static constexpr int64_t kGossipIntervalsBetween = 3;
   // The sums of caches always differ. So a cache rests this many times as long as it has compared.
-  static constexpr int64_t kCacheRestFactor = 20;
+  // Each comparison that repairs nothing doubles that, up to the second bound.
+  static constexpr int64_t kLeastCacheRestFactor = 20;
+  static constexpr int64_t kMostCacheRestFactor = 320;
   static constexpr uint64_t kJitterUs = 100'000;
   static constexpr int64_t kHintsPauseUs = 300'000;
   static constexpr int64_t kGuestStaysUs = 2'000'000;  // after the guest's last request
@@ -151,6 +153,7 @@ class AntiEntropy {
   int64_t hinted_us_ = INT64_MIN / 2;  // when this node last received a hint
   std::vector<Equal> unsynced_;
   int64_t unsynced_us_ = kNever;  // when to check unsynced_ again
+  int64_t cache_rest_factor_ = kLeastCacheRestFactor;
   NodeId last_regular_peer_ = 0;
   NodeId guest_ = 0;  // the peer whose comparison found differences here
   int64_t guest_us_ = INT64_MIN / 2;

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/context/object_batch.h"
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/object_batch.h"
+#include "cluster/links/pulls.h"
 
 namespace cartwheel {
 

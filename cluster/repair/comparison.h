@@ -16,11 +16,11 @@
 #include <string>
 #include <vector>
 
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/repair/bucket_reads.h"
 #include "cluster/repair/merkle_tree.h"
 #include "cluster/repair/object_sender.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

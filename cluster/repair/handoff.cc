@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "cluster/api/hybrid_clock.h"
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/offers.h"
+#include "cluster/links/segment_sender.h"
 #include "storage/record.h"
 
 namespace cartwheel {

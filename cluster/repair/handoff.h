@@ -20,9 +20,10 @@
 #include <vector>
 
 #include "cluster/api/rate_limit.h"
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/repair/left_overs.h"
+#include "cluster/shared/node_context.h"
+#include "storage/collection/parts.h"
 
 namespace cartwheel {
 

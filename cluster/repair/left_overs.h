@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
+#include "cluster/shared/node_context.h"
 #include "storage/bucket.h"
 
 namespace cartwheel {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cluster/context/object_batch.h"
+#include "cluster/links/object_batch.h"
 
 namespace cartwheel {
 namespace {

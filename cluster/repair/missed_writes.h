@@ -9,9 +9,9 @@
 #include <map>
 #include <string>
 
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/repair/merkle_tree.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

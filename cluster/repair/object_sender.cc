@@ -4,6 +4,10 @@
 #include <limits>
 #include <utility>
 
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/offers.h"
+#include "cluster/links/pulls.h"
+#include "cluster/links/segment_sender.h"
 #include "storage/collection/merge.h"
 
 namespace cartwheel {

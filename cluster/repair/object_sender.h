@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cluster/api/rate_limit.h"
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
+#include "storage/cell.h"
 #include "storage/collection/merge.h"
 #include "storage/collection/roots.h"
 
@@ -46,6 +47,16 @@ const Object* VersionOf(ScannedRecord* met, uint64_t hash) {
   if (!head || head->version_hash != hash) return nullptr;
   // The check of the head covers all of a record without pieces.
   return head->CountPieces() == 0 || met->Whole() ? met->Outline() : nullptr;
+}
+
+// Returns the wall time of the last write or expiry, if the record is the usual tombstone: a cell.
+std::optional<int64_t> DeathOf(ScannedRecord* met) {
+  const std::optional<RecordView>& head = met->Head();
+  Cell cell;
+  if (!head || head->has_value || met->open() != nullptr || head->CountPieces() != 0 ||
+      !cell.Skim(head->outline) || cell.has_value())
+    return std::nullopt;
+  return std::max(HybridClock::ToWall(cell.hybrid_time()), cell.expires_at_ms());
 }
 
 }  // namespace
@@ -116,7 +127,12 @@ std::optional<int64_t> Reaper::Patience(uint16_t slot) const {
   return at - replicas.begin() + 1;
 }
 
-Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry) const {
+bool Reaper::IsOld(const Now& now, int64_t wall_ms) const {
+  return wall_ms <= now.wall_ms - context_->options.tombstone_min_age_ms;
+}
+
+// `is_seen`: this node has just found that very version fit to go.
+Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry, bool is_seen) const {
   const uint16_t slot = entry.position.slot;
   if (entry.needs_absent || context_->state->in_motion() || handoff_->HasLeftOvers() ||
       context_->replica.hints().AnyIn(slot)) {
@@ -125,11 +141,16 @@ Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry) const {
   if (!Patience(slot)) return Vote::kFor;
   // This node may have lost a version of the key.
   if (context_->IsBehind(slot)) return Vote::kAgainst;
+  if (is_seen) return Vote::kFor;
   auto found = context_->replica.Look(entry.position);
   // An unreadable record does not count as nothing.
   if (!found) return Vote::kAgainst;
   if (!found->has_value()) return Vote::kHasNothing;
   ScannedRecord& record = (*found)->record;
+  if (const auto death_ms = DeathOf(&record)) {
+    const bool agrees = record.Head()->version_hash == entry.hash && IsOld(step.now, *death_ms);
+    return agrees ? Vote::kFor : Vote::kAgainst;
+  }
   const Object* const version = VersionOf(&record, entry.hash);
   return version != nullptr && MayGo(step.now, record.Head()->db, *version) ? Vote::kFor
                                                                             : Vote::kAgainst;
@@ -162,7 +183,7 @@ bool Reaper::AnswerPeer(const NodeStep& step, Question* question) {
   std::string votes;
   for (const Entry& entry : question->entries) {
     LookAheadFrom(context_->replica, question->entries, votes.size());
-    votes.push_back(static_cast<char>(VoteOn(step, entry)));
+    votes.push_back(static_cast<char>(VoteOn(step, entry, false)));
   }
   // The votes leave only when the data behind them is on the disk.
   const ReapResponse response{.request = question->request, .votes = votes};
@@ -279,14 +300,21 @@ void Reaper::Find(const NodeStep& step) {
 
 // A record that may not go now needs a write first, and the walks hear of that.
 void Reaper::Consider(const Now& now, const Due& due) {
-  const auto record = context_->replica.RecordAt(due.position);
-  if (!record || !MayGo(now, record->key.db, record->object)) return;
-  if (context_->replica.LeaveToHome(record->key) ||
-      !NeedsNoneOf(AbsentSites(), SeenIn(record->object))) {
+  auto found = context_->replica.Look(due.position);
+  if (!found || !found->has_value()) return;
+  ScannedRecord& record = (*found)->record;
+  const OtherSites::Set absent = AbsentSites();
+  const std::optional<int64_t> death_ms = absent == 0 ? DeathOf(&record) : std::nullopt;
+  const Object* const object = death_ms ? nullptr : record.Outline();
+  if (!death_ms && object == nullptr) return;
+  const RecordView& head = *record.Head();
+  if (death_ms ? !IsOld(now, *death_ms) : !MayGo(now, head.db, *object)) return;
+  if (context_->replica.LeaveToHome(head.db, head.key) ||
+      (absent != 0 && !NeedsNoneOf(absent, SeenIn(*object)))) {
     return PutOff({due.position, 0, due.at_ms});
   }
-  const bool lives = !AllDead(record->object, context_->ViewOf(record->key.db, now));
-  found_.push_back({due.position, record->version_hash, due.at_ms, lives});
+  const bool lives = !death_ms && !AllDead(*object, context_->ViewOf(head.db, now));
+  found_.push_back({due.position, head.version_hash, due.at_ms, lives});
 }
 
 void Reaper::Ask(const NodeStep& step, Batch batch) {
@@ -306,10 +334,10 @@ void Reaper::Ask(const NodeStep& step, Batch batch) {
   };
   size_t index = 0;
   std::erase_if(batch.entries, [&](const Entry& entry) {
-    LookAheadFrom(context_->replica, batch.entries, index++);
-    if (may_poll && Allows(VoteOn(step, entry), entry) && (absent == 0 || adds_actors(entry))) {
+    if (batch.poll == 2) LookAheadFrom(context_->replica, batch.entries, index++);
+    if (may_poll && Allows(VoteOn(step, entry, batch.poll == 1), entry) &&
+        (absent == 0 || adds_actors(entry)))
       return false;
-    }
     PutOff(entry);
     return true;
   });
@@ -395,21 +423,24 @@ void Reaper::OnCommit(const NodeStep& step, NodeId from, const ReapCommit& commi
 }
 
 void Reaper::Apply(const NodeStep& step, const std::vector<Entry>& entries) {
+  const bool has_peers = context_->whole().members.size() > 1;
+  const int64_t refused_until_us = step.now.mono_us + context_->timeouts.OldestDataUs() / 2;
   std::string name;
   for (size_t index = 0; const Entry& entry : entries) {
     LookAheadFrom(context_->replica, entries, index++);
     if (!Patience(entry.position.slot)) continue;
-    context_->replica.reaped()->Note(entry.position, entry.hash,
-                                     step.now.mono_us + context_->timeouts.OldestDataUs() / 2);
+    if (has_peers) context_->replica.reaped()->Note(entry.position, entry.hash, refused_until_us);
     auto found = context_->replica.Look(entry.position);
     if (!found || !found->has_value()) continue;
     ScannedRecord& record = (*found)->record;
-    const Object* const version = VersionOf(&record, entry.hash);
-    CODE_PROBE_IF(context_, "repair/write-between-poll-and-commit", version == nullptr);
-    if (version == nullptr) continue;
+    const bool is_tombstone = DeathOf(&record) && record.Head()->version_hash == entry.hash;
+    const Object* const version = is_tombstone ? nullptr : VersionOf(&record, entry.hash);
+    const bool has_changed = !is_tombstone && version == nullptr;
+    CODE_PROBE_IF(context_, "repair/write-between-poll-and-commit", has_changed);
+    if (has_changed) continue;
     // A write ends the record's views.
     const KeyRef key{entry.position, record.Head()->db, name.assign(record.Head()->key)};
-    if (AllDead(*version, context_->ViewOf(key.db, step.now))) {
+    if (is_tombstone || AllDead(*version, context_->ViewOf(key.db, step.now))) {
       context_->replica.Drop(key, entry.hash);
       ++context_->counters.tombstones_dropped;
     } else if (StoredVersion whole;

@@ -28,10 +28,10 @@
 #include <vector>
 
 #include "cluster/api/survey.h"
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/repair/handoff.h"
 #include "cluster/replica/due_walk.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 
@@ -98,7 +98,8 @@ class Reaper {
   // How long this node waits before it proposes, in multiples of tombstone-min-age.
   std::optional<int64_t> Patience(uint16_t slot) const;
   bool MayGo(const Now& now, uint32_t db, const Object& object) const;
-  Vote VoteOn(const NodeStep& step, const Entry& entry) const;
+  bool IsOld(const Now& now, int64_t wall_ms) const;
+  Vote VoteOn(const NodeStep& step, const Entry& entry, bool is_seen) const;
   static bool Allows(Vote vote, const Entry& entry);
   static void Encode(const std::vector<Entry>& entries, std::string* out);
   static std::optional<std::vector<Entry>> Decode(std::string_view bytes);

@@ -59,7 +59,7 @@ void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* 
   const auto& [key, object, hash] = *record;
   wall_ms = replica_->ExpiryClock(key.db, wall_ms);
   if (wall_ms < due.at_ms) emptying_.PutOff(due);  // until its import has ended
-  if (wall_ms >= due.at_ms && replica_->LeaveToHome(key)) emptying_.PutOff(due);
+  if (wall_ms >= due.at_ms && replica_->LeaveToHome(key.db, key.bytes)) emptying_.PutOff(due);
   if (replica_->IsStrict(key.db)) return;
   const bool is_empty = LacksTombstone(object);
   int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;

@@ -60,7 +60,8 @@ void FieldSweep::Meet(const Due& due, int64_t wall_ms, Found* found) {
   const size_t expired = CountExpiredInMemory(elements, wall_ms);
   found->work += kKeyWork + std::min(expired, Collection::kSweptTogether);
   found->leaves_some = found->leaves_some || expired > Collection::kSweptTogether;
-  if (!replica_->LeaveToHome(record->key)) found->keys.push_back(std::move(record->key));
+  if (!replica_->LeaveToHome(record->key.db, record->key.bytes))
+    found->keys.push_back(std::move(record->key));
 }
 
 }  // namespace cartwheel

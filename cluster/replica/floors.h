@@ -21,6 +21,7 @@ class Floors {
   void Allocate() { cells_.resize(kCells); }
 
   uint64_t At(const Position& position) const { return cells_[CellOf(position)].floor; }
+  uint64_t Highest() const { return std::ranges::max(cells_, {}, &Cell::floor).floor; }
   // This node has acknowledged a version of that time, and does not hold it.
   void NoteEvicted(uint32_t cell, uint64_t time) {
     cells_[cell].floor = std::max(cells_[cell].floor, time);

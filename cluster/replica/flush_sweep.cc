@@ -1,5 +1,6 @@
 #include "cluster/replica/flush_sweep.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -7,7 +8,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "cluster/replica/sweeps.h"
-#include "storage/collection/roots.h"
+#include "storage/collection/flushed.h"
 
 namespace cartwheel {
 namespace {
@@ -19,6 +20,12 @@ uint64_t HashOfFlushes(const std::map<uint32_t, uint64_t>& flushed_before) {
     PutFixed64(&bytes, time);
   }
   return Hash64(bytes);
+}
+
+bool HasFlushedString(const Object& object, uint64_t flushed_before) {
+  return std::ranges::any_of(object.siblings, [flushed_before](const Sibling& sibling) {
+    return sibling.kind == Kind::kValue && sibling.time < flushed_before;
+  });
 }
 
 }  // namespace
@@ -65,16 +72,17 @@ void FlushSweep::Slice() {
     // A strict database wipes its own slot, but not those of an earlier layout.
     return keys_.SlotOfAll(met.LeafShare().db).value_or(position.slot) != position.slot;
   };
-  std::vector<Position> roots;
+  std::vector<Position> outliving;
   const auto on_kept = [&](const Position& position, ScannedRecord& met) {
-    if (!IsHint(position) && MayHaveFlushedRoot(*met.Outline(), sweep.flushed_before) &&
-        !replica_->IsStrict(met))
-      roots.push_back(position);
+    const Object& outline = *met.Outline();
+    const bool has_flushed = MayHaveFlushed(outline, sweep.flushed_before) ||
+                             HasFlushedString(outline, sweep.flushed_before);
+    if (has_flushed && !IsHint(position) && !replica_->IsStrict(met)) outliving.push_back(position);
   };
   const bool has_more = SweepFlushed(
       replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from, sweep.last,
       SliceTimer(stopwatch_), before_drop, sweep.had_other_layout ? &keys_ : nullptr, on_kept);
-  for (const Position& position : roots) DropRootAt(position, sweep.flushed_before);
+  for (const Position& position : outliving) DropFlushedAt(position, sweep.flushed_before);
   if (has_more) return;
   replica_->since_flush()->End(sweep.db);
   // Hints for a node that is full or away would keep their room.
@@ -87,15 +95,21 @@ void FlushSweep::Slice() {
   if (sweeps_.empty()) replica_->engine_->NoteSweptFlushes(HashOfFlushes(known_));
 }
 
-void FlushSweep::DropRootAt(const Position& position, uint64_t flushed_before) {
+void FlushSweep::DropFlushedAt(const Position& position, uint64_t flushed_before) {
   const auto record = replica_->RecordAt(position);
   if (!record) return;
   const KeyRef key{position, record->key.db, record->key.bytes};
   StoredVersion version;
   if (!replica_->Load(key, &version) || version.hash == 0) return;
-  if (!DropFlushedRoot(flushed_before, &version.object)) return;
-  const uint64_t hash = VersionHash(position, version.object);
-  if (hash != version.hash) replica_->Store(key, version.object, hash, version.mark, version);
+  Object& object = version.object;
+  if (!DropFlushed(flushed_before, replica_->notes_removals_, &object)) return;
+  const bool is_emptied = DropDeadBytes(&object, {0, flushed_before});
+  const uint64_t hash = VersionHash(position, object);
+  if (hash != version.hash) {
+    replica_->Store(key, object, hash, version.mark, version);
+  } else if (is_emptied) {
+    replica_->Store(key, object, hash, version.mark, {});
+  }
 }
 
 }  // namespace cartwheel

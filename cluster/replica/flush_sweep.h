@@ -48,8 +48,8 @@ class FlushSweep {
   static constexpr uint64_t kSliceBytes = 4 << 20;  // to read ahead
 
   void Slice();
-  // A node that had not heard of the flush may have written into a flushed document or filter.
-  void DropRootAt(const Position& position, uint64_t flushed_before);
+  // A node that had not heard of the flush may have written into a flushed key.
+  void DropFlushedAt(const Position& position, uint64_t flushed_before);
 
   Replica* replica_;
   Stopwatch stopwatch_;

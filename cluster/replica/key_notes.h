@@ -8,7 +8,6 @@
 #include <absl/container/btree_map.h>
 #include <absl/container/flat_hash_map.h>
 
-#include <algorithm>
 #include <cstdint>
 
 #include "storage/position.h"
@@ -26,37 +25,11 @@ class KeyNotes {
   };
 
   // `number` is above all earlier ones. Past kMost, the list overflows and loses its oldest note.
-  void Add(uint64_t number, Note note) {
-    if (const auto known = numbers_.find(note.position.low); known != numbers_.end()) {
-      const Note old = notes_.extract(known->second).mapped();
-      if (old.position == note.position) {
-        note = {note.position, std::max(note.time, old.time), note.is_own || old.is_own};
-      }
-    }
-    numbers_[note.position.low] = number;
-    notes_.emplace_hint(notes_.end(), number, note);
-    if (notes_.size() <= kMost) return;
-    if (const auto& [oldest_number, oldest] = *notes_.begin(); oldest.is_own) {
-      given_up_number_ = oldest_number;
-      given_up_time_ = std::max(given_up_time_, oldest.time);
-    }
-    DropOldest();
-  }
+  void Add(uint64_t number, Note note);
   // All peers have received the notes up to the number `taken`. Drops those from before `time`.
-  void Forget(uint64_t taken, uint64_t time) {
-    while (!notes_.empty() && notes_.begin()->first <= taken &&
-           notes_.begin()->second.time < time) {
-      DropOldest();
-    }
-    if (notes_.empty()) numbers_.rehash(0);
-  }
+  void Forget(uint64_t taken, uint64_t time);
 
-  bool Replaces(const Position& position, uint64_t time) const {
-    const auto known = numbers_.find(position.low);
-    if (known == numbers_.end()) return false;
-    const Note& note = notes_.at(known->second);
-    return note.position == position && time < note.time;
-  }
+  bool Replaces(const Position& position, uint64_t time) const;
   // Calls visit(note) for this node's own notes above that number.
   template <typename Visit>
   void ForEachAfter(uint64_t taken, const Visit& visit) const {
@@ -71,10 +44,7 @@ class KeyNotes {
   }
 
  private:
-  void DropOldest() {
-    numbers_.erase(notes_.begin()->second.position.low);
-    notes_.erase(notes_.begin());
-  }
+  void DropOldest();
 
   absl::btree_map<uint64_t, Note> notes_;            // by number
   absl::flat_hash_map<uint64_t, uint64_t> numbers_;  // by Position::low

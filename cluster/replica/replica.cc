@@ -10,6 +10,7 @@
 #include "storage/collection/merge.h"
 #include "storage/collection/removal.h"
 #include "storage/collection/roots.h"
+#include "storage/given_context.h"
 #include "storage/shown.h"
 #include "storage/successor.h"
 
@@ -25,6 +26,17 @@ uint64_t LaterThan(uint64_t old, uint64_t time) {
 size_t BytesOf(const StoredVersion& version) {
   const size_t stored = version.record_bytes >= kLargeObjectBytes ? version.record_bytes : 0;
   return std::max(ByteSize(version.object), stored);
+}
+
+// A merge drops these twins only while the write's context lacks them (storage/object.h).
+void CoverEarlierAttempts(const Object& object, const std::vector<Replaced>& replaces,
+                          CausalContext* context) {
+  for (const Replaced& replaced : replaces) {
+    for (const Sibling& twin : object.siblings) {
+      if (twin.operation == replaced.operation && twin.attempt < replaced.attempt)
+        context->Add(twin.dot);
+    }
+  }
 }
 
 // Returns false if a page is lost.
@@ -72,13 +84,6 @@ bool Replica::PastBounds(const Object& next, size_t siblings_before, size_t byte
   return ByteSize(next) > std::max<size_t>(limits_.object_max_bytes, bytes_before);
 }
 
-void Replica::NoteMany(const KeyRef& key, const Object& next) {
-  if (next.siblings.size() <= limits_.siblings_warn || CountVersions(next) <= limits_.siblings_warn)
-    return;
-  ++counters_->siblings_past_warn;
-  many_siblings_ = {std::string(key.bytes), CountVersions(next)};
-}
-
 bool Replica::KeepsOriginsOver(const Object& object) const {
   return KeepsOrigins() || HasLevel2Form(object);
 }
@@ -94,9 +99,9 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   StoredVersion current;
   const Replacing by{.all = version.plain, .context = &version.context};
   // A damaged copy counts as none.
-  if (auto done = Load(key, &current, by); !done && done.error().code != ErrorCode::kDamaged) {
-    return tl::unexpected(std::move(done.error()));
-  }
+  auto loaded = Load(key, &current, by);
+  if (!loaded && loaded.error().code != ErrorCode::kDamaged)
+    return tl::unexpected(std::move(loaded.error()));
   if (current.record_bytes >= kLargeObjectBytes &&
       (current.object.Find(version.operation) || current.object.Replaces(version.operation))) {
     // The operation was minted before. Its delta needs the bytes, so load them.
@@ -125,6 +130,8 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   Sibling sibling;
   sibling.dot = NextDot(current.object, version.context, view.true_ms(), &mark);
   if (version.plain) version.context.Join(current.object.context);
+  CoverEarlierAttempts(current.object, version.replaces, &version.context);
+  if (!version.plain) CoverOldestDead(current.object, SurelyAt(view), &version.context);
   CoverTwins(current.object, &version.context);
   sibling.time = clock_->Tick(view.true_ms());
   for (const Sibling& old : current.object.siblings) {
@@ -137,6 +144,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   }
   const bool notes_removal = current.object.elements && NotesRemovals(key.db);
   if (notes_removal) sibling.time = LaterThan(current.object.LatestTime(), sibling.time);
+  latest_taken_ = std::max(latest_taken_, sibling.time);
   sibling.operation = version.operation;
   sibling.expires_at_ms = version.expires_at_ms;
   sibling.kind = version.kind;
@@ -150,6 +158,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   }
 
   Minted minted;
+  minted.was_damaged = !loaded;
   minted.fresh = !IsAlive(current.object, view);
   if (minted.fresh) minted.expired_at_ms = ExpiredAt(current.object, view);
   const size_t bytes_before = BytesOf(current);
@@ -171,14 +180,14 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
     return minted;
   }
   if (!TryPutInto(&next, version.context, std::move(sibling))) return LostPage();
-  minted.delta = DeltaOf(version.context, *next.Find(version.operation));
+  const bool spreads_all = NeedsShorterContext(next, version.operation, version.context);
+  minted.delta = spreads_all ? next : DeltaOf(version.context, *next.Find(version.operation));
   EmptyDead(&next, view);
   if (PastBounds(next, siblings_before, bytes_before)) {
     return Error(ErrorCode::kTooMany, "the key has too many siblings: merge them first");
   }
   if (!tombstones.empty()) tombstones.MoveInto(&next, &next_dot, &minted.delta);
   if (next.siblings.size() > 1) ++counters_->siblings_created;
-  NoteMany(key, next);
   minted.sequence = Store(key, next, VersionHash(key.position, next), mark, current);
   return minted;
 }
@@ -188,21 +197,15 @@ Result<Minted> Replica::MintKept(const KeyRef& key, std::span<const NodeId> node
   if (version.plain) {
     StoredVersion kept;
     if (auto done = LoadKept(key, nodes, &kept); !done) return tl::unexpected(done.error());
-    version.context.Join(kept.object.context);
-    AddMissingCauses(kept.object, &version.context);
-    if (Boxed<Counter> cuts = CutsOver(kept.object)) {
-      if (version.cuts) cuts->Join(version.cuts->parts);
-      version.cuts = std::move(cuts);
-    }
-    for (const Replaced& replaced : ReplacedWith(kept.object)) {
-      NoteReplaced(replaced, &version.replaces);
-    }
+    Unreplaced::AllOf(kept.object, CutsOver(kept.object)).AddTo(&version);
   }
   return Mint(key, std::move(version), view);
 }
 
 uint64_t Replica::TimeAbove(uint64_t covered, int64_t wall_ms) {
-  return LaterThan(covered, clock_->Tick(wall_ms));
+  const uint64_t time = LaterThan(covered, clock_->Tick(wall_ms));
+  latest_taken_ = std::max(latest_taken_, time);
+  return time;
 }
 
 VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
@@ -226,47 +229,15 @@ VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
                                             Overwriting&& by, const View& view) {
   const VersionHead before = Before(key, &current);
   uint64_t mark = current.mark;
-  Dot dot = NextDot(current.object, current.object.context, view.true_ms(), &mark);
-  const std::vector<Replaced> replaces = ReplacedWith(current.object);
+  Succession write{NextDot(current.object, current.object.context, view.true_ms(), &mark), by.time,
+                   by.operation, KeepsOrigins()};
   const bool deletes = by.versions.empty();
-  if (deletes) by.versions.emplace_back();
-  const bool has_origins = KeepsOriginsOver(current.object);
-  const Boxed<Counter> cuts = CutsOver(current.object);
-  if (has_origins && by.versions.size() > 1) KeepOneNumber(by.versions);
-  // The cuts go with the number, or else with the first version.
-  const auto number = std::ranges::find_if(by.versions, [](const SiblingCopy& version) {
-    return version.counter && !version.counter->parts.empty();
-  });
-  const SiblingCopy* const keeper = number != by.versions.end() ? &*number : by.versions.data();
-
   Minted minted;
   minted.fresh = !IsAlive(current.object, view);
   Object& next = minted.delta;
-  CausalContext seen;
-  if (current.object.elements) seen = SeenIn(current.object);
-  next.context = std::move(current.object.context);
-  next.siblings.resize(by.versions.size());
-  for (size_t i = by.versions.size(); i-- > 0; ++dot.counter) {
-    next.context.Add(dot);
-    SiblingCopy& version = by.versions[i];
-    Complete({dot, by.time, by.operation + i, has_origins},
-             cuts && &version == keeper ? &*cuts : nullptr, &version);
-    next.siblings[i] = {.dot = dot,
-                        .time = by.time,
-                        .operation = by.operation + i,
-                        .expires_at_ms = version.expires_at_ms,
-                        .kind = deletes ? Kind::kTombstone : Kind::kValue,
-                        .attempt = 0,
-                        .bytes = std::move(version.bytes),
-                        .replaces = replaces,
-                        .counter = std::move(version.counter),
-                        .stands_apart = version.stands_apart};
-    if (version.origin.dot.counter != 0) next.siblings[i].origin = version.origin;
-  }
-  CoverReplaced(std::move(seen), by.time, &next);
+  next = SuccessorOf(&current.object, std::move(by.versions), &write);
   if (deletes && current.object.elements && NotesRemovals(key.db))
-    ElementTombstones(current.object, self_, by.time).MoveInto(&next, &dot);
-  NoteMany(key, next);
+    ElementTombstones(current.object, self_, by.time).MoveInto(&next, &write.dot);
   if (!NeedsPieces(next)) {
     delta_.clear();
     EncodeObject(next, &delta_);

@@ -30,9 +30,12 @@
 #include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
 #include "cluster/replica/record_watcher.h"
+#include "cluster/replica/replica_limits.h"
+#include "cluster/replica/sibling_watch.h"
 #include "cluster/replica/strict_findings.h"
 #include "cluster/replica/sweeps.h"
 #include "cluster/replica/taken_key.h"
+#include "cluster/replica/unreplaced.h"
 #include "cluster/replica/values_since_flush.h"
 #include "cluster/replica/versions.h"
 #include "storage/engine.h"
@@ -43,15 +46,6 @@ namespace cartwheel {
 class SlicedMerge;
 class Snapshot;
 struct Slicing;
-
-struct ReplicaLimits {
-  uint32_t siblings_warn = 25;
-  uint32_t siblings_max = 100;
-  uint64_t object_max_bytes = 1ULL << 30;
-  int64_t max_clock_skew_ms = 60000;
-  // Bounds every object, whether minted or merged: no engine takes a record of 4 GiB.
-  uint64_t record_max_bytes = 3'500'000'000;
-};
 
 class Replica {
  public:
@@ -91,6 +85,7 @@ class Replica {
     return MayBeCold() && disk_reads_->IsCold(place, reach);
   }
   void LookAhead(std::span<const Position> places) const { engine_->LookAhead(places); }
+  const DueWork& due() const { return *engine_; }
   DueWalk WalkOf(DueKind kind) const { return {engine_, kind}; }
   // The earliest due time that was stored since the last call.
   int64_t TakeNewDue(DueKind kind) { return std::exchange(engine_->new_due()[kind], kNotDue); }
@@ -146,10 +141,11 @@ class Replica {
     return OutlineAt(engine_, position);
   }
 
-  // Whether the engine has no room for such a write.
+  // Whether the engine has no room for such a write, or for the copy of one that is minted.
   bool Refuses(bool has_value) const {
     return engine_->Full() && (has_value || engine_->TakesNothing());
   }
+  bool RefusesCopy(bool has_value) const { return Refuses(has_value) && !engine_->HasSpareRoom(); }
 
   // Drops a damaged record. Its mark is lost with it, so the key's next mint begins a new birth.
   void SetAside(const Position& place);
@@ -191,7 +187,7 @@ class Replica {
   }
   bool HasStrictIn(uint16_t slot) const;
   // For a sweep. If the key's database is strict, leaves the key to its home and returns true.
-  bool LeaveToHome(const Key& key);
+  bool LeaveToHome(uint32_t db, std::string_view key);
 
   // --- pages (replica_pages.cc)
   // Whether the ring's level allows them, and open hints. An empty node may move to an older ring.
@@ -251,7 +247,7 @@ class Replica {
   // record. A caller that has the bytes of `incoming` passes them as `encoded`. A cache
   // takes a chunked string without its chunks for a write that it cannot store.
   Result<VersionHead> Merge(const KeyRef& key, Object&& incoming, const View& view,
-                            std::string_view encoded = {});
+                            std::string_view encoded = {}, PutCheck* check = nullptr);
 
   // While the node's clock may be wrong, it empties no expired values. Nothing would bring them
   // back.
@@ -267,17 +263,10 @@ class Replica {
 
   // Whether MendLostPages has work, or a Take function has something for the log.
   bool HasNews() const {
-    return HasSetAside() || many_siblings_ || !salvages_.empty() ||
+    return HasSetAside() || sibling_watch_.has_news() || !salvages_.empty() ||
            (page_cache_ != nullptr && page_cache_->has_lost());
   }
-  // A key that a write since the last call left with more siblings than siblings_warn.
-  struct ManySiblings {
-    std::string key;
-    size_t siblings;
-  };
-  std::optional<ManySiblings> TakeManySiblings() {
-    return std::exchange(many_siblings_, std::nullopt);
-  }
+  SiblingWatch* sibling_watch() { return &sibling_watch_; }
   // Replaces a copy by the same object with a pruned context. The context may then lack this node's
   // own dots, so the next mint begins a new birth.
   void Replace(const KeyRef& key, const Object& object);
@@ -303,8 +292,12 @@ class Replica {
   // Mint. The result is the whole delta.
   std::optional<StoredBytes> MintCell(const KeyRef& key, uint64_t operation, SiblingCopy&& version,
                                       bool announces_expiry, const View& view);
+  // The same for a DEL that has read this encoded cell. The copy here must be that cell.
+  std::optional<StoredBytes> DeleteCell(const KeyRef& key, uint64_t operation,
+                                        std::string_view cell, const View& view);
   // These do what the Merge of their object does. Most often they need no merge.
-  Result<VersionHead> Merge(const KeyRef& key, const Cell& incoming, const View& view);
+  Result<VersionHead> Merge(const KeyRef& key, const Cell& incoming, const View& view,
+                            PutCheck* check = nullptr);
   Result<VersionHead> Merge(const KeyRef& key, const Edit& edit, const View& view);
   // The same for several edits, in their order. Returns the latest sequence, or the first error.
   Result<uint64_t> Merge(std::span<const EditOfKey> edits);
@@ -341,6 +334,8 @@ class Replica {
   void Evict(const Position& position, std::vector<Key>* evicted = nullptr);
   // A new version of the key must be later than this hybrid time.
   uint64_t FloorAt(const Position& position) const { return is_cache() ? floors_.At(position) : 0; }
+  // This node has acknowledged no later version of any key. Never 0.
+  uint64_t LatestTimeTaken() const;
   Floors* floors() { return &floors_; }
   MissNotes* miss_notes() { return &miss_notes_; }
   KeyNotes* key_notes() { return &key_notes_; }
@@ -385,7 +380,7 @@ class Replica {
                       Object* object);
   // Call this before any version of the key is stored.
   void NoteStoring(const KeyRef& key, uint64_t hash);
-  // An edit on its way through the phases of a Runner (cluster/requests/in_place/runner.h).
+  // An edit on its way through the phases of a Runner (cluster/programs/in_place/runner.h).
   struct Editing {
     TakenKey taken;
     Object object;
@@ -398,6 +393,8 @@ class Replica {
   bool MayLend(const KeyRef& key, const Object& object) const;
   // Fills the cell of `taken_`, if the key has one.
   bool TakeCell(const KeyRef& key);
+  StoredBytes MintOverTaken(const KeyRef& key, uint64_t operation, SiblingCopy* version,
+                            const View& view);
   // Between these two, the caller appends the cell's bytes to `image_`.
   void BeginCell(const KeyRef& key, const Cell& cell, uint64_t hash, uint64_t mark);
   uint64_t PutCell(const KeyRef& key, const Cell& cell, uint64_t hash);
@@ -443,9 +440,11 @@ class Replica {
   bool PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const;
   // Empties the values that are surely dead. Returns whether there were any.
   bool EmptyDead(Object* object, const View& view) const {
-    return DropDeadBytes(object, {knows_time_ ? view.wall_ms : 0, view.flushed_before});
+    return DropDeadBytes(object, SurelyAt(view));
   }
-  void NoteMany(const KeyRef& key, const Object& next);
+  View SurelyAt(const View& view) const {
+    return {knows_time_ ? view.wall_ms : 0, view.flushed_before};
+  }
 
   // The merge of a cache: the later of two versions replaces the other whole.
   VersionHead KeepLatest(const KeyRef& key, StoredVersion&& current, Object&& incoming);
@@ -467,13 +466,14 @@ class Replica {
   std::vector<Salvaged> salvages_;
   std::multimap<uint64_t, std::weak_ptr<SlicedMerge>> merges_;  // by the incoming version's hash
   HybridClock* clock_;
+  uint64_t latest_taken_ = 0;  // a version may be ahead of the clock
   StatusCounters* counters_;
   Births births_;
   ReplicaLimits limits_;
   ReapedVersions reaped_;
   bool knows_time_ = true;
   std::map<uint32_t, int64_t> standing_ms_;
-  std::optional<ManySiblings> many_siblings_;
+  SiblingWatch sibling_watch_{engine_, counters_, limits_.siblings_warn};
   std::string delta_;  // Minted::encoded
   std::vector<Editing> editing_;
   TakenKey taken_;  // by the replica itself

@@ -30,6 +30,10 @@ bool Replica::MayEvict(uint32_t db, const Object& object) const {
   return Caches(db) && (evicts_ == Evicts::kAll || KeyExpiryOf(object) != 0 || !HoldsValue(object));
 }
 
+uint64_t Replica::LatestTimeTaken() const {
+  return std::max({latest_taken_, floors_.Highest(), clock_->last(), uint64_t{1}});
+}
+
 bool Replica::HoldsEvictable(const Position& position) const {
   if (!is_cache()) return false;
   const auto record = RecordAt(position);
@@ -37,8 +41,12 @@ bool Replica::HoldsEvictable(const Position& position) const {
 }
 
 [[gnu::noinline]] void Replica::Evict(const Position& position, std::vector<Key>* evicted) {
-  if (auto record = RecordAt(position)) {
+  auto record = RecordAt(position);
+  if (watcher_ != nullptr && !record) watcher_->OnDrop(position);
+  if (record) {
     auto& [key, object, version_hash] = *record;
+    // With the key, the watcher need not ask each of its indexes.
+    if (watcher_ != nullptr) watcher_->OnChange({position, key.db, key.bytes});
     floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime());
     const auto flushed_before = since_flush_.FlushOf(key.db);
     if (HoldsValue(object) && !AllFlushed(object, flushed_before.value_or(0))) {
@@ -51,7 +59,6 @@ bool Replica::HoldsEvictable(const Position& position) const {
       if (evicted != nullptr) evicted->push_back(std::move(key));
     }
   }
-  if (watcher_ != nullptr) watcher_->OnDrop(position);
   engine_->Drop(position);
 }
 

@@ -143,10 +143,23 @@ std::optional<StoredBytes> Replica::MintCell(const KeyRef& key, uint64_t operati
   if (!WritesInPlace(key) || Refuses(true) || !TakeCell(key)) return std::nullopt;
   if (taken_.cell.operation() == operation) return std::nullopt;
   if (announces_expiry && taken_.cell.has_value() && !taken_.cell.LiveAt(view)) return std::nullopt;
+  return MintOverTaken(key, operation, &version, view);
+}
+
+std::optional<StoredBytes> Replica::DeleteCell(const KeyRef& key, uint64_t operation,
+                                               std::string_view cell, const View& view) {
+  if (!WritesInPlace(key) || Refuses(false) || !TakeCell(key) || taken_.cell.empty() ||
+      taken_.cell.encoded() != cell)
+    return std::nullopt;
+  return MintOverTaken(key, operation, nullptr, view);
+}
+
+inline StoredBytes Replica::MintOverTaken(const KeyRef& key, uint64_t operation,
+                                          SiblingCopy* version, const View& view) {
   Touch(key);
   const uint64_t time =
       TimeAbove(std::max(taken_.cell.hybrid_time(), FloorAt(key.position)), view.true_ms());
-  return Overwrite(key, &taken_, {operation, time, &version}, view.true_ms());
+  return Overwrite(key, &taken_, {operation, time, version}, view.true_ms());
 }
 
 [[gnu::flatten, gnu::noinline]] bool Replica::TakeCell(const KeyRef& key) {
@@ -161,11 +174,13 @@ std::optional<StoredBytes> Replica::MintCell(const KeyRef& key, uint64_t operati
 }
 
 void Replica::Observe(uint64_t time, const View& view) {
+  latest_taken_ = std::max(latest_taken_, time);
   if (!clock_->Observe(time, view.true_ms(), limits_.max_clock_skew_ms))
     ++counters_->clock_skew_refused;
 }
 
-Result<VersionHead> Replica::Merge(const KeyRef& key, const Cell& incoming, const View& view) {
+Result<VersionHead> Replica::Merge(const KeyRef& key, const Cell& incoming, const View& view,
+                                   PutCheck* check) {
   // Merge empties a dead value, and notices amnesia.
   const bool stays =
       incoming.has_value() ? incoming.LiveAt(view) : incoming.hybrid_time() >= view.flushed_before;
@@ -192,7 +207,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Cell& incoming, cons
   Object object;
   if (!DecodeObject(incoming.encoded(), &object))
     return Error(ErrorCode::kInvalid, "malformed object");
-  return Merge(key, std::move(object), view, incoming.encoded());
+  return Merge(key, std::move(object), view, incoming.encoded(), check);
 }
 
 void Replica::TakeFor(const EditOfKey& edit, Editing* editing) {

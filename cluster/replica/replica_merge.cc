@@ -1,14 +1,27 @@
 // Replica, merging: takes another node's object into the local copy.
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "cluster/replica/ends.h"
 #include "cluster/replica/replica.h"
+#include "storage/collection/flushed.h"
 #include "storage/collection/parts.h"
-#include "storage/collection/roots.h"
 #include "storage/collection/sliced_merge.h"
 
 namespace cartwheel {
+namespace {
+
+[[gnu::noinline]] Boxed<Unreplaced> FindUnreplaced(const Replica& replica, const Object& copy,
+                                                   const Object& delta, bool is_plain) {
+  if (is_plain && HasUnseenWrite(copy, delta))
+    return Unreplaced::AllOf(copy, replica.CutsOver(copy));
+  std::vector<Replaced> retries = UnnamedRetries(copy, delta);
+  if (retries.empty()) return {};
+  return Unreplaced{.context = {}, .replaces = std::move(retries), .cuts = {}};
+}
+
+}  // namespace
 
 // Whether `incoming` is the reaped version, and adds only its long context or its tombstones. Merge
 // always takes values that this copy has not seen.
@@ -53,12 +66,17 @@ bool Replica::FinishMerge(const KeyRef& key, const Object& incoming, Object* cur
 }
 
 Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const View& view,
-                                   std::string_view encoded) {
+                                   std::string_view encoded, PutCheck* check) {
   StoredVersion current;
   // A damaged copy counts as none. If both have a sibling, the merge takes the incoming one.
   const Replacing by{.context = &incoming.context, .successor = is_cache() ? nullptr : &incoming};
-  if (auto done = Load(key, &current, by); !done && done.error().code != ErrorCode::kDamaged) {
-    return tl::unexpected(std::move(done.error()));
+  auto loaded = Load(key, &current, by);
+  if (!loaded && loaded.error().code != ErrorCode::kDamaged)
+    return tl::unexpected(std::move(loaded.error()));
+  if (check != nullptr && !Caches(key.db)) {
+    check->is_damaged = !loaded;
+    if (!current.object.context.empty() && !AllFlushed(current.object, view.flushed_before))
+      check->unreplaced = FindUnreplaced(*this, current.object, incoming, check->is_plain);
   }
   for (const Sibling& sibling : incoming.siblings) Observe(sibling.time, view);
   if (incoming.elements) Observe(incoming.elements->latest(), view);
@@ -80,7 +98,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   }
   if (Caches(key.db)) {
     current.mark = mark;
-    if (incoming.elements && !DropFlushedRoot(view.flushed_before, &incoming)) return LostPage();
+    if (incoming.elements && !DropFlushed(view.flushed_before, notes_removals_, &incoming))
+      return LostPage();
     return KeepLatest(key, std::move(current), std::move(incoming));
   }
   // Most writes replace all that was there. Then there is nothing to merge or to encode.
@@ -89,7 +108,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   Object& merged = is_all ? incoming : current.object;
   const bool is_merged = is_all || (!merges_.empty() && FinishMerge(key, incoming, &merged));
   if (!is_merged && !TryMergeInto(&merged, std::move(incoming))) return LostPage();
-  if (merged.elements && !IsStrict(key.db) && !DropFlushedRoot(view.flushed_before, &merged))
+  if (merged.elements && !IsStrict(key.db) &&
+      !DropFlushed(view.flushed_before, notes_removals_, &merged))
     return LostPage();
   if (EmptyDead(&merged, view) || !is_all || IsOffer(encoded)) encoded = {};
   const uint64_t hash = VersionHash(key.position, merged);

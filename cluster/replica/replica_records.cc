@@ -258,11 +258,11 @@ bool Replica::HasStrictIn(uint16_t slot) const {
   return std::ranges::any_of(strict_, [slot](const auto& one) { return one.second.slot == slot; });
 }
 
-bool Replica::LeaveToHome(const Key& key) {
-  const auto found = strict_.find(key.db);
+bool Replica::LeaveToHome(uint32_t db, std::string_view key) {
+  const auto found = strict_.find(db);
   if (found == strict_.end()) return false;
   std::vector<std::string>& due = found->second.due;
-  if (due.size() < StrictFindings::kMostDue) due.push_back(key.bytes);
+  if (due.size() < StrictFindings::kMostDue) due.emplace_back(key);
   return true;
 }
 
@@ -313,7 +313,7 @@ bool Replica::Drop(const KeyRef& key, uint64_t hash) {
   if (key.hint_for != 0) CountHint(key.place(), head->record_bytes, 0);
   CountSinceFlush(key, nullptr);
   for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
-  if (watcher_ != nullptr) watcher_->OnDrop(key.place());
+  if (watcher_ != nullptr && key.hint_for == 0) watcher_->OnChange(key);
   engine_->DropIntact(key.place());
   return true;
 }
@@ -365,6 +365,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
   }
   const Position place = key.place();
   CountSinceFlush(key, &object);
+  if (object.siblings.size() > 1) sibling_watch_.OnStoring(key, object);
   NoteStoring(key, hash);
   const uint64_t sequence = Put(key, object, hash, mark, before, encoded, journal);
   if (eviction_ != nullptr && KeyExpiryOf(object) != 0) eviction_->NoteExpiry(place);

@@ -88,6 +88,7 @@ struct Minted {
   bool fresh = false;             // this copy had no live value before
   std::string_view encoded = {};  // the delta's bytes, if known; valid until the next write
   int64_t expired_at_ms = 0;      // from Mint: the ExpiredAt of the copy before
+  bool was_damaged = false;       // from Mint: nobody knows what the copy held before
 };
 
 // What one slice of background work may still spend. It may serve several walks. The first record

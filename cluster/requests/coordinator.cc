@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/requests/home/ended_collections.h"
-#include "cluster/requests/operations/candidates.h"
-#include "cluster/requests/operations/client_answers.h"
+#include "cluster/programs/home/ended_collections.h"
+#include "cluster/programs/shared/round.h"
+#include "cluster/quorum/operations/candidates.h"
+#include "cluster/quorum/operations/client_answers.h"
+#include "cluster/quorum/writes/holder_waits.h"
 
 namespace cartwheel {
 namespace {
@@ -28,15 +30,15 @@ void Coordinator::RemoveExpiredFields(const NodeStep& step, const Key& key) {
 void Coordinator::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (progress == ReadProgress::kWaits) return;
   switch (op->type) {
-    case OperationType::kRead: return reads_.AfterRead(step, op, progress);
-    case OperationType::kDelete: return writes_.AfterRead(step, op, progress);
+    case OperationType::kRead:
+    case OperationType::kDelete: return reads_.AfterRead(step, op, progress);
     case OperationType::kRound: return driver_.AfterRead(step, op, progress);
     case OperationType::kPut: CHECK(false);
   }
 }
 
 void Coordinator::CheckWrite(const NodeStep& step, Operation* op) {
-  op->is_round() ? driver_.CheckWrite(step, op) : storing_.CheckWrite(step, op);
+  op->is_round() ? driver_.CheckWrite(step, op) : minting_.CheckWrite(step, op);
 }
 
 void Coordinator::OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response) {
@@ -65,17 +67,34 @@ void Coordinator::OnMergeResponse(const NodeStep& step, NodeId from,
   if (storing_.OnResponse(step, op, from, response)) CheckWrite(step, op);
 }
 
+void Coordinator::OnRevokeResponse(const NodeStep& step, NodeId from,
+                                   const RevokeResponse& response) {
+  Operation* op = operations_.Find(response.request);
+  if (op == nullptr || op->stage != Stage::kStoring) return;
+  OnRevoked(step.now, from, response, &op->write);
+  CheckWrite(step, op);
+}
+
 // Other replicas would need as long, so the operation stops hedging.
 void Coordinator::OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAnswer& answer) {
+  if (answer.is_refusal && reads_.batches().Has(answer.request)) reads_.batches().EndAll(step);
   reads_.batches().far().Unfold(step, answer.request);
   Operation* op = operations_.FindByIdOrAlias(answer.request);
+  if (op != nullptr && answer.is_refusal && op->type == OperationType::kDelete) {
+    // The bound was that of its read batch. A DEL has none.
+    if (op->stage != Stage::kReading) return;
+    operations_.DropAlias(op);
+    return AfterRead(step, op, quorum_.Begin(step, op));
+  }
+  if (op != nullptr && answer.is_refusal)
+    return AfterRead(step, op, ReadQuorum::OnRefusal(op, from, answer.bytes));
   if (op == nullptr || !op->WasAsked(from)) return;
   const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
   if (op->stage != Stage::kReading && (!writes || op->is_round())) return;
   if (TransferUs(answer.bytes) <= op->transfer_us) return;
-  op->hedge_us = kNoDeadline;
+  if (!op->write.has_debts()) op->hedge_us = kNoDeadline;
   operations_.AllowTransfer(op, answer.bytes);
-  if (op->is_round()) answers_.SayUnderWay(step, *op->round, answer.bytes);
+  if (op->is_round()) answers_.SayUnderWay(step, RoundOf(*op), answer.bytes);
 }
 
 void Coordinator::OnMemoryReady(const NodeStep& step, uint64_t id) {
@@ -92,7 +111,7 @@ void Coordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
   inquiries_.Inquire(step, peer, true);
   tickets_.LoseTickets(step, peer);
   reads_.batches().EndAll(step);
-  puts_.UnfoldSent();
+  puts_.OnPeerLost(step);
   operations_.ForEach([&](Operation* op) {
     if (op->FindAsked(peer) == nullptr) return;
     if (op->stage == Stage::kReading) {
@@ -116,8 +135,8 @@ void Coordinator::OnPlacementChanged(const NodeStep& step) {
   forwarder_.CloseLanes();
   operations_.ForEach([&](Operation* op) {
     if (!op->is_round()) return;
-    op->round->settled = false;
-    if (op->round->slots.size() > 1 && op->HasNotRun()) lines_.Split(step, op);
+    RoundOf(*op).settled = false;
+    if (RoundOf(*op).slots.size() > 1 && op->HasNotRun()) lines_.Split(step, op);
   });
   for (size_t i = 0, count = timetable_.size(); i < count; ++i) {
     const uint64_t id = timetable_.IdAt(i);
@@ -162,7 +181,8 @@ void Coordinator::GoOn(const NodeStep& step) {
 }
 
 bool Coordinator::HasWorkIn(const NodeStep& step, uint32_t db) {
-  reads_.batches().far().UnfoldDueBy(step, kNoDeadline);
+  reads_.ResumeDueBy(step, kNoDeadline);
+  reads_.batches().EndAll(step);
   puts_.UnfoldAll(step);
   batches_.UnfoldAll(step);
   bool has_work = lost_pops_.HasAnyIn(db) || lines_.Has(context_->SlotOf({db, {}}));
@@ -180,19 +200,19 @@ bool Coordinator::HasRoundsIn(uint32_t db) {
   };
   bool has = false;
   operations_.ForEach([&](const Operation* op) {
-    if (!op->is_round() || op->round->ran) return;
-    has = has || any_in(op->round->late) || any_in(op->round->batched.run.commands);
-    for (const Round::Entry& entry : op->round->entries) has = has || any_in(entry.call.commands);
+    if (!op->is_round() || RoundOf(*op).ran) return;
+    has = has || any_in(RoundOf(*op).late) || any_in(RoundOf(*op).batched.run.commands);
+    for (const Round::Entry& entry : RoundOf(*op).entries) has = has || any_in(entry.call.commands);
   });
   return has;
 }
 
 void Coordinator::YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last) {
   const auto waits = [last](const Operation& op) {
-    return op.is_round() && op.HasNotRun() && op.round->number <= last;
+    return op.is_round() && op.HasNotRun() && RoundOf(op).number <= last;
   };
   operations_.ForEach([&](Operation* op) {
-    if (waits(*op) && op->round->slots.size() > 1) lines_.Split(step, op);
+    if (waits(*op) && RoundOf(*op).slots.size() > 1) lines_.Split(step, op);
   });
   operations_.ForEach([&](Operation* op) {
     if (!waits(*op)) return;
@@ -208,6 +228,7 @@ void Coordinator::YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last
 
 // One task may add others. The loop runs them in sequence, so that none runs inside another.
 void Coordinator::FinishWaits(const NodeStep& step) {
+  reads_.ResumeFreed(step);
   if (hearsay_.Finish(step)) {
     peer_programs_.PassOnHeld(step);
     forwarder_.ResumeAll(step);
@@ -253,8 +274,9 @@ void Coordinator::Tick(const NodeStep& step) {
   keeper_.Tick(step);
   inquiries_.Tick(step);
   clients_.Tick(step);
+  reads_.ResumeDueBy(step, step.now.mono_us);
   reads_.batches().EndOverdue(step);
-  puts_.UnfoldOverdue(step.now);
+  puts_.UnfoldOverdue(step);
   batches_.Tick(step);
   timetable_.Tick(step.now.mono_us, [&](uint64_t id, int64_t late_us) {
     if (Operation* const op = operations_.Find(id)) {
@@ -266,10 +288,10 @@ void Coordinator::Tick(const NodeStep& step) {
 }
 
 int64_t Coordinator::NextDeadline() const {
-  return std::min({timetable_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
-                   inquiries_.NextDeadline(), gates_.NextDeadline(),
-                   reads_.batches().NextDeadline(), batches_.NextDeadline(), puts_.NextDeadline(),
-                   hearsay_.NextDeadline(), waker_.NextDeadline()});
+  return Earliest(timetable_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
+                  inquiries_.NextDeadline(), gates_.NextDeadline(), reads_.NextDeadline(),
+                  batches_.NextDeadline(), puts_.NextDeadline(), hearsay_.NextDeadline(),
+                  waker_.NextDeadline());
 }
 
 void Coordinator::Forgive(int64_t us) {
@@ -322,13 +344,17 @@ void Coordinator::OnDue(const NodeStep& step, Operation* op) {
 
 void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
   const int64_t late_us = step.now.mono_us - std::exchange(op->hedge_us, kNoDeadline);
-  if (op->is_round() && op->round->stored) {
+  if (op->is_round() && RoundOf(*op).stored) {
     // The clients that the round has woken take too long.
     operations_.Schedule(*op);
     answers_.GiveUpWoken(step, op);
   } else if (op->is_round() && op->stage == Stage::kCollecting) {
     operations_.Schedule(*op);
     driver_.OnWaited(step, op);
+  } else if (op->stage == Stage::kStoring) {
+    // It has waited long enough for the holders of leases, or for the reports beyond W.
+    operations_.Schedule(*op);
+    CheckWrite(step, op);
   } else {
     if (late_us <= kLateForDoubtUs) DoubtSilent(context_, step, *op);
     if (op->stage == Stage::kMinting) return minting_.Hedge(step, op);
@@ -349,7 +375,7 @@ void Coordinator::OnTimeout(const NodeStep& step, Operation* op) {
 
 void Coordinator::OnFinal(const NodeStep& step, Operation* op) {
   if (op->type == OperationType::kRead) return reads_.AfterRead(step, op, ReadProgress::kTooFew);
-  if (op->is_round() && op->round->stored && answers_.GiveUpWoken(step, op)) return;
+  if (op->is_round() && RoundOf(*op).stored && answers_.GiveUpWoken(step, op)) return;
   const char which = op->HasNotRun() && op->type != OperationType::kPut ? 'R' : 'W';
   if (op->is_round()) return driver_.EndWithoutQuorum(step, op, which);
   AnswerNoQuorum(context_, step, op, which);

@@ -17,23 +17,23 @@
 #include <utility>
 
 #include "cluster/api/client_op.h"
-#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
-#include "cluster/requests/home/hand_over.h"
-#include "cluster/requests/home/hearsay.h"
-#include "cluster/requests/home/home.h"
-#include "cluster/requests/operations/operation_table.h"
-#include "cluster/requests/programs/forwarder.h"
-#include "cluster/requests/programs/inquiries.h"
-#include "cluster/requests/programs/peer_programs.h"
-#include "cluster/requests/programs/program_table.h"
-#include "cluster/requests/reads/reads.h"
-#include "cluster/requests/rounds/round_driver.h"
+#include "cluster/programs/forwarding/forwarder.h"
+#include "cluster/programs/forwarding/inquiries.h"
+#include "cluster/programs/forwarding/peer_programs.h"
+#include "cluster/programs/forwarding/program_table.h"
+#include "cluster/programs/home/home.h"
+#include "cluster/programs/home/indirect_probe.h"
+#include "cluster/programs/home/ticket_service.h"
+#include "cluster/programs/rounds/round_driver.h"
+#include "cluster/programs/shared/hand_over.h"
+#include "cluster/programs/waiting/waiting_clients.h"
+#include "cluster/quorum/operations/operation_table.h"
+#include "cluster/quorum/reads/reads.h"
+#include "cluster/quorum/writes/write_batches.h"
+#include "cluster/quorum/writes/writes.h"
 #include "cluster/requests/runs.h"
-#include "cluster/requests/waiting/ticket_service.h"
-#include "cluster/requests/waiting/waiting_clients.h"
-#include "cluster/requests/writes/write_batches.h"
-#include "cluster/requests/writes/writes.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 
@@ -79,18 +79,19 @@ class Coordinator {
     puts_.OnResponse(step, from, response);
   }
   void OnMergeResponse(const NodeStep& step, NodeId from, const MergeResponse& response);
+  void OnRevokeResponse(const NodeStep& step, NodeId from, const RevokeResponse& response);
   void OnConfirmResponse(const NodeStep& step, NodeId from, const ConfirmResponse& response);
   void OnProgramRequest(const NodeStep& step, NodeId from, const ProgramRequest& request) {
     peer_programs_.OnRequest(step, from, request);
   }
   void OnProgramResponse(const NodeStep& step, NodeId from, ProgramResponse&& response) {
-    batches_.OnResponse(step, from, std::move(response));
+    batches_.OnResponse(step, from, std::move(response), 0);
   }
   void OnBatchRequest(const NodeStep& step, NodeId from, const BatchRequest& request) {
     peer_programs_.OnRequest(step, from, request);
   }
   void OnBatchResponse(const NodeStep& step, NodeId from, const BatchResponse& response) {
-    batches_.OnResponse(step, from, response);
+    batches_.OnResponse(step, from, response, 0);
   }
   void OnInquiryResponse(const NodeStep& step, NodeId from, const InquiryResponse& response) {
     inquiries_.OnResponse(step, from, response);
@@ -109,7 +110,7 @@ class Coordinator {
   Runs& runs() { return runs_; }
   WaitingClients& waiting_clients() { return clients_; }
   TicketService& tickets() { return tickets_; }
-  Hearsay& hearsay() { return hearsay_; }
+  IndirectProbe& hearsay() { return hearsay_; }
   PopKeeper& keeper() { return keeper_; }
   // Keys may have been flushed, so clients that wait for any change of a key must look again.
   void NoteFlushes() { waker_.NoteFlushes(); }
@@ -119,14 +120,15 @@ class Coordinator {
 
   // Begins the batches and rounds that this turn has collected.
   void EndTurn(const NodeStep& step) {
-    if (programs_.TakeFollowersDue()) peer_programs_.PassOnHeld(step);
+    const bool follow_rounds = lines_.TakeFollowersDue();
+    if (programs_.TakeFollowersDue() || follow_rounds) peer_programs_.PassOnHeld(step);
     puts_.SendAll(step);
     batches_.SendAll(step);
     home_.EndTurn(step);
   }
   bool HasCollected() const {
     return home_.HasCollected() || batches_.HasUnsent() || puts_.HasUnsent() ||
-           programs_.are_followers_due();
+           programs_.are_followers_due() || lines_.are_followers_due();
   }
 
   // For HomeDuty. Between Hold and GoOn, this node's rounds take no programs. New programs wait.
@@ -170,16 +172,15 @@ class Coordinator {
 
   ReadQuorum quorum_{context_, &operations_};
   ReadRepair repair_{context_};
-  Reads reads_{context_, &operations_, &quorum_, &repair_};
-
   Storing storing_{context_, &operations_};
   Minting minting_{context_, &operations_, &storing_};
-  Writes writes_{context_, &operations_, &quorum_, &minting_};
   WriteBatches puts_{context_, &operations_, &minting_, &storing_};
+  Writes writes_{context_, &operations_, &quorum_, &minting_, &puts_};
+  Reads reads_{context_, &operations_, &quorum_, &repair_, &writes_};
 
   RoundLines lines_{context_, &operations_};
   HandOver hand_over_{context_, &operations_, &lines_};
-  Hearsay hearsay_{context_};
+  IndirectProbe hearsay_{context_};
 
   WaitTasks tasks_;
   WaitingRoom room_;
@@ -202,10 +203,11 @@ class Coordinator {
   BatchHome batch_home_{context_, &operations_, &lines_, &waker_, &home_};
   TicketService tickets_{context_, &room_, &gates_, &tasks_, &waker_, &home_};
 
-  Forwarder forwarder_{context_, &programs_, &hand_over_, &home_, &clients_, &lost_pops_, &keeper_};
+  Forwarder forwarder_{context_, &programs_, &hand_over_, &answers_,
+                       &home_,   &clients_,  &lost_pops_, &keeper_};
   ProgramBatches batches_{context_,    &timetable_, &programs_,
                           &hand_over_, &forwarder_, &batch_home_};
-  PeerPrograms peer_programs_{context_,  &programs_, &hand_over_,  &hearsay_,
+  PeerPrograms peer_programs_{context_,  &programs_, &lines_,      &hand_over_, &hearsay_,
                               &answers_, &home_,     &batch_home_, &forwarder_};
   Inquiries inquiries_{context_, &programs_, &clients_, &lost_pops_, &forwarder_, &batches_};
   Runs runs_{context_,

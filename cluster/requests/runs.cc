@@ -4,8 +4,8 @@
 #include <array>
 #include <utility>
 
-#include "cluster/requests/in_place/batch_coding.h"
-#include "cluster/requests/in_place/script_output.h"
+#include "cluster/programs/in_place/batch_coding.h"
+#include "cluster/programs/in_place/script_output.h"
 #include "commands/key_options.h"
 
 namespace cartwheel {
@@ -33,7 +33,10 @@ Key KeyOfCommand(const CommandRun& run, const CommandRun::Command& command) {
 }
 
 ReadOperation ReadOfCommand(const CommandRun& run, const CommandRun::Command& command) {
-  return {.key = KeyOfCommand(run, command), .r = run.r, .peeks = run.Peeks(command)};
+  return {.key = KeyOfCommand(run, command),
+          .r = run.r,
+          .peeks = run.Peeks(command),
+          .bound = command.Bound()};
 }
 
 PutOperation PutOfCommand(int64_t expires_at_ms, const CommandRun& run,
@@ -45,8 +48,9 @@ PutOperation PutOfCommand(int64_t expires_at_ms, const CommandRun& run,
 ProgramOperation ProgramOfCommand(const NodeContext& context, const CommandRun& run,
                                   CommandRun::Command command) {
   if (!context.state->Has(Feature::kNoTouch)) command.flags &= ~CommandRun::kNoTouch;
+  command.bound = BoundForPeers(context, command.bound);
   return {KeyOfCommand(run, command), CallOf(run, command, context.options.programs.scripts),
-          ROfProgram(context, run, command), run.w};
+          ROfProgram(context, run, command), run.w, run.connection};
 }
 
 bool IsBetterAtHome(NodeContext* context, const CommandRun& run,
@@ -66,7 +70,7 @@ class Runs::HereHost final : public RunHost {
  private:
   bool MayUse(const KeyRef& key) override {
     const uint16_t slot = key.position.slot;
-    if (context_->sealed == key.db) return false;
+    if (context_->IsSealed(key.db)) return false;
     return (parts_.lines->empty() || !parts_.lines->Has(slot)) &&
            !parts_.forwarder->HasLane(slot) && !parts_.waker->HasStakeIn(slot, {key.db, key.bytes});
   }
@@ -107,6 +111,7 @@ void Runs::Count(const CommandRun& run, const CommandRun::Command& command,
   if (command.way == Way::kPut || command.way == Way::kDelete) {
     counters.writes += command.keys.count;
   } else if (command.GoesHome()) {
+    if (!outcome.changed && PopsOrWaits(*command.row)) return;
     ++counters.programs;
     counters.updates += run.CountUpdates(command);
   } else {
@@ -136,15 +141,19 @@ bool Runs::TryRunHere(const NodeStep& step, uint64_t client, const ProgramOperat
 void Runs::Start(const NodeStep& step, const SentRun& sent) {
   const CommandRun& run = *sent.run;
   uint64_t client = sent.id;
-  MGetBound bound(context_, &run);
   for (size_t i = 0, looked = 0; i < sent.commands.size(); ++i, ++client) {
     const CommandRun::Command& command = sent.commands[i];
     if (command.way <= Way::kRead) {
       if (i >= looked) looked = i + LookAhead(sent.commands.subspan(i));
-      StartRead(step, client, run, command, &bound);
+      StartRead(step, client, run, command);
       continue;
     }
-    parts_.reads->batches().SendBefore(step, command.at.slot);
+    ReadBatches& reads = parts_.reads->batches();
+    if (command.way == Way::kDelete &&
+        reads.TryAddDeletion(step, client, {command.at, command.db, run.KeyOf(command)}, run.r,
+                             run.w))
+      continue;
+    reads.SendBefore(step, command.at.slot);
     if (command.way == Way::kPut) {
       StartPut(step, client, run, command);
     } else if (command.way == Way::kDelete) {
@@ -170,17 +179,24 @@ size_t Runs::LookAhead(std::span<const CommandRun::Command> commands) const {
 }
 
 void Runs::StartRead(const NodeStep& step, uint64_t client, const CommandRun& run,
-                     const CommandRun::Command& command, MGetBound* bound) {
+                     const CommandRun::Command& command) {
   const KeyRef key{command.at, command.db, run.KeyOf(command)};
   const auto reply = [&](std::string_view object) {
     return parts_.runner->Read(step.now, run, command, object);
   };
+  if (context_->MayLease(run.r)) {
+    const bool peeks = run.Peeks(command);
+    const LeasedReads::Read read{.key = key,
+                                 .bound = command.bound,
+                                 .peeks = peeks,
+                                 .shows_uses = peeks && command.row->name.starts_with("object|")};
+    if (parts_.reads->TryLease(step, client, read, reply)) return;
+  }
   // A batch counts as a use of its keys, and only the memory engine notes those.
   const bool may_batch = !context_->options.programs.in_memory || !run.Peeks(command);
-  if (may_batch && parts_.reads->TryBatch(step, client, key, run.r, reply)) return;
+  if (may_batch && parts_.reads->TryBatch(step, client, key, run.r, reply, command.bound)) return;
   if (!IsBetterAtHome(context_, run, command)) {
-    if (may_batch && parts_.reads->TryFarBatch(step, client, key, run.r)) return;
-    if (!bound->Admits(step, client, command)) return;
+    if (may_batch && parts_.reads->TryFarBatch(step, client, key, run.r, command.bound)) return;
     return parts_.reads->Start(step, client, ReadOfCommand(run, command));
   }
   parts_.reads->batches().SendBefore(step, command.at.slot);
@@ -193,14 +209,15 @@ void Runs::StartPut(const NodeStep& step, uint64_t client, const CommandRun& run
   const BatchedPut put{command.db, ExpiryOfPut(*context_, step.now, run, command), words[1],
                        words[2]};
   // Only a PutAnswer says whether the key is new.
-  const bool may_batch = !command.Has(CommandRun::kWantsEvents) ||
-                         (context_->audience.event_flags() & kNotifyNew) == 0;
+  const bool may_batch =
+      !command.Has(CommandRun::kWantsEvents) || (context_->event_flags & kNotifyNew) == 0;
   if (may_batch && parts_.puts->TryAdd(step, client, command.at, put, run.w)) return;
   parts_.writes->Start(step, client, PutOfCommand(put.expires_at_ms, run, command));
 }
 
 void Runs::StartProgram(const NodeStep& step, uint64_t client, const CommandRun& run,
-                        const CommandRun::Command& command) {
+                        CommandRun::Command command) {
+  if (command.bound) command.bound = BoundForPeers(*context_, command.bound);
   if (parts_.batches->TryAdd(step, client, run, command, ROfProgram(*context_, run, command)))
     return;
   if (parts_.forwarder->HasLane(command.at.slot)) parts_.batches->SendAll(step);

@@ -6,12 +6,11 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/api/run.h"
-#include "cluster/requests/in_place/runner.h"
-#include "cluster/requests/programs/program_batches.h"
-#include "cluster/requests/reads/mget_bound.h"
-#include "cluster/requests/reads/reads.h"
-#include "cluster/requests/writes/write_batches.h"
-#include "cluster/requests/writes/writes.h"
+#include "cluster/programs/forwarding/program_batches.h"
+#include "cluster/programs/in_place/runner.h"
+#include "cluster/quorum/reads/reads.h"
+#include "cluster/quorum/writes/write_batches.h"
+#include "cluster/quorum/writes/writes.h"
 
 namespace cartwheel {
 
@@ -46,11 +45,11 @@ class Runs {
   class HereHost;
 
   void StartRead(const NodeStep& step, uint64_t client, const CommandRun& run,
-                 const CommandRun::Command& command, MGetBound* bound);
+                 const CommandRun::Command& command);
   void StartPut(const NodeStep& step, uint64_t client, const CommandRun& run,
                 const CommandRun::Command& command);
   void StartProgram(const NodeStep& step, uint64_t client, const CommandRun& run,
-                    const CommandRun::Command& command);
+                    CommandRun::Command command);
   size_t LookAhead(std::span<const CommandRun::Command> commands) const;
   void Count(const CommandRun& run, const CommandRun::Command& command,
              const ProgramOutcome& outcome);

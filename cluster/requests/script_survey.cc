@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cluster/context/ask_live_peers.h"
+#include "cluster/shared/ask_live_peers.h"
 
 namespace cartwheel {
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "cluster/api/survey.h"
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

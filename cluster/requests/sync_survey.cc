@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "cluster/context/ask_live_peers.h"
+#include "cluster/shared/ask_live_peers.h"
 
 namespace cartwheel {
 

@@ -8,7 +8,7 @@
 #include <span>
 
 #include "cluster/api/survey.h"
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 

@@ -233,6 +233,13 @@ bool DecodeToolNotes(Reader* in, ClusterState* state) {
 
 }  // namespace
 
+ClusterState::ClusterState() = default;
+ClusterState::ClusterState(const ClusterState&) = default;
+ClusterState::ClusterState(ClusterState&&) noexcept = default;
+ClusterState& ClusterState::operator=(const ClusterState&) = default;
+ClusterState& ClusterState::operator=(ClusterState&&) noexcept = default;
+ClusterState::~ClusterState() = default;
+
 const Member* ClusterState::Find(NodeId id) const {
   const auto at = std::lower_bound(members.begin(), members.end(), id,
                                    [](const Member& m, NodeId wanted) { return m.id < wanted; });

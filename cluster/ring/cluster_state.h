@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "cluster/ring/imports.h"
 #include "cluster/ring/layouts.h"
 #include "cluster/ring/placement.h"
+#include "cluster/ring/resolvers.h"
 #include "cluster/ring/strict_table.h"
 #include "storage/context_token.h"
 #include "storage/object.h"
@@ -129,19 +131,32 @@ struct ClusterState {
   std::vector<Change> history;                  // newest first, at most kHistoryLength
   // These two need Feature::kImports.
   std::vector<Import> imports;
-  int64_t backup_ms = 0;  // of a recent backup (cluster/context/tool_watch.h); 0: none
+  int64_t backup_ms = 0;  // of a recent backup (cluster/shared/tool_watch.h); 0: none
   StrictTable strict;     // needs Feature::kStrict
   Layouts layouts;        // needs Feature::kLayouts
+  Resolvers resolvers;    // needs Feature::kSiblings
+  // Needs Feature::kReadLeases. 0: off. Nothing: the ring has never had leases.
+  std::optional<uint8_t> read_lease_ms;
   // These three need Feature::kSites.
   std::vector<Site> sites;                  // by number
   std::map<uint32_t, HomeSite> home_sites;  // by database
   uint64_t away_epoch = 0;                  // if AWAY with FORCE has made this ring: that change
   uint8_t most_copies = kMaxReplicas;       // lower only in a site's view, which is never encoded
 
+  ClusterState();
+  ClusterState(const ClusterState&);
+  ClusterState(ClusterState&&) noexcept;
+  ClusterState& operator=(const ClusterState&);
+  ClusterState& operator=(ClusterState&&) noexcept;
+  ~ClusterState();
+
   // The N of the next placement. A view has the settings of the whole ring.
   uint8_t copies() const { return std::min(settings.n, most_copies); }
   bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
   bool in_motion() const { return phase != MotionPhase::kSettled; }
+  int64_t ReadLeaseUs() const { return int64_t{read_lease_ms.value_or(0)} * 1000; }
+  // Whether a lease may run, perhaps one from an earlier state.
+  bool HasHadReadLeases() const { return read_lease_ms.has_value(); }
   bool has_several_sites() const { return sites.size() > 1; }
   StrictMode StrictModeOf(uint32_t db) const {
     const auto found = strict.find(db);

@@ -17,7 +17,8 @@ struct PlainOptions {
   uint64_t repair_rate_bytes = 16ULL << 20;    // per second, for anti-entropy and for hints
   uint64_t transfer_rate_bytes = 64ULL << 20;  // per second, for partitions that move
   uint64_t site_buffer_bytes = 64ULL << 20;    // may wait here for one other site
-  // commands/notification.h. A peer may change them, so the core reads Audience::event_flags.
+  // commands/notification.h. A peer may change them, so the core reads
+  // RingSubscriptions::event_flags.
   uint32_t notifications = 0;
   bool hides_keys_in_log = false;
 };

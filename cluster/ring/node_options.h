@@ -36,9 +36,10 @@ struct NodeOptions : LiveOptions {
   bool bootstrap = false;
   NodeId replaces = 0;  // at a first start: the member whose place it takes
   std::string cluster_name = "cartwheel";
-  ClusterSettings settings;  // for a ring that this node makes
-  TogetherSet strict;        // likewise
-  ContextKey context_key{};  // likewise: random bytes that nobody can guess
+  ClusterSettings settings;   // for a ring that this node makes
+  TogetherSet strict;         // likewise
+  uint8_t read_lease_ms = 0;  // likewise; 0: off
+  ContextKey context_key{};   // likewise: random bytes that nobody can guess
   // Which of the settings were given explicitly: a join checks these against the ring's.
   bool partitions_given = false;
   bool placement_given = false;

@@ -3,6 +3,8 @@
 #include <map>
 #include <string_view>
 
+#include "base/sort.h"
+
 namespace cartwheel {
 namespace {
 
@@ -179,7 +181,7 @@ std::vector<NodeId> Ring::Gainers() const {
       if (SourcesOf(partition, node).needed > 0) gainers.push_back(node);
     }
   }
-  std::sort(gainers.begin(), gainers.end());
+  Sort(&gainers);
   gainers.erase(std::unique(gainers.begin(), gainers.end()), gainers.end());
   return gainers;
 }

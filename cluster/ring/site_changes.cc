@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/sort.h"
 #include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
 #include "cluster/ring/strict_changes.h"
@@ -56,9 +57,9 @@ ClusterState WithNewSite(const ClusterState& state, Member joiner, std::string_v
   }
   next.sites.push_back(
       {number, std::string(name), SiteStatus::kJoining, next.epoch, std::move(alone.serving)});
-  std::ranges::sort(next.sites, {}, &Site::number);
+  Sort(&next.sites, {}, &Site::number);
   next.members.push_back(std::move(joiner));
-  std::ranges::sort(next.members, {}, &Member::id);
+  Sort(&next.members, {}, &Member::id);
   next.placement_version += 1;
   return next;
 }

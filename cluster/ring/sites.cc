@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/sort.h"
+
 namespace cartwheel {
 
 const Site* SiteNumbered(const ClusterState& state, uint8_t number) {
@@ -117,7 +119,7 @@ ClusterState WithView(const ClusterState& state, uint8_t number, ClusterState vi
   for (const Member& member : state.members) {
     if (member.site != number) view.members.push_back(member);
   }
-  std::ranges::sort(view.members, {}, &Member::id);
+  Sort(&view.members, {}, &Member::id);
   return view;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/sort.h"
 #include "cluster/ring/layout_changes.h"
 #include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
@@ -48,8 +49,7 @@ bool Reseat(Placement* placement, NodeId old, const Member& joiner) {
     owners.push_back(placement->OwnerOf(p) == old ? joiner.id : placement->OwnerOf(p));
   }
   *at = {joiner.id, joiner.zone, joiner.weight_thousandths};
-  std::sort(placement->seats.begin(), placement->seats.end(),
-            [](const Seat& a, const Seat& b) { return a.id < b.id; });
+  Sort(&placement->seats, [](const Seat& a, const Seat& b) { return a.id < b.id; });
   for (uint32_t p = 0; p < owners.size(); ++p) {
     const auto seat = std::lower_bound(placement->seats.begin(), placement->seats.end(), owners[p],
                                        [](const Seat& s, NodeId wanted) { return s.id < wanted; });
@@ -379,7 +379,16 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
     settings.placement = *wanted.placement;
     what += fmt::format(" PLACEMENT {}", PlacementName(settings.placement));
   }
+  const uint8_t lease_ms = wanted.read_lease_ms.value_or(0);
+  if (lease_ms != 0 && !state.Has(Feature::kReadLeases)) {
+    return RefuseChange(fmt::format("read leases need feature level {}: see DYN.UPGRADE",
+                                    LevelOf(Feature::kReadLeases)));
+  }
+  if (wanted.read_lease_ms)
+    what += lease_ms == 0 ? " READ-LEASE OFF" : fmt::format(" READ-LEASE {}", lease_ms);
   ClusterState next = NextState(state, author, std::move(what));
+  if (lease_ms != 0 || (wanted.read_lease_ms && state.HasHadReadLeases()))
+    next.read_lease_ms = lease_ms;
   const bool moves =
       settings.n != state.settings.n || settings.placement != state.settings.placement;
   next.settings = settings;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/sort.h"
 #include "cluster/api/hybrid_clock.h"
 #include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
@@ -28,7 +29,7 @@ tl::unexpected<Status> Wrong(std::string what) {
 
 // Sorts the nodes for Has.
 std::vector<NodeId> Sorted(std::vector<NodeId> nodes) {
-  std::sort(nodes.begin(), nodes.end());
+  Sort(&nodes);
   return nodes;
 }
 
@@ -44,7 +45,7 @@ Result<void> CheckMembers(const ClusterState& state) {
   for (const Member& member : state.members) {
     addresses.push_back({member.host, member.bus_port});
   }
-  std::sort(addresses.begin(), addresses.end());
+  Sort(&addresses);
   if (std::adjacent_find(addresses.begin(), addresses.end()) != addresses.end()) {
     return Wrong("two members have one address");
   }
@@ -169,6 +170,8 @@ Result<void> CheckFixed(const ClusterState& known, const ClusterState& next) {
 // These hold in a forced ring, too.
 Result<void> CheckLevel(const ClusterState& known, const ClusterState& next) {
   if (next.level < known.level) return Wrong("its level has gone back");
+  if (known.HasHadReadLeases() && !next.HasHadReadLeases() && next.ring_id == known.ring_id)
+    return Wrong("it has forgotten the ring's read leases");
   if (next.key_is_provisional && !known.key_is_provisional) return Wrong("its key is provisional");
   return {};
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "cluster/api/read_lease.h"
 
 namespace cartwheel {
 namespace {
@@ -77,6 +78,24 @@ bool DecodeLayouts(Reader* in, ClusterState* state) {
   return layouts != Layouts();
 }
 
+void EncodeResolversOf(const ClusterState& state, std::string* out) {
+  for (const auto& one : state.resolvers) EncodeResolver(one, out);
+}
+
+bool DecodeResolversOf(Reader* in, ClusterState* state) {
+  return DecodeResolvers(in, &state->resolvers);
+}
+
+void EncodeReadLease(const ClusterState& state, std::string* out) {
+  if (state.read_lease_ms) PutVarint(out, *state.read_lease_ms);
+}
+
+bool DecodeReadLease(Reader* in, ClusterState* state) {
+  const uint64_t ms = in->Varint();
+  state->read_lease_ms = static_cast<uint8_t>(ms);
+  return in->ok() && (ms == 0 || (ms >= kShortestReadLeaseMs && ms <= kLongestReadLeaseMs));
+}
+
 struct StateSection {
   uint64_t tag;
   Feature feature;
@@ -89,6 +108,8 @@ constexpr StateSection kStateSections[] = {
     {1, Feature::kSiteCopies, EncodeSiteCopies, DecodeSiteCopies},
     {2, Feature::kLayouts, EncodeLayouts, DecodeLayouts},
     {3, Feature::kArcs, EncodeArcMarks, DecodeArcMarks},
+    {4, Feature::kSiblings, EncodeResolversOf, DecodeResolversOf},
+    {5, Feature::kReadLeases, EncodeReadLease, DecodeReadLease},
 };
 
 }  // namespace

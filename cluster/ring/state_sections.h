@@ -5,6 +5,7 @@
 //   tag 1    = { site most_copies }      by rising site, until the body ends
 //   tag 2    = closed { db epoch }       closed is a database plus 1, or 0; by rising db
 //   tag 3    = { has_arcs }              for each site, or the ring: 1 serving + 2 target
+//   tag 4    = resolvers                 cluster/ring/resolvers.h
 //
 // A section is absent while its fields have their defaults. So a state has only one encoding, and
 // a ring that uses no such field keeps the form of level 2.

@@ -47,13 +47,26 @@ bool Candidates::NeedsRead(size_t index) const {
   return !one.is_agreed || index >= FirstShown(*request_);
 }
 
+bool Candidates::Read(Turn* turn, uint32_t db, const Object& object) {
+  if (document_.long_texts.empty())
+    BeginDocumentTest(*request_, object, turn->context->ViewOf(db, turn->step.now), &document_);
+  while (!document_.long_texts.empty() && turn->MayWork()) {
+    ContinueSearchDocument(*request_->definition, &document_);
+    turn->Spend(document_.work);
+  }
+  return document_.long_texts.empty();
+}
+
 bool Candidates::Test(Turn* turn, uint32_t db, const Object& object, Candidate* candidate) {
   FoundDocument found;
-  const DocumentTest test = TestSearchDocument(*request_, candidate->found.hit.key, object,
-                                               turn->context->ViewOf(db, turn->step.now), &found);
+  const DocumentTest test =
+      EndDocumentTest(*request_, candidate->found.hit.key, object,
+                      turn->context->ViewOf(db, turn->step.now), document_, &found);
   turn->Spend(kWriteElementWork + ByteSize(object));
   candidate->is_read = true;
-  candidate->is_refuted = test != DocumentTest::kMatch;
+  // By its true rank, a hit may belong to an earlier round.
+  candidate->is_refuted =
+      test != DocumentTest::kMatch || request_->HasPassed(found.hit.rank, found.hit.key);
   CODE_PROBE_IF(turn->context, "search/hit-refuted", candidate->is_refuted);
   if (candidate->is_refuted || found.hit != candidate->found.hit) is_sorted_ = false;
   bytes_ += BytesOf(found);
@@ -94,8 +107,9 @@ Candidates::State Candidates::Advance(Turn* turn, uint32_t db, uint8_t r, Answer
       answer->result = std::move(read->result);
       return State::kFailed;
     }
+    if (!Read(turn, db, copy->object)) return State::kReads;
     if (!Test(turn, db, copy->object, &all_[reads_.front().first])) {
-      answer->result = Status{ErrorCode::kIo, "a page of a matching key is damaged: try again"};
+      answer->result = Status{ErrorCode::kBusy, "a page of a matching key is damaged: try again"};
       return State::kFailed;
     }
     if (bytes_ > kMostFoundBytes) return State::kTooLarge;

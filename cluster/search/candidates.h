@@ -36,6 +36,8 @@ class Candidates {
   };
 
   bool NeedsRead(size_t index) const;
+  // Fills `document_`. Returns false if that needs more slices.
+  bool Read(Turn* turn, uint32_t db, const Object& object);
   bool Test(Turn* turn, uint32_t db, const Object& object, Candidate* candidate);
   void Sort();
   // Chooses the next keys to read. Returns false while a thread fetches this node's copies.
@@ -47,6 +49,7 @@ class Candidates {
   // The best of the last hits of the replicas that have more. Nothing: all matches are here.
   std::optional<SearchHit> horizon_;
   std::deque<std::pair<size_t, Pending>> reads_;
+  SearchDocument document_;  // of the first of `reads_`
   ReadTicket ticket_;
   bool is_sorted_ = false;
   size_t bytes_ = 0;

@@ -30,13 +30,21 @@ std::optional<Definitions> DefinitionsIn(const Turn& turn, Object* object, const
   return found;
 }
 
+void Catalog::NoteDue(KeptIndex* index) {
+  if (!std::exchange(index->is_due, true)) due_.push_back(index);
+}
+
 void Catalog::OnChange(const KeyRef& key) {
-  for (auto& [name, index] : indexes_) is_due_ = index.OnChange(key) || is_due_;
+  prefixes_.ForEachCovering(key.db, key.bytes, [&](KeptIndex* index) {
+    index->Note(key.position, key.bytes);
+    NoteDue(index);
+  });
 }
 
 void Catalog::OnDrop(const Position& position) {
-  for (auto& [name, index] : indexes_) index.OnDrop(position);
-  is_due_ = true;
+  for (auto& [name, index] : indexes_) {
+    if (index.OnDrop(position)) NoteDue(&index);
+  }
 }
 
 void Catalog::Tell(const NodeStep& step, uint64_t version) const {
@@ -52,7 +60,7 @@ void Catalog::Tick(const NodeStep& step) {
   if (step.now.mono_us < look_us_ || !context_->state->Has(Feature::kSearch)) return;
   if (began_ms_ == INT64_MAX) began_ms_ = step.now.wall_ms;
   look_us_ = step.now.mono_us + kLookUs;
-  is_due_ = true;
+  are_all_due_ = true;
   // The replicas fall silent when the last index is dropped.
   if (!indexes_.empty() && ++quiet_looks_ > kMostQuietLooks) wants_read_ = true;
   const KeyRef key = context_->Locate(kLibrariesDb, kIndexesKey);
@@ -97,6 +105,7 @@ void Catalog::Read(Turn* turn) {
 }
 
 void Catalog::Adopt(const Definitions& definitions, bool are_inherited) {
+  for (KeptIndex* const index : std::exchange(due_, {})) index->is_due = false;
   std::erase_if(indexes_, [&definitions](const auto& kept) {
     const auto found = definitions.find(kept.first);
     return found == definitions.end() || found->second != kept.second.definition()->stored;
@@ -108,9 +117,15 @@ void Catalog::Adopt(const Definitions& definitions, bool are_inherited) {
       indexes_.try_emplace(name, context_, &retired_, name.db, *std::move(definition),
                            are_inherited);
   }
+  std::vector<PrefixTable<KeptIndex*>::Row> rows;
+  for (auto& [name, index] : indexes_) {
+    for (const std::string& prefix : index.definition()->prefixes)
+      rows.push_back({name.db, prefix, &index});
+  }
+  prefixes_ = PrefixTable<KeptIndex*>(std::move(rows));
   RecordWatcher* const watcher = this;
   context_->replica.set_watcher(indexes_.empty() ? nullptr : watcher);
-  is_due_ = true;
+  are_all_due_ = true;
 }
 
 View Catalog::ViewOf(uint32_t db, const Now& now) const {
@@ -125,29 +140,34 @@ void Catalog::Work(Turn* turn, bool is_searched) {
     if (retired_.back()->Dismantle(turn->work / 2 + 1)) retired_.pop_back();
     turn->Spend(turn->work / 2 + 1);
   }
-  if (std::exchange(is_due_, false) || is_searched) KeepIndexes(turn);
+  KeepIndexes(turn, std::exchange(are_all_due_, false) || is_searched);
   if (!retired_.empty()) turn->WakeIn(0);
 }
 
-void Catalog::KeepIndexes(Turn* turn) {
+void Catalog::KeepIndexes(Turn* turn, bool keeps_all) {
+  if (keeps_all) {
+    bytes_ = 0;
+    for (auto& [name, index] : indexes_) {
+      bytes_ += index.bytes();
+      NoteDue(&index);
+    }
+  }
   // A cache that may evict any key makes room that way, which shrinks its indexes too.
   const uint64_t bound =
       context_->options.index_bytes == 0 || context_->options.evicts == Evicts::kAll
           ? UINT64_MAX
           : context_->options.index_bytes;
-  uint64_t bytes = 0;
-  for (const auto& [name, index] : indexes_) bytes += index.bytes();
-  auto at = indexes_.upper_bound(served_);
-  for (size_t left = indexes_.size(); left > 0; --left, ++at) {
-    if (at == indexes_.end()) at = indexes_.begin();
-    auto& [name, index] = *at;
+  std::vector<KeptIndex*> served;
+  // An index that meets a damaged record may make others due, so `due_` may grow meanwhile.
+  for (KeptIndex* const index : std::exchange(due_, {})) {
     const uint64_t work = turn->work;
-    bytes -= index.bytes();
-    index.Work(turn, ViewOf(name.db, turn->step.now), bound - std::min(bound, bytes));
-    bytes += index.bytes();
-    if (turn->work != work) served_ = name;
-    is_due_ = is_due_ || !(index.IsCurrent() || index.is_past_memory());
+    bytes_ -= std::min(bytes_, index->bytes());
+    index->Work(turn, ViewOf(index->db(), turn->step.now), bound - std::min(bound, bytes_));
+    bytes_ += index->bytes();
+    index->is_due = !index->IsCurrent() && !index->is_past_memory();
+    if (index->is_due) (turn->work != work ? served : due_).push_back(index);
   }
+  due_.insert(due_.end(), served.begin(), served.end());
 }
 
 KeptIndex* Catalog::Find(const Key& name) {

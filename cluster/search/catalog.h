@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/search/kept_index.h"
+#include "cluster/search/prefix_table.h"
 #include "cluster/strict/databases.h"
 
 namespace cartwheel::searching {
@@ -46,7 +47,8 @@ class Catalog final : private RecordWatcher {
   void OnDrop(const Position& position) override;
   void Tell(const NodeStep& step, uint64_t version) const;
   void Read(Turn* turn);
-  void KeepIndexes(Turn* turn);
+  void NoteDue(KeptIndex* index);
+  void KeepIndexes(Turn* turn, bool keeps_all);
   void Adopt(const Definitions& definitions, bool are_inherited);
   View ViewOf(uint32_t db, const Now& now) const;
 
@@ -54,8 +56,11 @@ class Catalog final : private RecordWatcher {
   const strict::Databases* const strict_;
   RetiredIndexes retired_;
   std::map<Key, KeptIndex> indexes_;
-  Key served_;            // the next slice begins behind this index, so that none starves
-  bool is_due_ = false;   // some index may have work
+  PrefixTable<KeptIndex*> prefixes_;
+  // The indexes that may have work, each once. One that has had a slice goes to the end.
+  std::vector<KeptIndex*> due_;
+  bool are_all_due_ = false;
+  uint64_t bytes_ = 0;    // of all indexes
   uint64_t version_ = 0;  // the VersionHash of the last read
   Pending read_;
   uint64_t reads_ = 0;       // that have ended

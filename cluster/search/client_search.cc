@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/search/scoring.h"
+#include "commands/level_gate.h"
 #include "commands/programs.h"
 
 namespace cartwheel::searching {
@@ -14,24 +16,27 @@ namespace {
 // If replicas differ about at most so many matches, the coordinator counts them one by one.
 constexpr uint32_t kMostRecounted = 1000;
 
-constexpr const char* kTooLargeError =
-    "ERR the documents of this search are too large: use a lower LIMIT, RETURN or NOCONTENT";
-
 }  // namespace
 
-ClientSearch::ClientSearch(const Uses& uses, uint64_t client, SearchOperation&& operation)
+ClientSearch::ClientSearch(const Uses& uses, uint64_t client, SearchOperation&& operation,
+                           std::optional<SearchRound> round)
     : uses_(uses),
       turn_(uses.turn),
       context_(turn_->context),
       operation_(std::move(operation)),
+      round_(std::move(round)),
       began_us_(turn_->now_us),
       answer_{client, 0, Done{}} {}
 
-bool ClientSearch::Advance() {
+std::optional<Answer> ClientSearch::Advance() {
   for (Stage before = Stage::kEnded; std::exchange(before, stage_) != stage_;) Step();
-  if (stage_ != Stage::kEnded) return false;
-  if (answer_.id != kNobody) turn_->step.effects->answers.push_back(std::move(answer_));
-  return true;
+  if (stage_ != Stage::kEnded && request_.timeout_ms != 0) {
+    const int64_t left_us = began_us_ + int64_t{request_.timeout_ms} * 1000 - turn_->now_us;
+    turn_->WakeIn(left_us);
+    if (left_us <= 0) End(Outcome::kRefused, "Timeout limit was reached");  // Redis's words
+  }
+  if (stage_ != Stage::kEnded) return std::nullopt;
+  return std::move(answer_);
 }
 
 template <typename Result>
@@ -79,12 +84,23 @@ void ClientSearch::Fail(decltype(Answer::result) failure) {
   stage_ = Stage::kEnded;
 }
 
+void ClientSearch::EndTooLarge() {
+  is_too_large_ = true;
+  End(Outcome::kRefused, round_ ? "ERR the documents of this aggregation are too large: load less"
+                                : "ERR the documents of this search are too large: use a lower "
+                                  "LIMIT, RETURN or NOCONTENT");
+}
+
 // --- the definitions ---
 
 void ClientSearch::LookUp() {
   if (!context_->state->Has(Feature::kSearch)) {
     return End(Outcome::kRefused,
                "ERR search needs level 3: upgrade all nodes, and send DYN.UPGRADE");
+  }
+  if (changes_alias() && !context_->state->Has(Feature::kFullSearch)) {
+    return End(Outcome::kRefused,
+               NeedsFeature("an alias", Feature::kFullSearch, context_->state->level));
   }
   set_.reset();
   // R has no effect in a strict database.
@@ -95,24 +111,55 @@ void ClientSearch::LookUp() {
 }
 
 void ClientSearch::OnDefinitions(Object* object) {
-  const Key name{operation_.db, operation_.name};
-  const auto definitions = DefinitionsIn(*turn_, object, searches() ? &name : nullptr);
-  if (!definitions)
-    return Fail(Status{ErrorCode::kIo, "a page of the indexes' definitions is damaged: try again"});
-  if (operation_.verb == Verb::kList) {
-    for (const auto& [other, stored] : *definitions) {
-      if (other.db == name.db) findings_.names.push_back(other.bytes);
-      if (other == name) findings_.definition = DecodeIndexDefinition(stored).value_or(nullptr);
-    }
-    return End(Outcome::kDone);
-  }
+  Key name{operation_.db, operation_.name};
+  const Key* const only = searches() ? &name : nullptr;
+  auto definitions = DefinitionsIn(*turn_, object, only);
+  const bool is_index = definitions && definitions->contains(name);
+  const auto aliases = is_index && searches() ? Aliases() : AliasesIn(*turn_, object, only);
+  const bool is_alias = !is_index && aliases && aliases->contains(name);
+  if (is_alias) name.bytes = aliases->at(name);
+  if (is_alias && searches()) definitions = DefinitionsIn(*turn_, object, only);
+  if (!definitions || !aliases)
+    return Fail(
+        Status{ErrorCode::kBusy, "a page of the indexes' definitions is damaged: try again"});
+  if (operation_.verb == Verb::kList) return List(name, *definitions);
+  if (changes_alias()) return ChangeAlias(*definitions, *aliases);
+  if (operation_.verb == Verb::kCreate && is_alias)
+    return End(Outcome::kRefused, "ERR an alias has this name: send FT.ALIASDEL first");
   const bool exists = definitions->contains(name);
   if (operation_.verb == Verb::kCreate && exists) return End(Outcome::kExists);
   if ((searches() || operation_.verb == Verb::kDrop) && !exists) return End(Outcome::kNoIndex);
-  searches() ? Prepare(definitions->at(name)) : Change(*definitions);
+  searches() ? Prepare(definitions->at(name)) : Change(name, *definitions, *aliases);
 }
 
-void ClientSearch::Change(const Definitions& definitions) {
+void ClientSearch::List(const Key& name, const Definitions& definitions) {
+  for (const auto& [other, stored] : definitions) {
+    if (other.db == name.db) findings_.names.push_back(other.bytes);
+    if (other == name) findings_.definition = DecodeIndexDefinition(stored).value_or(nullptr);
+  }
+  End(Outcome::kDone);
+}
+
+// Clients compare the words of the errors without a code.
+void ClientSearch::ChangeAlias(const Definitions& definitions, const Aliases& aliases) {
+  const Key alias{operation_.db, operation_.name};
+  if (operation_.verb == Verb::kDeleteAlias)
+    return Write({"hdel", std::string(kIndexesKey), FieldOfAlias(alias)});
+  const std::string& index = operation_.words.at(0);
+  if (!definitions.contains({alias.db, index}))
+    return End(Outcome::kRefused, "Unknown index name (or name is an alias itself)");
+  if (definitions.contains(alias)) return End(Outcome::kRefused, "ERR an index has this name");
+  if (alias.bytes.size() > kMostAliasBytes ||
+      (aliases.size() >= kMostAliases && !aliases.contains(alias))) {
+    return End(Outcome::kRefused, fmt::format("ERR a ring has at most {} aliases, of {} bytes each",
+                                              kMostAliases, kMostAliasBytes));
+  }
+  Write({operation_.verb == Verb::kAddAlias ? "hsetnx" : "hset", std::string(kIndexesKey),
+         FieldOfAlias(alias), index});
+}
+
+void ClientSearch::Change(const Key& index, const Definitions& definitions,
+                          const Aliases& aliases) {
   const bool creates = operation_.verb == Verb::kCreate;
   if (creates && definitions.size() >= kMostIndexes) {
     return End(Outcome::kRefused,
@@ -126,9 +173,20 @@ void ClientSearch::Change(const Definitions& definitions) {
     }
     if (words.size() == 2) return End(Outcome::kDone);
   } else {
-    words.push_back(FieldOfIndex(operation_.db, operation_.name));
+    words.push_back(FieldOfIndex(index.db, index.bytes));
     if (creates) words.push_back(operation_.words.at(0));
+    if (creates && context_->state->Has(Feature::kFullSearch))
+      words.back() = WithRankedText(std::move(words.back()));
   }
+  for (const auto& [alias, target] : aliases) {
+    const bool goes = operation_.verb == Verb::kDropAll || target == index.bytes;
+    if (!creates && goes && (operation_.db == kAllDbs || operation_.db == alias.db))
+      words.push_back(FieldOfAlias(alias));
+  }
+  Write(words);
+}
+
+void ClientSearch::Write(const std::vector<std::string>& words) {
   ProgramCall call;
   call.commands.push_back({kLibrariesDb, FindProgram(words[0]), {words.begin(), words.end()}});
   std::string bytes;
@@ -143,6 +201,11 @@ void ClientSearch::Change(const Definitions& definitions) {
 
 void ClientSearch::OnWritten(const std::string& reply) {
   if (reply.starts_with('-')) return End(Outcome::kRefused, reply.substr(1, reply.size() - 3));
+  if (changes_alias()) {
+    if (reply != ":0\r\n" || operation_.verb == Verb::kUpdateAlias) return End(Outcome::kDone);
+    return End(Outcome::kRefused, operation_.verb == Verb::kAddAlias ? "Alias already exists"
+                                                                     : "Alias does not exist");
+  }
   if (reply == ":0\r\n" && operation_.verb != Verb::kDropAll)
     return End(operation_.verb == Verb::kCreate ? Outcome::kExists : Outcome::kNoIndex);
   refreshed_ = uses_.catalog->Refresh(true);
@@ -159,22 +222,54 @@ void ClientSearch::Prepare(const std::string& stored) {
                                                             : DecodeIndexDefinition(stored);
   if (!definition) return End(Outcome::kRefused, definition.error());
   findings_.definition = *definition;
+  if (operation_.verb > Verb::kQuery) return End(Outcome::kDone);
+  findings_.hits.clear();
+  question_.round = round_;
   question_.db = operation_.db;
-  question_.name = operation_.name;
+  question_.name = (*definition)->name;
+  if (question_.definition != (*definition)->hash) question_.basis.reset();
   question_.definition = (*definition)->hash;
   question_.readable = operation_.readable;
   question_.words = operation_.words;
   if (operation_.verb == Verb::kInfo) question_.words = {"*", "LIMIT", "0", "0"};
   SearchResult<SearchRequest> request = question_.Parse(*definition);
   if (!request) return End(Outcome::kRefused, std::move(request.error()));
+  if (!request->newer.empty() && !context_->state->Has(Feature::kFullSearch)) {
+    return End(Outcome::kRefused,
+               NeedsFeature(request->newer, Feature::kFullSearch, context_->state->level));
+  }
   request_ = *std::move(request);
+  if (SpeaksOfScores(request_) && !context_->state->Has(Feature::kFullSearch)) {
+    return End(Outcome::kRefused,
+               "ERR WITHSCORES, SCORER, ~ and $weight need level 4: upgrade all nodes, and send "
+               "DYN.UPGRADE");
+  }
+  PlanScores(&question_, &request_);
   question_.most = request_.wanted();
+  rest_.reset();
+  if (request_.offset + request_.limit > kMostSearchResults) {
+    if (!context_->state->Has(Feature::kFullSearch)) {
+      return End(Outcome::kRefused, NeedsFeature("a LIMIT past 10000 results", Feature::kFullSearch,
+                                                 context_->state->level));
+    }
+    if (!request_.nearest && request_.limit != 0) rest_ = {request_.offset, request_.limit};
+    PlanRound(std::nullopt);
+  }
   epoch_ = context_->epoch();
   question_.is_strict = context_->state->StrictModeOf(operation_.db) != StrictMode::kOff;
   if (!question_.is_strict) return Ask();
   // The barrier waits for an election, a switch or a flush.
   pending_ = turn_->StartBarrier(operation_.db);
   stage_ = Stage::kFindsHome;
+}
+
+// A round that lies before the page reads only its last hit, after which the next one begins.
+void ClientSearch::PlanRound(std::optional<SearchHit> after) {
+  if (!rest_) return;
+  const uint32_t offset = std::min(rest_->offset, kMostSearchResults - 1);
+  request_.Narrow({offset, std::min(rest_->limit, kMostSearchResults - offset), std::move(after)});
+  question_.round = request_.round;
+  question_.most = request_.wanted();
 }
 
 NodeId ClientSearch::Home() const {
@@ -201,10 +296,10 @@ void ClientSearch::AwaitMatches() {
   const State state = is_outdated ? State::kWorks : set_->Advance();
   CODE_PROBE_IF(context_, "search/query-awaits-build", state == State::kBuilds);
   if (state == State::kCovered) return OnCovered();
-  if (state == State::kTooLarge) return End(Outcome::kRefused, kTooLargeError);
+  if (state == State::kTooLarge) return EndTooLarge();
   if (is_late) {
     return End(Outcome::kRefused,
-               fmt::format("ERR the search has not ended in {} s: if INFO shows that an index "
+               fmt::format("BUSY the search has not ended in {} s: if INFO shows that an index "
                            "is being built, try again later",
                            kMostSearchUs / 1'000'000));
   }
@@ -229,9 +324,10 @@ void ClientSearch::OnStalled(CoveringSet::State state) {
     return Show(sums.matches, {});
   }
   if (state == State::kPastMemory) {
-    return End(Outcome::kRefused,
-               "OOM this index does not fit into half of 'maxmemory', which all indexes share: "
-               "raise maxmemory, delete keys, or drop an index without DD");
+    return End(
+        Outcome::kRefused,
+        "OOM this index does not fit into half of 'maxmemory' or of the container's "
+        "limit, which all indexes share: raise it, delete keys, or drop an index without DD");
   }
   if (state == State::kBuilds) {
     hoped_us_ = turn_->now_us;
@@ -244,6 +340,11 @@ void ClientSearch::OnStalled(CoveringSet::State state) {
 }
 
 void ClientSearch::OnCovered() {
+  if (question_.asks_for_counts) {
+    AdoptCounts(*set_, &question_, &request_);
+    Ask();
+    return AwaitMatches();
+  }
   CoveringSet::Sums sums = set_->Sum();
   findings_.figures = std::move(sums.figures);
   answer_.after = context_->replica.disk().sequences().applied;
@@ -268,7 +369,7 @@ void ClientSearch::AwaitTests() {
   switch (candidates_->Advance(turn_, operation_.db, operation_.r, &answer_)) {
     case Candidates::State::kReads: return;
     case Candidates::State::kSettled: return Show(candidates_->Total(), candidates_->TakeBest());
-    case Candidates::State::kTooLarge: return End(Outcome::kRefused, kTooLargeError);
+    case Candidates::State::kTooLarge: return EndTooLarge();
     case Candidates::State::kFailed: return Fail(std::move(answer_.result));
     case Candidates::State::kTooFew: break;
   }
@@ -282,11 +383,25 @@ void ClientSearch::AwaitTests() {
 }
 
 void ClientSearch::Show(uint64_t matches, std::vector<FoundDocument> best) {
-  findings_.total = CutSearchPage(request_, matches, &best);
+  const uint64_t total = CutSearchPage(request_, matches, &best);
+  if (!request_.round.after) findings_.total = total;
   findings_.no_content = request_.no_content;
+  findings_.with_scores = request_.with_scores;
+  std::optional<SearchHit> last;
+  if (rest_ && best.size() == request_.limit) last = best.back().hit;
+  if (rest_) {
+    if (rest_->offset >= kMostSearchResults) best.clear();
+    rest_->offset -= std::min(rest_->offset, kMostSearchResults);
+    rest_->limit -= static_cast<uint32_t>(best.size());
+    for (const FoundDocument& found : best) rest_->bytes += sizeof(found) + BytesOf(found);
+    if (rest_->bytes > kMostFoundBytes) return EndTooLarge();
+  }
   for (FoundDocument& found : best)
-    findings_.hits.push_back({std::move(found.hit.key), std::move(found.contents)});
-  End(Outcome::kDone);
+    findings_.hits.push_back({std::move(found.hit.key), std::move(found.contents), found.score});
+  if (!rest_ || !last || rest_->limit == 0) return End(Outcome::kDone);
+  PlanRound(std::move(last));
+  Ask();
+  turn_->WakeIn(0);
 }
 
 }  // namespace cartwheel::searching

@@ -1,5 +1,7 @@
 // ClientSearch: one SearchOperation at its coordinator. Each begins with a read of the definitions.
 // A change then runs as a program on their hash. A query asks a covering set, and tests its hits.
+// It does so in several rounds if its LIMIT reaches far. For an aggregation, it only finds the
+// definition, or runs one round.
 #pragma once
 
 #include <memory>
@@ -7,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/search/aliases.h"
 #include "cluster/search/candidates.h"
 
 namespace cartwheel::searching {
@@ -20,12 +23,15 @@ class ClientSearch {
     const strict::Databases* strict;
   };
 
-  ClientSearch(const Uses& uses, uint64_t client, SearchOperation&& operation);
+  ClientSearch(const Uses& uses, uint64_t client, SearchOperation&& operation,
+               std::optional<SearchRound> round = {});
   ClientSearch(const ClientSearch&) = delete;
   ClientSearch& operator=(const ClientSearch&) = delete;
 
-  // Returns true once it has answered.
-  bool Advance();
+  // Returns the answer at the end. Do not call it again then.
+  std::optional<Answer> Advance();
+  // Whether it was refused for the size of its documents.
+  bool is_too_large() const { return is_too_large_; }
 
  private:
   using Verb = SearchOperation::Verb;
@@ -47,13 +53,19 @@ class ClientSearch {
   Result* Await();
   void End(Outcome outcome, std::string error = {});
   void Fail(decltype(Answer::result) failure);
-  bool searches() const { return operation_.verb >= Verb::kInfo; }
+  void EndTooLarge();
+  bool searches() const { return operation_.verb >= Verb::kInfo && !changes_alias(); }
+  bool changes_alias() const { return operation_.verb >= Verb::kAddAlias; }
 
   void LookUp();
   void OnDefinitions(Object* object);
-  void Change(const Definitions& definitions);
+  void List(const Key& name, const Definitions& definitions);
+  void Change(const Key& name, const Definitions& definitions, const Aliases& aliases);
+  void ChangeAlias(const Definitions& definitions, const Aliases& aliases);
+  void Write(const std::vector<std::string>& words);
   void OnWritten(const std::string& reply);
   void Prepare(const std::string& stored);
+  void PlanRound(std::optional<SearchHit> after);
   NodeId Home() const;
   void Ask();
   void AwaitMatches();
@@ -66,6 +78,7 @@ class ClientSearch {
   Turn* const turn_;
   NodeContext* const context_;
   const SearchOperation operation_;
+  const std::optional<SearchRound> round_;
   const int64_t began_us_;
   Stage stage_ = Stage::kNew;
   Answer answer_;
@@ -79,6 +92,14 @@ class ClientSearch {
   NodeId home_ = 0;
   int64_t hoped_us_ = 0;  // when enough replicas last worked on it
   int stalls_ = 0;
+  // What is left of a LIMIT that needs several rounds.
+  struct Rest {
+    uint32_t offset = 0;
+    uint32_t limit = 0;
+    size_t bytes = 0;  // of the hits so far
+  };
+  std::optional<Rest> rest_;
+  bool is_too_large_ = false;
   std::optional<CoveringSet> set_;
   std::optional<Candidates> candidates_;
 };

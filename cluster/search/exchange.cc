@@ -6,10 +6,20 @@
 namespace cartwheel::searching {
 
 std::shared_ptr<Asking> Exchange::Ask(NodeId node, const Question& question) {
+  return Open(node, question.Encode());
+}
+
+std::shared_ptr<Asking> Exchange::AskForReply(NodeId node, std::string call) {
+  std::shared_ptr<Asking> asking = Open(node, std::move(call));
+  asking->wants_reply = true;
+  return asking;
+}
+
+std::shared_ptr<Asking> Exchange::Open(NodeId node, std::string question) {
   NodeContext* const context = turn_->context;
   auto asking = std::make_shared<Asking>(Asking{.node = node,
                                                 .epoch = context->epoch(),
-                                                .question = question.Encode(),
+                                                .question = std::move(question),
                                                 .is_silent = !context->liveness.IsAlive(node),
                                                 .heard_us = turn_->now_us});
   // The id is random, so that no response from before a restart has it.
@@ -50,20 +60,31 @@ void Exchange::OnPeerLost(NodeId peer) {
 }
 
 void Exchange::OnResponse(NodeId from, const MatchesResponse& response) {
+  const auto open = open_.find(response.request);
+  const std::shared_ptr<Asking> holder = open != open_.end() ? open->second.lock() : nullptr;
+  if (!holder) return;
+  if (holder->wants_reply) {
+    if (Hear(from, response.request, response.status)) holder->reply = response.matches;
+    return;
+  }
   std::optional<Matches> matches = Matches::Decode(response.matches);
   if (matches) return Take(from, response.request, response.status, *std::move(matches));
   ++turn_->context->counters.messages_bad;
 }
 
 void Exchange::Take(NodeId from, uint64_t request, MatchesStatus status, Matches&& matches) {
+  if (const auto asking = Hear(from, request, status)) asking->matches = std::move(matches);
+}
+
+std::shared_ptr<Asking> Exchange::Hear(NodeId from, uint64_t request, MatchesStatus status) {
   const auto found = open_.find(request);
-  const std::shared_ptr<Asking> asking = found != open_.end() ? found->second.lock() : nullptr;
-  if (!asking || asking->node != from || asking->is_done()) return;
+  std::shared_ptr<Asking> asking = found != open_.end() ? found->second.lock() : nullptr;
+  if (!asking || asking->node != from || asking->is_done()) return nullptr;
   asking->has_news = asking->has_news || !asking->Says(status);
   asking->status = status;
   asking->is_silent = false;
-  asking->matches = std::move(matches);
   asking->heard_us = turn_->now_us;
+  return asking;
 }
 
 void Exchange::OnRequest(NodeId from, const MatchesRequest& request) {

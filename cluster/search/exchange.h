@@ -19,6 +19,8 @@ struct Asking {
   MatchesStatus status = MatchesStatus::kWorks;  // kDone is final
   bool is_silent = false;
   Matches matches = {};
+  bool wants_reply = false;  // it is no Question, so `reply` takes the place of `matches`
+  std::string reply = {};
   bool has_news = false;  // `status` or `is_silent` has changed; the holder resets this
   int64_t heard_us = 0;
   int64_t repeat_us = 0;
@@ -33,6 +35,8 @@ class Exchange {
       : turn_(turn), catalog_(catalog), strict_(strict) {}
 
   std::shared_ptr<Asking> Ask(NodeId node, const Question& question);
+  // Another part of that node answers these bytes (cluster/search/cursor_call.h).
+  std::shared_ptr<Asking> AskForReply(NodeId node, std::string call);
   void OnRequest(NodeId from, const MatchesRequest& request);
   void OnResponse(NodeId from, const MatchesResponse& response);
   void OnPeerLost(NodeId peer);
@@ -54,6 +58,9 @@ class Exchange {
     bool is_asked_again = false;
   };
 
+  std::shared_ptr<Asking> Open(NodeId node, std::string question);
+  // Returns nullptr if nobody waits for that response.
+  std::shared_ptr<Asking> Hear(NodeId from, uint64_t request, MatchesStatus status);
   void Send(uint64_t request, Asking* asking);
   void Take(NodeId from, uint64_t request, MatchesStatus status, Matches&& matches);
   // Returns the bytes that it has sent.

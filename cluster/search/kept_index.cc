@@ -46,10 +46,13 @@ void KeptIndex::Note(const Position& position, std::string_view key) {
   }
 }
 
-void KeptIndex::OnDrop(const Position& position) {
+bool KeptIndex::OnDrop(const Position& position) {
   expired_.erase(position);
+  if (reading_ && reading_->first == position) Note(position, reading_->second);
   if (overflow_) overflow_->has_changed = true;
-  if (const auto row = rows_->Find(position)) Note(position, row->key);
+  const auto row = rows_->Find(position);
+  if (row) Note(position, row->key);
+  return row.has_value();
 }
 
 void KeptIndex::Clear() {
@@ -64,6 +67,8 @@ void KeptIndex::Clear() {
   backlog_.clear();
   order_.clear();
   expired_.clear();
+  reading_.reset();
+  document_ = {};
   next_.reset();
   overflow_.reset();
   is_built_ = false;
@@ -107,12 +112,14 @@ void KeptIndex::Work(Turn* turn, const View& view, uint64_t room) {
   size_t owed = order_.size() - std::min(order_.size(), most);
   while (!overflow_ && freezing_.use_count() == 1 && !IsCurrent() &&
          (owed > 0 || turn->MayWork())) {
-    if (const auto row = order_.empty() ? ExpiredRow() : std::nullopt) {
+    if (const auto row = order_.empty() && !reading_ ? ExpiredRow() : std::nullopt) {
       CODE_PROBE(context_, "search/row-expires");
       Note(row->position, row->key);
     }
     const uint64_t work = turn->work;
-    if (!(order_.empty() ? WalkOn(turn) : IndexFirst(turn))) {
+    if (reading_) {
+      ReadOn(turn, owed > 0);
+    } else if (!(order_.empty() ? WalkOn(turn) : IndexFirst(turn))) {
       turn->WakeIn(ReadTicket::kPollUs);
       break;
     }
@@ -127,11 +134,13 @@ void KeptIndex::Work(Turn* turn, const View& view, uint64_t room) {
     retry_pause_us_ = std::clamp(2 * retry_pause_us_, kLeastRetryPauseUs, kMostRetryPauseUs);
     turn->step.effects->log.push_back(
         {LogLevel::kWarning, "a search index of database " + std::to_string(db_) +
-                                 " has outgrown its memory: raise maxmemory, or drop an index"});
+                                 " has outgrown its memory: raise maxmemory or the container's "
+                                 "limit, or drop an index"});
   }
   left_ = order_.size();
   if (!IsCurrent()) return;
   is_built_ = true;
+  long_readings_ = 0;
   retry_pause_us_ = 0;
   is_awaited_ = false;
 }
@@ -155,8 +164,8 @@ bool KeptIndex::WalkOn(Turn* turn) {
         turn->Spend(kReadElementWork);
         if (const auto& head = met.Head(); !head) {
           damaged.push_back(at);
-        } else if (met.HoldsValueOf(db_)) {
-          OnChange({at, db_, head->key});
+        } else if (met.HoldsValueOf(db_) && definition_->Covers(head->key)) {
+          Note(at, head->key);
         }
         return true;
       });
@@ -186,17 +195,19 @@ bool KeptIndex::IndexFirst(Turn* turn) {
   StoredVersion version;
   // A record that was set aside counts as none, because this node is behind until it is back.
   const auto loaded = context_->replica.Load({position, db_, key}, &version, {.all = true});
-  ReadSearchDocument(*definition_, version.object, view_, &document_);
+  BeginSearchDocument(*definition_, version.object, view_, &document_);
   if (document_.state == DocumentState::kInterrupted ||
       (!loaded && loaded.error().code == ErrorCode::kIo)) {
+    document_.long_texts = {};
     Note(position, key);
     return false;
   }
-  const uint64_t failed = rows_->counts().failed;
-  turn->Spend(kCommandWork + document_.work + rows_->Put(position, key, document_));
-  if (rows_->counts().failed != failed) {
-    failures_[position.slot] += rows_->counts().failed - failed;
-    if (failures_[position.slot] == 0) failures_.erase(position.slot);
+  turn->Spend(kCommandWork + document_.work);
+  if (document_.long_texts.empty()) {
+    PutDocument(turn, position, key);
+  } else {
+    reading_.emplace(position, key);
+    ++long_readings_;
   }
   if (HoldsExpired(version.object, view_.wall_ms)) {
     expired_[position] = key;
@@ -205,6 +216,29 @@ bool KeptIndex::IndexFirst(Turn* turn) {
     expired_.erase(position);
   }
   return true;
+}
+
+void KeptIndex::ReadOn(Turn* turn, bool is_owed) {
+  // Otherwise writers of long texts could outrun the slices, and a search would wait for ever.
+  constexpr size_t kMostSlicedReadings = 4;
+  const bool must_end = is_owed && long_readings_ > kMostSlicedReadings;
+  do {
+    ContinueSearchDocument(*definition_, &document_);
+    turn->Spend(document_.work);
+  } while (must_end && !document_.long_texts.empty());
+  if (!document_.long_texts.empty() || !reading_) return;
+  PutDocument(turn, reading_->first, reading_->second);
+  reading_.reset();
+}
+
+void KeptIndex::PutDocument(Turn* turn, const Position& position, std::string_view key) {
+  constexpr size_t kMostKeptCellBytes = 1 << 20;
+  const uint64_t failed = rows_->counts().failed;
+  turn->Spend(rows_->Put(position, key, document_));
+  if (document_.cells.capacity() > kMostKeptCellBytes) std::string().swap(document_.cells);
+  if (rows_->counts().failed == failed) return;
+  failures_[position.slot] += rows_->counts().failed - failed;
+  if (failures_[position.slot] == 0) failures_.erase(position.slot);
 }
 
 LocalIndexStatus KeptIndex::Status() const {

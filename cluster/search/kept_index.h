@@ -1,7 +1,8 @@
 // KeptIndex keeps one index in step with this node's own records.
 //
-// Invariant: each covered key has the row that its record gives, or it is in the backlog, or the
-// build has not reached it, or its row has expired. An index past its memory has no rows.
+// Invariant: each covered key has the row that its record gives, or it is in the backlog or is
+// being read, or the build has not reached it, or its row has expired. An index past its memory has
+// no rows.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -35,18 +36,17 @@ class KeptIndex {
   KeptIndex(const KeptIndex&) = delete;
   KeptIndex& operator=(const KeptIndex&) = delete;
 
-  // Returns whether the index covers the key.
-  bool OnChange(const KeyRef& key) {
-    if (key.db != db_ || !definition_->Covers(key.bytes)) return false;
-    Note(key.position, key.bytes);
-    return true;
-  }
-  void OnDrop(const Position& position);
+  // A covered key has changed.
+  void Note(const Position& position, std::string_view key);
+  // Returns whether the index had a row for that record.
+  bool OnDrop(const Position& position);
   // Indexes some keys, as they are in that view. The index may take `room` bytes.
   void Work(Turn* turn, const View& view, uint64_t room);
 
   // Whether all rows are true in view().
-  bool IsCurrent() const { return !overflow_ && !next_ && order_.empty() && !ExpiredRow(); }
+  bool IsCurrent() const {
+    return !overflow_ && !next_ && order_.empty() && !reading_ && !ExpiredRow();
+  }
   bool is_built() const { return is_built_; }
   // Whether the index is older than this run of the node, so that clients take it for complete.
   bool is_inherited() const { return is_inherited_; }
@@ -61,10 +61,12 @@ class KeptIndex {
   const SharedDefinition& definition() const { return definition_; }
   const View& view() const { return view_; }
   SearchIndex* rows() { return rows_.get(); }
-  uint64_t bytes() const { return rows_->bytes(); }
+  uint64_t bytes() const { return rows_->bytes() + document_.long_texts.bytes(); }
   // How many keys of each slot cannot be indexed.
   const std::map<uint16_t, uint64_t>& failures() const { return failures_; }
   LocalIndexStatus Status() const;
+
+  bool is_due = false;  // the catalog has it in its queue
 
  private:
   // How the node stood when the index outgrew its room.
@@ -74,7 +76,6 @@ class KeptIndex {
     bool has_changed = false;
   };
 
-  void Note(const Position& position, std::string_view key);
   void Clear();
   void Rebuild();
   void Follow(const View& view, uint64_t room, int64_t now_us);
@@ -83,6 +84,8 @@ class KeptIndex {
   bool WalkOn(Turn* turn);
   bool IsFirstInMemory();
   bool IndexFirst(Turn* turn);
+  void ReadOn(Turn* turn, bool is_owed);
+  void PutDocument(Turn* turn, const Position& position, std::string_view key);
 
   NodeContext* const context_;
   RetiredIndexes* const retired_;
@@ -115,6 +118,9 @@ class KeptIndex {
   size_t warm_bytes_ = 0;  // that a thread has read ahead of the build
   size_t warm_keys_ = 0;   // at the front of the backlog
   SearchDocument document_;
+  // The key of `document_`, while slices read its long texts.
+  std::optional<std::pair<Position, std::string>> reading_;
+  size_t long_readings_ = 0;  // since the index was last current
 };
 
 }  // namespace cartwheel::searching

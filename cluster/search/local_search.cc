@@ -63,12 +63,18 @@ MatchesStatus LocalSearch::Advance(Turn* turn) {
     const Pass last = std::exchange(pass_, Pass());
     ++passes_;
     request_ = *std::move(request);
-    pass_.lease = index->Lend(question_.is_strict);
+    pass_.lease = index->Lend(question_.is_strict && !question_.asks_for_counts);
+    if (question_.asks_for_counts) {
+      pass_.counting = std::make_unique<ScoreCounting>(index->rows(), *request_,
+                                                       turn->context->ring->partition_count());
+      return Count(turn);
+    }
     pass_.view = index->view();
     pass_.search = std::make_unique<IndexSearch>(index->rows(), *request_, question_.most);
     pass_.tallies.resize(turn->context->ring->partition_count());
     LoadEarly(turn, last.matches.hits);
   }
+  if (pass_.counting) return Count(turn);
   if (pass_.search) {
     if (!Search(turn)) return MatchesStatus::kWorks;
     Conclude(*turn->context, *index);
@@ -106,6 +112,30 @@ bool LocalSearch::Search(Turn* turn) {
   return false;
 }
 
+// Counts decide no match, so a home needs no barrier for them.
+MatchesStatus LocalSearch::Count(Turn* turn) {
+  for (bool has_ended = false; !has_ended;) {
+    if (!turn->MayWork()) return MatchesStatus::kWorks;
+    uint64_t work = 1;
+    has_ended = pass_.counting->Step(&work);
+    turn->Spend(work);
+  }
+  pass_.matches.counts = pass_.counting->TakeCounts();
+  for (PartitionCounts& counts : pass_.matches.counts)
+    std::erase_if(counts, [this](const auto& count) { return !question_.Names(count.first); });
+  pass_.matches.is_behind = IsBehind(*turn->context);
+  return MatchesStatus::kDone;
+}
+
+bool LocalSearch::IsBehind(const NodeContext& context) const {
+  if (question_.is_strict || !context.catch_up.may_have_lost()) return false;
+  for (uint32_t partition = 0; partition < context.ring->partition_count(); ++partition) {
+    if (question_.Names(partition) && context.IsBehind(context.ring->FirstSlot(partition)))
+      return true;
+  }
+  return false;
+}
+
 void LocalSearch::Conclude(const NodeContext& context, const KeptIndex& index) {
   Matches& matches = pass_.matches;
   matches.has_more = pass_.search->has_more();
@@ -115,15 +145,12 @@ void LocalSearch::Conclude(const NodeContext& context, const KeptIndex& index) {
   }
   pass_.search.reset();
   // KNN needs its documents for their final order.
-  const bool needs_documents = !request_->no_content || request_->nearest;
+  const bool needs_documents = !request_->no_content || request_->nearest || request_->with_scores;
   pass_.loaded = needs_documents ? FirstShown(*request_) : matches.hits.size();
-  const bool may_be_behind = !question_.is_strict && context.catch_up.may_have_lost();
+  matches.is_behind = IsBehind(context);
   for (uint32_t partition = 0; partition < pass_.tallies.size(); ++partition) {
     if (pass_.tallies[partition].matches != 0)
       matches.tallies[partition] = pass_.tallies[partition];
-    if (may_be_behind && question_.Names(partition) &&
-        context.IsBehind(context.ring->FirstSlot(partition)))
-      matches.is_behind = true;
   }
   // Only a count can be for FT.INFO.
   if (request_->wanted() != 0) return;

@@ -13,6 +13,7 @@
 #include "cluster/search/catalog.h"
 #include "cluster/search/question.h"
 #include "search/index_search.h"
+#include "search/word_counts.h"
 
 namespace cartwheel::searching {
 
@@ -31,8 +32,9 @@ class LocalSearch {
   struct Pass {
     std::shared_ptr<const KeptIndex::Lease> lease;
     View view = {};
-    std::unique_ptr<IndexSearch> search;  // nullptr once it has ended
-    std::vector<Tally> tallies;           // by partition
+    std::unique_ptr<IndexSearch> search;      // nullptr once it has ended
+    std::unique_ptr<ScoreCounting> counting;  // instead of a search
+    std::vector<Tally> tallies;               // by partition
     Matches matches;
     std::map<std::string, FoundDocument> early;  // by key, loaded as the pass began
     size_t loaded = 0;  // the hits before this index have the contents that they need
@@ -45,6 +47,8 @@ class LocalSearch {
   bool IsReadable(Turn* turn, std::string_view key) const;
   // Returns whether the search has ended.
   bool Search(Turn* turn);
+  MatchesStatus Count(Turn* turn);
+  bool IsBehind(const NodeContext& context) const;
   void Conclude(const NodeContext& context, const KeptIndex& index);
   bool IsInMemory(NodeContext* context, const Position& position);
   std::optional<FoundDocument> Load(Turn* turn, const KeyRef& key) const;

@@ -1,13 +1,22 @@
 // What a search asks of one replica, and the matches with which that answers. Plain data.
 //
 //   question := db:varint name:bytes definition:fixed64 placement:varint most:varint flags:byte
-//               partitions:bytes words:texts readable:texts
-//   flags    := 1: strict, 2: `readable` applies
+//               partitions:bytes words:texts readable:texts [basis]
+//   flags    := 1: strict, 2: `readable` applies, 32: it asks for counts, 64: it has a basis
+//   basis    := mean_words:double count { idf:double }
 //   matches  := flags:byte count { partition:varint matches:varint sum:fixed64 failures:varint }
 //               count { rank:bytes key:bytes final_rank:bytes count { name:bytes value:bytes } }
 //               terms:varint records:varint bytes:varint permille:varint failure:bytes key:bytes
-//   flags    := 1: it has more, 2: it is behind, 4: the index is inherited
+//               [count { count { partition:varint number:varint } }] [{ score:double }]
+//   flags    := 1: it has more, 2: it is behind, 4: the index is inherited, 32: it has counts,
+//               64: it has a score for each hit
 //   texts    := count { bytes }
+//
+// A double is its bits as a fixed64. The flags 32 and 64 need Feature::kFullSearch.
+// With the flag 4, which needs Feature::kFullSearch, a question ends with a round:
+//
+//   round    := flags:byte offset:varint limit:varint [rank:bytes key:bytes]
+//   flags    := 1: it begins after that hit, 2: it is by key, 4: it lists tags
 #pragma once
 
 #include <map>
@@ -17,6 +26,7 @@
 
 #include "cluster/api/search.h"
 #include "search/document.h"
+#include "search/scores.h"
 
 namespace cartwheel::searching {
 
@@ -33,6 +43,9 @@ struct Question {
   std::string partitions;  // a bit for each
   std::vector<std::string> words;
   std::optional<std::vector<std::string>> readable;
+  bool asks_for_counts = false;  // instead of hits
+  std::optional<ScoreBasis> basis = {};
+  std::optional<SearchRound> round = {};
 
   bool Names(uint32_t partition) const {
     return partition / 8 < partitions.size() &&
@@ -55,9 +68,10 @@ struct Matches {
   bool has_more = false;   // worse hits are left out
   bool is_behind = false;  // the replica may lack acknowledged writes
   std::map<uint32_t, Tally> tallies;
-  std::vector<FoundDocument> hits;  // the best comes first
-  IndexFigures figures;             // without the failures
-  bool is_inherited = false;        // KeptIndex::is_inherited
+  std::vector<FoundDocument> hits;           // the best comes first
+  IndexFigures figures;                      // without the failures
+  bool is_inherited = false;                 // KeptIndex::is_inherited
+  std::vector<PartitionCounts> counts = {};  // as BasisOfCounts takes them
 
   std::string Encode() const;
   static std::optional<Matches> Decode(std::string_view bytes);

@@ -4,6 +4,7 @@
 #include <list>
 #include <utility>
 
+#include "cluster/search/aggregations.h"
 #include "cluster/search/client_search.h"
 
 namespace cartwheel {
@@ -20,7 +21,7 @@ struct RingSearch::Parts {
   // A tick grants a whole slice. A new query grants a part, so that a short one needs no tick.
   void Grant(uint64_t one_in) {
     const uint64_t slice = turn.context->options.programs.slice_work;
-    for (uint64_t* const work : {&upkeep_work, &search_work, &client_work})
+    for (uint64_t* const work : {&upkeep_work, &search_work, &client_work, &aggregate_work})
       *work = std::min(slice, *work + slice / one_in);
   }
   // Each kind of work has its own budget, so that none starves another.
@@ -30,15 +31,26 @@ struct RingSearch::Parts {
     work();
     *budget = turn.timer.IsOver() ? 0 : turn.work;
   }
+  void AdvanceClients() {
+    clients.remove_if([this](searching::ClientSearch& one) {
+      std::optional<Answer> answer = one.Advance();
+      if (!answer) return false;
+      if (answer->id != kNobody) turn.step.effects->answers.push_back(*std::move(answer));
+      return true;
+    });
+  }
 
   searching::Turn turn;
   strict::Databases* const strict;
   searching::Catalog catalog{turn.context, strict};
   searching::Exchange exchange{&turn, &catalog, strict};
+  const searching::ClientSearch::Uses uses{&turn, &catalog, &exchange, strict};
   std::list<searching::ClientSearch> clients;
+  searching::Aggregations aggregations{uses};
   uint64_t upkeep_work = 0;
   uint64_t search_work = 0;
   uint64_t client_work = 0;
+  uint64_t aggregate_work = 0;
 };
 
 RingSearch::RingSearch(NodeContext* context, strict::Databases* strict)
@@ -48,9 +60,11 @@ RingSearch::~RingSearch() = default;
 void RingSearch::Start(const NodeStep& step, uint64_t client, SearchOperation&& operation) {
   parts_->Enter(step);
   parts_->Grant(16);
-  const searching::ClientSearch::Uses uses{&parts_->turn, &parts_->catalog, &parts_->exchange,
-                                           parts_->strict};
-  parts_->clients.emplace_back(uses, client, std::move(operation));
+  if (searching::Aggregations::Serves(operation.verb)) {
+    parts_->aggregations.Start(client, std::move(operation));
+  } else {
+    parts_->clients.emplace_back(parts_->uses, client, std::move(operation));
+  }
   is_in_use_ = true;
 }
 
@@ -58,7 +72,11 @@ void RingSearch::On(const NodeStep& step, NodeId from, const MatchesRequest& req
   if (!parts_->turn.context->state->Has(Feature::kSearch)) return;
   parts_->Enter(step);
   parts_->Grant(16);
-  parts_->exchange.OnRequest(from, request);
+  if (const auto call = searching::CursorCall::Decode(request.question)) {
+    parts_->aggregations.OnCall(from, request.request, *call);
+  } else {
+    parts_->exchange.OnRequest(from, request);
+  }
   is_in_use_ = true;
 }
 
@@ -90,17 +108,18 @@ std::vector<ClientOp> RingSearch::Work(const NodeStep& step) {
   Parts& parts = *parts_;
   parts.turn.wait_us = INT64_MAX;
   parts.exchange.Repeat();
-  const bool is_searched = !parts.exchange.IsIdle() || !parts.clients.empty();
+  const bool is_searched =
+      !parts.exchange.IsIdle() || !parts.clients.empty() || parts.aggregations.is_running();
   parts.WorkOn(&parts.upkeep_work, [&] { parts.catalog.Work(&parts.turn, is_searched); });
   // The node must first learn that it has lost a record.
   if (parts.turn.context->replica.HasSetAside()) {
     parts.turn.WakeIn(0);
-  } else if (is_searched) {
+  } else if (is_searched || !parts.aggregations.IsIdle()) {
     do {
       parts.WorkOn(&parts.search_work, [&] { parts.exchange.RunSearches(); });
-      parts.WorkOn(&parts.client_work, [&] {
-        parts.clients.remove_if([](searching::ClientSearch& one) { return one.Advance(); });
-      });
+      parts.WorkOn(&parts.client_work, [&] { parts.AdvanceClients(); });
+      if (!parts.aggregations.IsIdle())
+        parts.WorkOn(&parts.aggregate_work, [&] { parts.aggregations.Work(); });
     } while (parts.exchange.has_new_search());
   }
   has_slices_ = parts.turn.wait_us == 0;
@@ -109,7 +128,8 @@ std::vector<ClientOp> RingSearch::Work(const NodeStep& step) {
   const int64_t least_us = parts.turn.context->options.stopwatch != nullptr ? 0 : kSlicePauseUs;
   const int64_t wait_us = std::max(parts.turn.wait_us, least_us);
   if (wait_us != INT64_MAX) next_us_ = std::min(next_us_, step.now.mono_us + wait_us);
-  is_in_use_ = !parts.catalog.IsIdle() || !parts.exchange.IsIdle() || !parts.clients.empty();
+  is_in_use_ = !parts.catalog.IsIdle() || !parts.exchange.IsIdle() || !parts.clients.empty() ||
+               !parts.aggregations.IsIdle();
   return std::exchange(parts.turn.operations, {});
 }
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 namespace strict {

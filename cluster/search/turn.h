@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cluster/api/slice_timer.h"
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel::searching {
 

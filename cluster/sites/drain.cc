@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "cluster/links/link_gauge.h"
 #include "cluster/ring/sites.h"
 
 namespace cartwheel::sites {

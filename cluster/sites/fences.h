@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <map>
 
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 #include "cluster/sites/link/far_site.h"
 
 namespace cartwheel::sites {

@@ -60,6 +60,8 @@ bool HeldAnswers::Note(const NodeStep& step, const ClientOp& op) {
   if (held.kind == Held::Kind::kWrite && held.db < kSelectableDatabases) {
     if (const auto* const removal = std::get_if<DeleteOperation>(&op.operation)) {
       held.key = removal->key;
+      held.r = removal->r;
+      held.w = removal->w;
     } else if (const auto* const program = std::get_if<ProgramOperation>(&op.operation)) {
       held.key = program->key;
       held.call = program->call;
@@ -196,6 +198,18 @@ void HeldAnswers::Await(const NodeStep& step, Spread spread) {
 void HeldAnswers::OnResponse(const NodeStep& step, NodeId from, const SitesResponse& response) {
   NoteResponse(from, response);
   Release(step);
+}
+
+// The other replicas' word is not enough, because only the lost one may have had the tombstone.
+void HeldAnswers::OnPeerLost(NodeId peer, std::vector<ClientOp>* again) {
+  std::erase_if(held_, [&](const auto& entry) {
+    const Held& held = entry.second;
+    const auto* const removal = std::get_if<DeleteAnswer>(&held.answer.result);
+    if (removal == nullptr || removal->deleted || !held.key || !Contains(held.asked, peer))
+      return false;
+    again->push_back({held.answer.id, DeleteOperation{*held.key, held.r, held.w}, held.sites});
+    return true;
+  });
 }
 
 void HeldAnswers::Confirm(const NodeStep& step, NodeId asker, const SitesResponse& response) {

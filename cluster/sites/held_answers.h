@@ -33,6 +33,8 @@ class HeldAnswers {
 
   void OnRequest(const NodeStep& step, NodeId from, const SitesRequest& request);
   void OnResponse(const NodeStep& step, NodeId from, const SitesResponse& response);
+  // Adds the DELs that have changed nothing and wait for that peer to *again. They must begin anew.
+  void OnPeerLost(NodeId peer, std::vector<ClientOp>* again);
   // Gives the answers that need wait no longer.
   void Release(const NodeStep& step);
   int64_t NextDeadline() const { return next_us_; }
@@ -53,6 +55,8 @@ class HeldAnswers {
     // kWrite: of a DEL or a program, which may change nothing.
     std::optional<Key> key = {};
     Bytes call = {};
+    uint8_t r = 0;  // of a plain DEL
+    uint8_t w = 0;  // likewise
     // kWrite: these nodes have yet to confirm the sites. Invariant: not empty until `confirmed`.
     std::vector<NodeId> asked = {};
   };

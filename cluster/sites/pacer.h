@@ -17,7 +17,7 @@
 
 #include "base/check.h"
 #include "cluster/api/slice_timer.h"
-#include "cluster/context/node_step.h"
+#include "cluster/shared/node_step.h"
 #include "commands/slicer.h"
 
 namespace cartwheel::sites {

@@ -3,6 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/offers.h"
+#include "cluster/links/pulls.h"
+
 namespace cartwheel::sites {
 namespace {
 

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "base/compression.h"
-#include "cluster/context/node_context.h"
 #include "cluster/messages/written.h"
-#include "cluster/requests/replica_service.h"
+#include "cluster/quorum/replica_service.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel::sites {
 

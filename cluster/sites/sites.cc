@@ -193,6 +193,7 @@ void Sites::OnPeerLost(const NodeStep& step, NodeId peer) {
     link->comparer.OnPeerLost(peer);
   }
   losses_.OnPeerLost(peer);
+  held_.OnPeerLost(peer, &ready_);
   gateway_.OnPeerLost(peer);
   caller_.OnPeerLost(step, peer);
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "cluster/links/offers.h"
 #include "cluster/messages/written.h"
 
 namespace cartwheel::sites {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel::sites {
 

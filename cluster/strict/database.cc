@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cluster/links/long_turns.h"
 #include "cluster/strict/shared/bundle.h"
 #include "cluster/strict/shared/far_lane.h"
 
@@ -18,9 +19,9 @@ Database::Database(NodeContext* context, Common* common, uint32_t db, Pledged* p
 void Database::OnState() {
   NodeContext* const context = group_.context();
   if (group_.entry().mode == StrictMode::kDraining) {
-    desk_.blocked()->Renew();
+    lane_client_.blocked()->Renew();
     // Only a call tells the home of this run. It then puts back the pops of the last one.
-    desk_.lane()->Add({}, {CallKind::kSync});
+    lane_client_.lane()->Add({}, {CallKind::kSync});
   }
   const std::pair placement(context->state->ring_id, context->placement());
   if (std::exchange(placement_, placement) == placement) return;
@@ -42,8 +43,8 @@ void Database::SetWanted(NodeId wanted) {
 
 void Database::End(const NodeStep& step) {
   home_move_.End(step);
-  desk_.lane()->FailAll(step);
-  desk_.blocked()->OnClosed(step, true);
+  lane_client_.lane()->FailAll(step);
+  lane_client_.blocked()->OnClosed(step, true);
   copy_.GiveUpSerial();
 }
 
@@ -77,30 +78,31 @@ bool Database::HasFetched() {
 }
 
 std::optional<Proof> Database::BeginProof() {
-  home_return_.Postpone();  // a proof ends with its tenure
-  return tenure_ ? std::optional(Proof{election_.promise(), tenure_->feed()->Mark()})
-                 : std::nullopt;
+  home_return_.Postpone();  // a proof ends with its leadership
+  return leadership_ ? std::optional(Proof{election_.promise(), leadership_->feed()->Mark()})
+                     : std::nullopt;
 }
 
 uint8_t Database::SitesWith(const Proof& proof) const {
-  return tenure_ && election_.promise() == proof.ballot ? tenure_->feed()->SitesWith(proof.mark)
-                                                        : 0;
+  return leadership_ && election_.promise() == proof.ballot
+             ? leadership_->feed()->SitesWith(proof.mark)
+             : 0;
 }
 
 bool Database::MayEnd() const {
   const bool is_stuck = group_.now_us() > group_.common()->ends_us + 2 * group_.TimeoutUs();
-  return is_stuck || (desk_.IsIdle() && !(tenure_ && tenure_->HandsOver()));
+  return is_stuck || (lane_client_.IsIdle() && !(leadership_ && leadership_->HandsOver()));
 }
 
 // --- messages ---
 
 void Database::FollowPromise() {
   if (!election_.has_won()) {
-    tenure_.reset();
+    leadership_.reset();
     home_return_.Postpone();
   }
   if (follower_ && follower_->ballot() != election_.promise()) follower_.reset();
-  CHECK(!tenure_ || (!follower_ && tenure_->feed()->ballot() == election_.promise()));
+  CHECK(!leadership_ || (!follower_ && leadership_->feed()->ballot() == election_.promise()));
 }
 
 void Database::On(const NodeStep& step, NodeId from, const SerialRequest& request) {
@@ -132,15 +134,15 @@ void Database::On(const NodeStep& /*step*/, NodeId from, const FeedResponse& res
   if (response.placement != group_.context()->placement()) return;
   election_.NoteHigher(response.promise);
   FollowPromise();
-  if (tenure_) tenure_->feed()->OnResponse(from, response);
+  if (leadership_) leadership_->feed()->OnResponse(from, response);
 }
 
 void Database::On(const NodeStep& step, NodeId from, const CallsRequest& request) {
   const NodeId home = request.ballot.node;
   if (request.coordinator == group_.self()) return;
   if (group_.Votes(from)) group_.common()->called_us = group_.now_us();
-  if (tenure_ && request.ballot == election_.promise()) {
-    tenure_->OnCalls(from, request, step.source.Keep(request.calls));
+  if (leadership_ && request.ballot == election_.promise()) {
+    leadership_->OnCalls(from, request, step.source.Keep(request.calls));
   } else if (home != group_.self() && from == request.coordinator && group_.Votes(home)) {
     CODE_PROBE(&group_, "strict/calls-relayed");
     step.RequestWith(home, request, step.source.Keep(request.calls));
@@ -150,14 +152,14 @@ void Database::On(const NodeStep& step, NodeId from, const CallsRequest& request
 void Database::On(const NodeStep& step, NodeId from, const CallsResponse& response) {
   Bytes replies = step.source.Keep(response.replies);
   if (response.coordinator == group_.self()) {
-    desk_.lane()->OnResponse(step, response, std::move(replies), 0);
+    lane_client_.lane()->OnResponse(step, response, std::move(replies), 0);
   } else if (from == response.serial.ballot.node) {
     step.RespondWith(response.coordinator, response, replies);
   }
 }
 
 void Database::On(const NodeStep& step, NodeId from, const PieceRequest& request) {
-  if (tenure_ || request.depth == 0) return pieces_.Give(step, from, request);
+  if (leadership_ || request.depth == 0) return pieces_.Give(step, from, request);
   if (follower_) follower_->OnRequest(step, from, request);
 }
 
@@ -173,13 +175,13 @@ void Database::On(const NodeStep& step, NodeId from, const PieceResponse& respon
 void Database::OnPeerLost(NodeId peer) {
   election_.OnPeerLost(peer);
   if (group_.Votes(peer)) home_return_.Postpone();
-  if (tenure_) tenure_->OnPeerLost(peer);
+  if (leadership_) leadership_->OnPeerLost(peer);
 }
 
 // --- the end of a turn ---
 
-void Database::EndTenure(const NodeStep& step) {
-  if (tenure_->GivesWay()) {
+void Database::EndLeadership(const NodeStep& step) {
+  if (leadership_->GivesWay()) {
     group_.common()->has_given_way = true;
     const Fitness& fitness = group_.context()->fitness;
     const bool stalls = !fitness.faster_disks.empty() || fitness.holds_peers;
@@ -188,57 +190,57 @@ void Database::EndTenure(const NodeStep& step) {
     group_.Log(step, LogLevel::kWarning,
                stalls ? "this node's disk stalls, so it is no longer the home"
                       : "most replicas cannot dial this node, so it is no longer the home");
-  } else if (election_.Successor() != 0 && tenure_->feed()->HearsMajority()) {
+  } else if (election_.Successor() != 0 && leadership_->feed()->HearsMajority()) {
     CODE_PROBE(&group_, "strict/home-hands-to-successor");
     group_.Log(step, LogLevel::kNotice,
                "an operator moves the home to node " + FormatNodeId(election_.Successor()));
-  } else if (home_return_.is_under_way() && tenure_->feed()->HearsMajority()) {
+  } else if (home_return_.is_under_way() && leadership_->feed()->HearsMajority()) {
     CODE_PROBE(&group_, "strict/home-returns");
     group_.Log(step, LogLevel::kNotice,
                "to spread the homes, this one moves to node " + FormatNodeId(election_.wanted()));
-  } else if (!tenure_->HandsOver()) {
+  } else if (!leadership_->HandsOver()) {
     group_.Log(step, LogLevel::kWarning,
                "this node reaches no majority, and is no longer the home");
   }
-  CODE_PROBE_IF(&group_, "strict/home-loses-majority", !tenure_->feed()->HearsMajority());
+  CODE_PROBE_IF(&group_, "strict/home-loses-majority", !leadership_->feed()->HearsMajority());
   CODE_PROBE_IF(&group_, "strict/ending-home-hands-over", group_.common()->ends);
-  tenure_->publisher()->Send(step);
-  tenure_->feed()->SendLastBundles(step);
+  leadership_->publisher()->Send(step);
+  leadership_->feed()->SendLastBundles(step);
   election_.Resign();
   FollowPromise();
 }
 
 void Database::Elect(const NodeStep& step) {
   home_move_.Work(step);
-  if (tenure_) {
-    const NodeId wanted = home_return_.Work(step, tenure_.get());
-    tenure_->set_successor(wanted != 0 ? wanted : election_.Successor());
-    if (tenure_->IsOver() && !home_return_.Lingers()) EndTenure(step);
+  if (leadership_) {
+    const NodeId wanted = home_return_.Work(step, leadership_.get());
+    leadership_->set_successor(wanted != 0 ? wanted : election_.Successor());
+    if (leadership_->IsOver() && !home_return_.Lingers()) EndLeadership(step);
   }
-  election_.Work(step, desk_.lane()->DoubtsWay());
+  election_.Work(step, lane_client_.lane()->DoubtsWay());
   FollowPromise();
-  if (!election_.has_won() || tenure_) return;
+  if (!election_.has_won() || leadership_) return;
   const bool is_news = !copy_.serial().empty() && copy_.serial().ballot.node != group_.self();
   group_.Log(step, is_news ? LogLevel::kNotice : LogLevel::kVerbose, "this node is the home");
-  tenure_ = std::make_unique<Tenure>(&group_, &copy_, election_.promise());
+  leadership_ = std::make_unique<Leadership>(&group_, &copy_, election_.promise());
 }
 
 bool Database::Coordinate(const NodeStep& step) {
   bool has_own_calls = false;
   Lane::Proof proof{{}, copy_.sequence()};
   if (follower_ && follower_->IsInStep() && election_.is_sound()) proof.serial = copy_.serial();
-  desk_.lane()->TakeReceipts(step, proof);
-  desk_.blocked()->Tick(step);
+  lane_client_.lane()->TakeReceipts(step, proof);
+  lane_client_.blocked()->Tick(step);
   const NodeId way = election_.way();
-  desk_.lane()->Work(step, election_.home(), way, !desk_.blocked()->empty(),
-                     [&](const CallsRequest& request, const Bytes& calls) {
-                       if (way != group_.self()) {
-                         step.RequestWith(way, request, calls);
-                         return CarryIfFar(step, group_, way);
-                       }
-                       if (tenure_) tenure_->OnCalls(way, request, calls);
-                       has_own_calls = true;
-                     });
+  lane_client_.lane()->Work(step, election_.home(), way, !lane_client_.blocked()->empty(),
+                            [&](const CallsRequest& request, const Bytes& calls) {
+                              if (way != group_.self()) {
+                                step.RequestWith(way, request, calls);
+                                return CarryIfFar(step, group_, way);
+                              }
+                              if (leadership_) leadership_->OnCalls(way, request, calls);
+                              has_own_calls = true;
+                            });
   return has_own_calls;
 }
 
@@ -247,29 +249,29 @@ void Database::ExcuseLongTurns(const NodeStep& step) {
   if (turns.HasAnnounced(election_.home().node, step.now)) election_.Excuse();
   for (const NodeId peer : turns.SilentPeers(step.now)) {
     CODE_PROBE(&group_, "strict/long-turn-excused");
-    if (tenure_) tenure_->feed()->Excuse(peer);
-    if (peer == election_.home().node || peer == election_.way()) desk_.lane()->Excuse();
+    if (leadership_) leadership_->feed()->Excuse(peer);
+    if (peer == election_.home().node || peer == election_.way()) lane_client_.lane()->Excuse();
   }
 }
 
 void Database::Work(const NodeStep& step) {
-  if (tenure_) tenure_->feed()->FollowTimeout();
+  if (leadership_) leadership_->feed()->FollowTimeout();
   ExcuseLongTurns(step);
   if (follower_) follower_->Work(step, election_.is_sound());
   Elect(step);
   Coordinate(step);
-  if (tenure_) {
+  if (leadership_) {
     bool has_answers = false;
-    tenure_->Work(step, [&](const CallsResponse& response, const Bytes& replies) {
+    leadership_->Work(step, [&](const CallsResponse& response, const Bytes& replies) {
       const bool is_alone = group_.IsPair(group_.self(), group_.self());
-      desk_.lane()->OnResponse(step, response, replies, is_alone ? copy_.sequence() : 0);
+      lane_client_.lane()->OnResponse(step, response, replies, is_alone ? copy_.sequence() : 0);
       has_answers = true;
     });
-    election_.NoteCounting(tenure_->feed()->counting());
+    election_.NoteCounting(leadership_->feed()->counting());
     // An answer may cause a call, which needs another round.
     if (has_answers && Coordinate(step)) group_.TickSoon(step);
   }
-  if (!tenure_) copy_.records()->findings()->due.clear();
+  if (!leadership_) copy_.records()->findings()->due.clear();
   if (to_drop_)
     DropSome(group_, &copy_, &*to_drop_, [](const Position&) {}) ? group_.TickSoon(step)
                                                                  : to_drop_.reset();

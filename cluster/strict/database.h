@@ -8,10 +8,10 @@
 
 #include "cluster/strict/copy/follower.h"
 #include "cluster/strict/election.h"
-#include "cluster/strict/home/tenure.h"
+#include "cluster/strict/home/leadership.h"
 #include "cluster/strict/home_move.h"
 #include "cluster/strict/home_return.h"
-#include "cluster/strict/lane/desk.h"
+#include "cluster/strict/lane/lane_client.h"
 
 namespace cartwheel::strict {
 
@@ -34,9 +34,9 @@ class Database {
   HomeMove* home_move() { return &home_move_; }
   HomeReturn* home_return() { return &home_return_; }
   // HomeReturn::IsDue.
-  bool MayReturn() { return home_return_.IsDue(tenure_.get()); }
+  bool MayReturn() { return home_return_.IsDue(leadership_.get()); }
   void SetWanted(NodeId wanted);
-  Desk* desk() { return &desk_; }
+  LaneClient* lane_client() { return &lane_client_; }
   StrictStatus Status() const;
   // Whether this node holds nothing of the database that it should not.
   bool IsClean() const { return !to_drop_; }
@@ -46,9 +46,9 @@ class Database {
   std::optional<Proof> BeginProof();
   uint8_t SitesWith(const Proof& proof) const;
   // 0 unless this node is the home.
-  int64_t LagUs(uint8_t site) const { return tenure_ ? tenure_->feed()->LagUs(site) : 0; }
+  int64_t LagUs(uint8_t site) const { return leadership_ ? leadership_->feed()->LagUs(site) : 0; }
   // As of the last round. nullptr unless this node is the home.
-  const Progress* HomeProgress() const { return tenure_ ? &tenure_->progress() : nullptr; }
+  const Progress* HomeProgress() const { return leadership_ ? &leadership_->progress() : nullptr; }
   bool MayEnd() const;
 
   void On(const NodeStep& step, NodeId from, const SerialRequest& request);
@@ -73,7 +73,7 @@ class Database {
  private:
   // Ends the roles of earlier promises.
   void FollowPromise();
-  void EndTenure(const NodeStep& step);
+  void EndLeadership(const NodeStep& step);
   // The silence of a peer in an announced turn counts towards no deadline.
   void ExcuseLongTurns(const NodeStep& step);
   void Elect(const NodeStep& step);
@@ -86,10 +86,10 @@ class Database {
   Election election_;
   HomeMove home_move_{&group_, &election_};
   HomeReturn home_return_{&group_, &election_};
-  Desk desk_{&group_};
+  LaneClient lane_client_{&group_};
   // At most one of these two exists, and it has the ballot of the promise.
   std::optional<Follower> follower_;
-  std::unique_ptr<Tenure> tenure_;
+  std::unique_ptr<Leadership> leadership_;
   std::pair<uint64_t, uint64_t> placement_;  // the ring's id, and its version
   std::optional<Position> to_drop_;          // at a node that is no replica
   std::optional<uint64_t> fetched_;          // a storage sequence

@@ -68,7 +68,8 @@ std::optional<uint32_t> Databases::DatabaseOf(const ClientOp& op) const {
         } else if constexpr (requires { operation.key.db; }) {
           return operation.key.db;
         } else if constexpr (std::is_same_v<Type, ScanOperation>) {
-          return only_if(lists(operation.db, operation.whole), operation.db);
+          return only_if(lists(operation.db, operation.whole) && !operation.conflicts,
+                         operation.db);
         } else if constexpr (std::is_same_v<Type, CountOperation>) {
           if (operation.for_info) return std::nullopt;
           return only_if(lists(operation.db, operation.whole), operation.db);
@@ -86,18 +87,19 @@ bool Databases::Take(const NodeStep& step, ClientOp* op) {
   const StrictMode mode = db ? context_->state->StrictModeOf(*db) : StrictMode::kOff;
   if (!db || (mode == StrictMode::kOff && context_->state->layouts.closed != db)) return false;
   Database* const database = Wake(step, *db);
-  mode == StrictMode::kOn ? database->desk()->Start(step, std::move(*op))
+  mode == StrictMode::kOn ? database->lane_client()->Start(step, std::move(*op))
                           : held_.push_back({*db, common_.now_us, std::move(*op)});
   return true;
 }
 
 void Databases::Start(const NodeStep& step, const SentRun& sent) {
-  Wake(step, sent.run->commands[0].db)->desk()->Start(step, sent);
+  Wake(step, sent.run->commands[0].db)->lane_client()->Start(step, sent);
 }
 
 void Databases::EndWait(const NodeStep& step, const EndWaitOperation& operation) {
   for (auto& [db, database] : databases_) {
-    if (!database.desk()->blocked()->empty()) Wake(step, db)->desk()->blocked()->End(operation);
+    if (!database.lane_client()->blocked()->empty())
+      Wake(step, db)->lane_client()->blocked()->End(operation);
   }
   std::erase_if(held_, [&](const Held& held) {
     const auto* const program = std::get_if<ProgramOperation>(&held.op.operation);
@@ -129,6 +131,12 @@ void Databases::Start(const NodeStep& step, uint64_t client, const StrictOperati
   DriveSwitch(step);
 }
 
+void Databases::Start(const NodeStep& step, uint64_t client, const LayoutOperation& operation) {
+  NoteTime(step);
+  driver_.Start(step, client, operation);
+  DriveSwitch(step);
+}
+
 SwitchResponse Databases::Report(const NodeStep& step, const SwitchRequest& request) {
   Database* const database = Wake(step, request.db);
   is_in_use_ = true;
@@ -140,8 +148,8 @@ SwitchResponse Databases::Report(const NodeStep& step, const SwitchRequest& requ
     Hold(request.db, std::move(waiting));
   }
   if (database == nullptr) return steps_.Report(step, request, nullptr);
-  const SwitchSteps::OfStrict own{database->copy(), database->desk()->IsIdle(), database->IsClean(),
-                                  database->Status().behind.empty()};
+  const SwitchSteps::OfStrict own{database->copy(), database->lane_client()->IsIdle(),
+                                  database->IsClean(), database->Status().behind.empty()};
   return steps_.Report(step, request, &own);
 }
 
@@ -248,7 +256,7 @@ void Databases::OnEnding(const NodeStep& step) {
 }
 
 void Databases::EndAllWaits(const NodeStep& step) {
-  for (const auto& [db, database] : databases_) Wake(step, db)->desk()->blocked()->EndAll();
+  for (const auto& [db, database] : databases_) Wake(step, db)->lane_client()->blocked()->EndAll();
 }
 
 void Databases::Tick(const NodeStep& step) {
@@ -277,7 +285,7 @@ void Databases::EndTurn(const NodeStep& step) {
   for (Database* const database : due_) {
     database->is_due = false;
     database->Work(step);
-    Hold(database->group().db(), database->desk()->blocked()->TakeGivenUp());
+    Hold(database->group().db(), database->lane_client()->blocked()->TakeGivenUp());
   }
   due_.clear();
   common_.tails.Enforce(*context_);

@@ -40,6 +40,7 @@ class Databases {
   // Its database has StrictMode::kOn.
   void Start(const NodeStep& step, const SentRun& sent);
   void Start(const NodeStep& step, uint64_t client, const StrictOperation& operation);
+  void Start(const NodeStep& step, uint64_t client, const LayoutOperation& operation);
   // Operations that have waited for a switch. The node starts them again, in this order.
   std::vector<ClientOp> TakeReleased() { return std::exchange(released_, {}); }
 

@@ -26,7 +26,7 @@ bool MayServeByForce(const Database& database) {
 Result<bool> AwaitService(Database* database, ForceWait* wait) {
   constexpr int64_t kLongestCopyUs = 600'000'000;
   const Group& group = database->group();
-  Lane* const lane = database->desk()->lane();
+  Lane* const lane = database->lane_client()->lane();
   if (wait->first_call == 0) wait->first_call = lane->Add({}, {CallKind::kSync});
   if (lane->SerialAfter(wait->first_call)) return true;
   if (lane->IsIdle()) lane->Add({}, {CallKind::kSync});

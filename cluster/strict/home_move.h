@@ -22,7 +22,7 @@ class HomeMove {
  private:
   struct Move {
     uint64_t client = 0;
-    // It names one other home, so one command ends one tenure at most.
+    // It names one other home, so one command ends one leadership at most.
     HomeProposal succession;
     int64_t since_us = 0;
     bool is_proposed = false;

@@ -12,9 +12,9 @@ void HomeReturn::Enter(Stage stage) {
   stage_us_ = group_->now_us();
 }
 
-bool HomeReturn::IsCalm(Tenure* tenure) const {
+bool HomeReturn::IsCalm(Leadership* leadership) const {
   const NodeId wanted = election_->wanted();
-  if (tenure == nullptr || wanted == 0 || wanted == group_->self()) return false;
+  if (leadership == nullptr || wanted == 0 || wanted == group_->self()) return false;
   if (election_->is_chosen() || election_->Successor() != 0) return false;
   const ClusterState& state = group_->context()->whole();
   const auto moves = [](const Site& site) { return site.phase != MotionPhase::kSettled; };
@@ -22,14 +22,14 @@ bool HomeReturn::IsCalm(Tenure* tenure) const {
     return false;
   return group_->entry().mode == StrictMode::kOn && !group_->common()->ends &&
          group_->HasRoom(wanted) &&
-         tenure->feed()->counting() == (1U << group_->voters().size()) - 1;
+         leadership->feed()->counting() == (1U << group_->voters().size()) - 1;
 }
 
-bool HomeReturn::IsDue(Tenure* tenure) {
+bool HomeReturn::IsDue(Leadership* leadership) {
   constexpr int64_t kCalmUs = 10'000'000;
   constexpr int kMostDoublings = 6;
   constexpr int64_t kForgottenUs = 3'600'000'000;
-  if (!IsCalm(tenure)) Postpone();
+  if (!IsCalm(leadership)) Postpone();
   if (group_->now_us() > tried_us_ + kForgottenUs) tries_ = 0;
   return !is_under_way() &&
          group_->now_us() >= stage_us_ + (kCalmUs << std::min(tries_, kMostDoublings));
@@ -37,7 +37,7 @@ bool HomeReturn::IsDue(Tenure* tenure) {
 
 void HomeReturn::Begin() { Enter(Stage::kAsks); }
 
-void HomeReturn::Ask(const NodeStep& step, Tenure* tenure) {
+void HomeReturn::Ask(const NodeStep& step, Leadership* leadership) {
   const std::optional<SerialResponse> said = election_->AnswerSince(election_->wanted(), stage_us_);
   if (!said) return election_->Propose(step, {});
   if (!said->is_wanted || said->is_unwilling || said->is_doubtful) {
@@ -45,17 +45,17 @@ void HomeReturn::Ask(const NodeStep& step, Tenure* tenure) {
     return Postpone();
   }
   // The next home would have to begin that work again.
-  if (tenure->HasLongWork()) return;
+  if (leadership->HasLongWork()) return;
   CODE_PROBE_IF(group_, "strict/home-return-repeated", tries_ > 0);
   ++tries_;
   tried_us_ = group_->now_us();
   Enter(Stage::kDrains);
 }
 
-NodeId HomeReturn::Work(const NodeStep& step, Tenure* tenure) {
+NodeId HomeReturn::Work(const NodeStep& step, Leadership* leadership) {
   if (!is_under_way()) return 0;
-  if (!IsCalm(tenure) || group_->now_us() >= stage_us_ + group_->StallUs()) Postpone();
-  if (stage_ == Stage::kAsks) Ask(step, tenure);
+  if (!IsCalm(leadership) || group_->now_us() >= stage_us_ + group_->StallUs()) Postpone();
+  if (stage_ == Stage::kAsks) Ask(step, leadership);
   return stage_ == Stage::kDrains ? election_->wanted() : 0;
 }
 

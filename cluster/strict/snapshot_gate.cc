@@ -21,7 +21,7 @@ SnapshotGate::SnapshotGate(const NodeStep& step, const NodeContext& context, Dat
       continue;
     Database* const database = databases->Wake(step, db);
     if (database != nullptr)
-      watched_.push_back({database->group().name(), database->desk()->lane()->Add({}, {})});
+      watched_.push_back({database->group().name(), database->lane_client()->lane()->Add({}, {})});
   }
 }
 
@@ -44,7 +44,8 @@ Result<bool> SnapshotGate::MayBegin(const NodeStep& step) {
   has_holes_ = false;
   return Check(step, [this](Database* database, Watched* watched) {
     Copy* const copy = database->copy();
-    if (!watched->needed) watched->needed = database->desk()->lane()->SerialAfter(watched->call);
+    if (!watched->needed)
+      watched->needed = database->lane_client()->lane()->SerialAfter(watched->call);
     watched->taken = copy->serial();
     has_holes_ = has_holes_ || !copy->holes().empty();
     return watched->needed && watched->taken >= *watched->needed &&

@@ -74,7 +74,7 @@ BloomHash HashItem(Execution& x, std::string_view item) {
   return BloomHash(item);
 }
 
-// A look-up leaves most layers after two bits, and an add writes a block for each bit.
+// A look-up leaves most layers after two bits, and an add writes each of its bits.
 bool AffordsItems(Execution& x, std::span<const std::string_view> items, const BloomChain& chain,
                   uint64_t bit_work) {
   const uint64_t each =
@@ -137,16 +137,17 @@ void AddToFilter(Execution& x, size_t first, const FilterOptions& options) {
   BloomFilter filter = OpenFilter(x);
   if (!filter.exists() && !options.creates) return x.Error(kNoFilter);
   const auto chain = filter.exists() ? filter.Chain() : NewChain(x, options);
-  if (!chain || !AffordsItems(x, items, *chain, kWriteElementWork)) return;
+  const bool may_buffer = x.settings().Has(Feature::kBloomBuffers);
+  const uint64_t bit_work = may_buffer ? kReadElementWork : kWriteElementWork;
+  if (!chain || !AffordsItems(x, items, *chain, bit_work)) return;
   if (!filter.exists()) filter.Create(*chain);
   // A missing or refused key has a stand-in, whose work no meter counts. No client sees this reply.
   if (x.Peek(x.Key(1)) != KeyType::kBloom) return x.Error(kNoFilter);
   const uint64_t most = std::min(x.settings().max_key_bytes, x.settings().max_write_bytes);
-  std::vector<BloomFilter::Added> results;
-  for (const std::string_view item : items) {
-    results.push_back(filter.Add(HashItem(x, item), most));
-    if (results.back() == BloomFilter::Added::kFull) break;
-  }
+  std::vector<BloomHash> hashes;
+  hashes.reserve(items.size());
+  for (const std::string_view item : items) hashes.push_back(HashItem(x, item));
+  const std::vector<BloomFilter::Added> results = filter.Add(hashes, {most, may_buffer});
   if (std::ranges::count(results, BloomFilter::Added::kNew) > 0) {
     x.Note(kNotifyModule, "bf.add", x.Key(1));
   }

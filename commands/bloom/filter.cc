@@ -1,10 +1,10 @@
 #include "commands/bloom/filter.h"
 
+#include <absl/container/flat_hash_set.h>
 #include <absl/container/inlined_vector.h>
 
 #include <algorithm>
 #include <bit>
-#include <cstring>
 #include <tuple>
 
 #include "base/check.h"
@@ -17,20 +17,15 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kLayerOrder{"\0\0\0\0\0\0\0\1", sizeof(uint64_t)};
-constexpr uint64_t kBloomBlockBits = 8 * BloomFilter::kBlockBytes;
+// A command sorts and writes its bits in pieces, because it cannot pause within a sort.
+constexpr size_t kMostUnwrittenBits = 16384;
 // Stands in for the shape of a root that is malformed.
 constexpr BloomShape kLeastBloomShape = {1, 0.25, 3, 8};
 
-// The number is part of the order, because a search compares orders fastest.
-class BloomBlockName {
- public:
-  BloomBlockName(uint64_t layer, uint64_t number)
-      : words_{__builtin_bswap64(uint64_t{1} << 63 | layer >> 32 << 32 | number), layer} {}
-  std::string_view view() const { return {reinterpret_cast<const char*>(words_), sizeof(words_)}; }
-
- private:
-  uint64_t words_[2];
-};
+uint32_t BloomBit(const BloomHash& hash, uint32_t index, const BloomShape& shape) {
+  static_assert(8 * kMostBloomBytes - 1 <= UINT32_MAX);
+  return static_cast<uint32_t>(hash.Bit(index, shape));
+}
 
 void PutBloomShape(const BloomShape& shape, std::string* out) {
   PutVarint(out, shape.capacity);
@@ -47,6 +42,14 @@ BloomShape ReadBloomShape(Reader* in) {
 }
 
 }  // namespace
+
+// The new items of one layer that a command has yet to write. Its count includes them.
+struct BloomFilter::Unwritten {
+  Layer* layer = nullptr;
+  int64_t items = 0;
+  std::vector<uint32_t> bits = {};
+  absl::flat_hash_set<uint32_t> known = {};  // the same bits
+};
 
 std::string BloomFilter::Layer::Name() const {
   std::string name(kLayerOrder);
@@ -123,27 +126,15 @@ void BloomFilter::Create(const BloomChain& chain) {
   }
 }
 
-BloomFilter::Block BloomFilter::GetBlock(const Layer& layer, uint64_t number) const {
-  Block block{};
-  const BloomBlockName name(layer.id, number);
-  for (const Entry& entry : elements_->VersionsOf(name.view())) {
-    if (entry.value.size() != kBlockBytes) continue;
-    for (size_t at = 0; at < kBlockBytes; ++at) block[at] |= static_cast<uint8_t>(entry.value[at]);
-  }
-  return block;
-}
+bool BloomFilter::Contains(const BloomHash& hash) const { return Contains(hash, {}); }
 
-void BloomFilter::PutBlock(const Layer& layer, uint64_t number, const Block& block) {
-  elements_->Put(BloomBlockName(layer.id, number).view(),
-                 {reinterpret_cast<const char*>(block.data()), block.size()});
-}
-
-bool BloomFilter::Contains(const BloomHash& hash) const {
+bool BloomFilter::Contains(const BloomHash& hash, const Unwritten& unwritten) const {
   return std::any_of(layers_.rbegin(), layers_.rend(), [&](const Layer& layer) {
+    const LayerBits bits = BitsOf(layer);
     for (uint32_t index = layer.shape.hashes(); index-- > 0;) {
-      const uint64_t bit = hash.Bit(index, layer.shape);
-      const Block block = GetBlock(layer, bit / kBloomBlockBits);
-      if ((block[bit / 8 % kBlockBytes] >> bit % 8 & 1) == 0) return false;
+      const uint32_t bit = BloomBit(hash, index, layer.shape);
+      if (!(&layer == unwritten.layer && unwritten.known.contains(bit)) && !bits.Has(bit))
+        return false;
     }
     return true;
   });
@@ -169,26 +160,46 @@ BloomFilter::Layer* BloomFilter::OpenLayer(uint64_t most_stored_bytes) {
       {.site = site_, .level = last != nullptr ? last->level + 1 : 0, .shape = *shape});
 }
 
-BloomFilter::Added BloomFilter::Add(const BloomHash& hash, uint64_t most_stored_bytes) {
-  if (Contains(hash)) return Added::kKnown;
+void BloomFilter::Write(const Limits& limits, Unwritten* unwritten) {
+  const Layer* const layer = unwritten->layer;
+  if (layer == nullptr) return;
+  // Buffers must not take the room that the blocks may need.
+  uint64_t bytes = 0;
+  for (const Layer& one : layers_)
+    bytes += StoredBytes(one.shape.bytes) + LayerBits::MostBufferedBytes(one.shape.bytes);
+  std::sort(unwritten->bits.begin(), unwritten->bits.end());
+  BitsOf(*layer).Set(unwritten->bits, limits.may_buffer && bytes <= limits.most_stored_bytes);
+  elements_->PutSum(layer->Name(), std::to_string(layer->count), AmountOf(unwritten->items));
+  *unwritten = {};
+}
+
+BloomFilter::Added BloomFilter::AddOne(const BloomHash& hash, const Limits& limits,
+                                       Unwritten* unwritten) {
+  if (Contains(hash, *unwritten)) return Added::kKnown;
   if (!root_.scales && Chain().Items() >= Capacity()) return Added::kFull;
-  Layer* const layer = OpenLayer(most_stored_bytes);
+  if (unwritten->layer == nullptr) unwritten->layer = OpenLayer(limits.most_stored_bytes);
+  Layer* const layer = unwritten->layer;
   if (layer == nullptr) return Added::kPastBound;
-  absl::InlinedVector<uint64_t, 32> bits(layer->shape.hashes());
-  for (uint32_t index = 0; index < bits.size(); ++index)
-    bits[index] = hash.Bit(index, layer->shape);
-  std::sort(bits.begin(), bits.end());
-  // It writes unchanged blocks too: a replica may get this add before the one that set their bits.
-  for (size_t index = 0; index < bits.size();) {
-    const uint64_t number = bits[index] / kBloomBlockBits;
-    Block block = GetBlock(*layer, number);
-    for (; index < bits.size() && bits[index] / kBloomBlockBits == number; ++index) {
-      block[bits[index] / 8 % kBlockBytes] |= 1U << bits[index] % 8;
-    }
-    PutBlock(*layer, number, block);
+  for (uint32_t index = layer->shape.hashes(); index-- > 0;) {
+    const uint32_t bit = BloomBit(hash, index, layer->shape);
+    if (unwritten->known.insert(bit).second) unwritten->bits.push_back(bit);
   }
-  elements_->PutSum(layer->Name(), std::to_string(++layer->count), AmountOf(1));
+  ++unwritten->items;
+  if (++layer->count == layer->shape.capacity || unwritten->bits.size() >= kMostUnwrittenBits)
+    Write(limits, unwritten);
   return Added::kNew;
+}
+
+std::vector<BloomFilter::Added> BloomFilter::Add(std::span<const BloomHash> hashes,
+                                                 const Limits& limits) {
+  std::vector<Added> results;
+  Unwritten unwritten;
+  for (const BloomHash& hash : hashes) {
+    results.push_back(AddOne(hash, limits, &unwritten));
+    if (results.back() == Added::kFull) break;
+  }
+  Write(limits, &unwritten);
+  return results;
 }
 
 BloomChain BloomFilter::Chain() const {
@@ -205,54 +216,41 @@ uint64_t BloomFilter::Capacity() const {
   return capacity;
 }
 
-// Calls visit(layer, offset in the layer, bytes before, size) for the range's part in each block.
+// Calls visit(bits, offset in the layer, bytes before, size) for the range's part in each layer.
 template <typename Visit>
-void BloomFilter::ForEachBlock(uint64_t offset, uint64_t count, Visit visit) const {
+void BloomFilter::ForEachLayer(uint64_t offset, uint64_t count, Visit visit) const {
   uint64_t done = 0;
   for (const Layer& layer : layers_) {
-    while (offset < layer.shape.bytes && done < count) {
-      const uint64_t size =
-          std::min({kBlockBytes - offset % kBlockBytes, layer.shape.bytes - offset, count - done});
-      visit(layer, offset, done, size);
-      offset += size;
+    if (offset < layer.shape.bytes && done < count) {
+      const uint64_t size = std::min(layer.shape.bytes - offset, count - done);
+      visit(BitsOf(layer), offset, done, size);
       done += size;
     }
-    if (done == count) return;
-    offset -= layer.shape.bytes;
+    offset -= std::min(offset, layer.shape.bytes);
   }
 }
 
 std::string BloomFilter::Read(uint64_t offset, uint64_t count) const {
   std::string bytes(count, '\0');
-  ForEachBlock(offset, count, [&](const Layer& layer, uint64_t at, uint64_t done, uint64_t size) {
-    std::memcpy(&bytes[done], GetBlock(layer, at / kBlockBytes).data() + at % kBlockBytes, size);
+  ForEachLayer(offset, count, [&](LayerBits bits, uint64_t at, uint64_t done, uint64_t size) {
+    bits.Read(at, std::span(bytes).subspan(done, size));
   });
   return bytes;
 }
 
 void BloomFilter::Load(uint64_t offset, std::string_view bytes) {
   if (layers_.empty()) PutLayer({.site = site_, .shape = root_.first});
-  const auto load = [&](const Layer& layer, uint64_t at, uint64_t done, uint64_t size) {
-    Block block = GetBlock(layer, at / kBlockBytes);
-    for (size_t index = 0; index < size; ++index) {
-      block[at % kBlockBytes + index] |= static_cast<uint8_t>(bytes[done + index]);
-    }
-    if (block != Block{}) PutBlock(layer, at / kBlockBytes, block);
+  const auto load = [&](LayerBits bits, uint64_t at, uint64_t done, uint64_t size) {
+    bits.Load(at, bytes.substr(done, size));
   };
-  ForEachBlock(offset, bytes.size(), load);
+  ForEachLayer(offset, bytes.size(), load);
 }
 
-// It visits only stored blocks, so a large filter with few items is cheap to copy.
 void BloomFilter::CopyTo(BloomFilter* empty) const {
   empty->PutRoot(root_);
   for (const Layer& layer : layers_) {
-    const Layer& copy = empty->PutLayer(layer);
-    const BloomBlockName first(layer.id, 0);
-    for (auto at = elements_->AtIdentifier(first.view()); !at.AtEnd(); at.Next()) {
-      if (!at.name().starts_with(first.view().substr(0, sizeof(uint32_t)))) break;
-      const uint64_t number = at.hash() & UINT32_MAX;
-      empty->PutBlock(copy, number, GetBlock(layer, number));
-    }
+    LayerBits copy = empty->BitsOf(empty->PutLayer(layer));
+    BitsOf(layer).CopyTo(&copy);
   }
 }
 

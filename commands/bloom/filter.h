@@ -4,17 +4,18 @@
 // Grammar of names and values. An `order` has 8 bytes, the high one first:
 //   root  := order(0)                          -> id:fixed64 scales:byte expansion:fixed32 shape
 //   layer := order(1) root:fixed64 site:byte level:fixed32 id:fixed64 shape  -> its count, decimal
-//   block := order(2^63 | the high half of the layer's id | number) layer:fixed64     -> 128 bytes
 //   shape := capacity:varint error:double bits_per_item:double bytes:varint
+// commands/bloom/layer_bits.h has the elements with the bits.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "commands/bloom/layer_bits.h"
 #include "storage/collection/collection.h"
 #include "values/bloom.h"
 
@@ -22,11 +23,10 @@ namespace cartwheel {
 
 class BloomFilter {
  public:
-  static constexpr uint64_t kBlockBytes = 128;
   // About the size of a key whose layers have this many bytes, once all its blocks are written.
   static constexpr uint64_t StoredBytes(uint64_t bytes) { return bytes + bytes / 3; }
   static constexpr uint64_t WorkToLoad(uint64_t bytes) {
-    return bytes / kBlockBytes * kWriteElementWork;
+    return bytes / LayerBits::kBlockBytes * kWriteElementWork;
   }
 
   // New layers belong to `site`.
@@ -39,7 +39,12 @@ class BloomFilter {
 
   // --- only for a filter that exists
   enum class Added : uint8_t { kNew, kKnown, kFull, kPastBound };
-  Added Add(const BloomHash& hash, uint64_t most_stored_bytes);
+  struct Limits {
+    uint64_t most_stored_bytes = UINT64_MAX;
+    bool may_buffer = true;  // the ring has Feature::kBloomBuffers
+  };
+  // Adds the items in their order. The results end with the first kFull.
+  std::vector<Added> Add(std::span<const BloomHash> hashes, const Limits& limits);
   // The layers of all sites, the largest last. There is at least one.
   BloomChain Chain() const;
   uint64_t Capacity() const;
@@ -51,7 +56,6 @@ class BloomFilter {
   void CopyTo(BloomFilter* empty) const;
 
  private:
-  using Block = std::array<uint8_t, kBlockBytes>;
   struct Root {
     uint64_t id = 0;
     bool scales = true;
@@ -69,16 +73,19 @@ class BloomFilter {
     std::string Name() const;
     bool operator<(const Layer& other) const;
   };
+  struct Unwritten;
 
   uint64_t NewId();
   void PutRoot(const Root& root);
   Layer& PutLayer(Layer layer);
   // The layer for this site's next item. nullptr if a new one would pass a bound.
   Layer* OpenLayer(uint64_t most_stored_bytes);
-  Block GetBlock(const Layer& layer, uint64_t number) const;
-  void PutBlock(const Layer& layer, uint64_t number, const Block& block);
+  LayerBits BitsOf(const Layer& layer) const { return {elements_, layer.id, layer.shape.bytes}; }
+  bool Contains(const BloomHash& hash, const Unwritten& unwritten) const;
+  Added AddOne(const BloomHash& hash, const Limits& limits, Unwritten* unwritten);
+  void Write(const Limits& limits, Unwritten* unwritten);
   template <typename Visit>
-  void ForEachBlock(uint64_t offset, uint64_t count, Visit visit) const;
+  void ForEachLayer(uint64_t offset, uint64_t count, Visit visit) const;
 
   Collection* const elements_;
   const uint8_t site_;

@@ -26,28 +26,43 @@ struct JsonLayout {
   }
 };
 
-std::string LayOutJson(std::string_view json, const JsonLayout& layout, JsonBudget* budget) {
-  std::string out;
+// Gives the pieces of the laid out text to `write`, each with the number of its repeats.
+template <typename Write>
+void LayOutJson(std::string_view json, const JsonLayout& layout, Write write) {
   int64_t depth = 0;
   const auto break_line = [&](int change) {
     depth += change;
-    budget->Append(layout.newline, &out);
-    for (int64_t level = 0; level < depth && !layout.indent.empty(); ++level)
-      budget->Append(layout.indent, &out);
+    write(layout.newline, 1);
+    if (depth > 0 && !layout.indent.empty()) write(layout.indent, static_cast<size_t>(depth));
   };
   for (size_t at = 0; at < json.size();) {
     std::string_view token = json.substr(at, 2);
     if (token != "[]" && token != "{}")
       token = json.substr(at, json[at] == '"' ? EndOfJsonString(json, at) - at : 1);
     at += token.size();
-    budget->Spend(kCompareWork);
     if (token == "]" || token == "}") break_line(-1);
-    budget->Append(token, &out);
+    write(token, 1);
     if (token == "[" || token == "{") break_line(1);
     if (token == ",") break_line(0);
-    if (token == ":") budget->Append(layout.space, &out);
+    if (token == ":") write(layout.space, 1);
   }
-  return out;
+}
+
+// The text may be many times the document. So this measures it first, and then writes it straight
+// into the reply. A text that is too large takes no memory at all.
+void ReplyLaidOut(JsonCommand& c, std::string_view json, const JsonLayout& layout) {
+  size_t bytes = 0;
+  LayOutJson(json, layout, [&](std::string_view piece, size_t repeats) {
+    bytes += piece.size() * repeats;
+    c.budget.CheckBytes(bytes);
+    c.budget.Spend(kCompareWork);
+  });
+  c.x.reply().BulkInPlace(bytes, [&](std::string* out) {
+    LayOutJson(json, layout, [&](std::string_view piece, size_t repeats) {
+      c.budget.Spend(piece.size() * repeats);
+      for (; repeats > 0; --repeats) out->append(piece);
+    });
+  });
 }
 
 // Prints an array of the matches, or if `bare` the first. Returns false if that is missing.
@@ -91,8 +106,7 @@ void JsonGetPaths(JsonCommand& c) {
   } else if (!PrintMatches(c, paths.empty() ? "." : paths.front(), bare, &json)) {
     c.Fail(kNoJsonPath);
   }
-  if (!layout.empty()) json = LayOutJson(json, layout, &c.budget);
-  c.ReplyBulk(json);
+  layout.empty() ? c.ReplyBulk(json) : ReplyLaidOut(c, json, layout);
 }
 
 // The usual read copies one text into the reply.

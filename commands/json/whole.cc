@@ -15,7 +15,7 @@ void AppendWholeJson(Collection* elements, WorkMeter* meter, std::string* out) {
 
 tl::expected<std::string, std::string> CompactJson(std::string_view text, WorkMeter* meter) {
   auto compact = ParseJson(text, meter);
-  if (!compact) return tl::make_unexpected(std::string(compact.error()));
+  if (!compact) return tl::make_unexpected(std::move(compact.error()));
   return std::move(compact->json);
 }
 

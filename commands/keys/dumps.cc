@@ -1,7 +1,7 @@
 // DUMP and RESTORE: values in Redis's own format (values/rdb/dumped_value.h). If a key has several
 // versions, DUMP writes only the one that clients see. RESTORE also takes the dumps of the first
 // release, with all their siblings (legacy/first_dump.h). The two DYN.RESTORE- commands write what
-// one RESTORE cannot: the siblings in a backup, and a large collection (moving/loader.h).
+// one RESTORE cannot: the siblings in a backup, and a large collection (migration/loader.h).
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -97,6 +97,11 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
     if (value.error().code != ErrorCode::kTooMany || x.HasRoomFor(most + 1)) {
       x.Error(ErrorOf(value.error()));
     }
+  } else if (!x.settings().Has(Feature::kNewestFiles) &&
+             (value->is_compact_hash() || LacksChecksum(x.word(3)))) {
+    x.Error(
+        "ERR a DUMP of a compact hash, or one without a checksum, needs feature level 4: upgrade "
+        "all nodes, then send DYN.UPGRADE");
   } else if (IsOfModule(value->type())) {
     if (PrepareModule(x, &value->module_value())) return *std::move(value);
   } else if (!x.settings().Has(Feature::kLaterDumps) &&

@@ -7,6 +7,7 @@
 #include "commands/keys/module_dumps.h"
 #include "storage/collection/chunks.h"
 #include "storage/shown.h"
+#include "values/rdb/index_alias.h"
 
 namespace cartwheel {
 namespace {
@@ -15,7 +16,8 @@ constexpr size_t kEntryPieceBytes = 64 << 10;
 
 }  // namespace
 
-void EntryWriter::WriteKey(const KeyName& key, Object* object, const View& view, SpendWork spend) {
+void EntryWriter::WriteKey(const KeyName& key, Object* object, const View& view, SpendWork spend,
+                           const std::optional<std::string>& resolved) {
   UniteSiblings(object, view);
   const KeyType type = TypeOf(*object, view);
   if (type == KeyType::kNone) return;
@@ -24,7 +26,7 @@ void EntryWriter::WriteKey(const KeyName& key, Object* object, const View& view,
     out_.Type(kRdbSelect);
     out_.Count(key.db);
   }
-  if (type == KeyType::kString) return WriteString(key.bytes, object, view, spend);
+  if (type == KeyType::kString) return WriteString(key.bytes, object, view, spend, resolved);
   Collection elements(static_cast<ElementKind>(type), view, object);
   if (IsRooted(elements.kind())) {
     WorkMeter unbounded;
@@ -51,14 +53,24 @@ void EntryWriter::WriteLibraries(Object* object, const View& view, SpendWork spe
 void EntryWriter::WriteIndexes(Object* object, const View& view, SpendWork spend) {
   if (TypeOf(*object, view) != KeyType::kHash) return;
   Collection indexes(ElementKind::kHash, view, object);
-  for (auto at = indexes.First(); !at.AtEnd(); at.Next()) {
-    std::string text;
-    PutVarint(&text, ParseUnsigned(at.name().substr(0, at.name().find(':'))).value_or(0));
-    text += at.value();
-    out_.Type(kRdbAux);
-    out_.String(kRdbIndexAux);
-    out_.String(text);
-    spend(WorkToDump(text.size()));
+  // An alias must follow its index.
+  for (const bool are_aliases : {false, true}) {
+    for (auto at = indexes.First(); !at.AtEnd(); at.Next()) {
+      if (at.name().starts_with(kAliasFieldPrefix) != are_aliases) continue;
+      const std::string_view name = at.name().substr(are_aliases ? kAliasFieldPrefix.size() : 0);
+      std::string text;
+      PutVarint(&text, ParseUnsigned(name.substr(0, name.find(':'))).value_or(0));
+      if (are_aliases) {
+        text += {kRdbAliasForm, 2};
+        PutBytes(&text, name.substr(name.find(':') + 1));
+        PutVarint(&text, at.value().size());
+      }
+      text += at.value();
+      out_.Type(kRdbAux);
+      out_.String(kRdbIndexAux);
+      out_.String(text);
+      spend(WorkToDump(text.size()));
+    }
   }
 }
 
@@ -73,19 +85,28 @@ void EntryWriter::WriteHead(uint8_t type, std::string_view key, int64_t expires_
 }
 
 void EntryWriter::WriteString(std::string_view key, Object* object, const View& view,
-                              SpendWork spend) {
+                              SpendWork spend, const std::optional<std::string>& resolved) {
   const Sibling& newest = *object->Newest(view);
   const auto order = InShownOrder(*object);
   for (size_t i = order.size(); i-- > 0;) {
     const Sibling& sibling = *order[i];
-    if (&sibling == &newest || !IsShown(*object, sibling, view)) continue;
+    if ((&sibling == &newest && !resolved) || !IsShown(*object, sibling, view)) continue;
     out_.Type(kRdbAux);
     out_.String(kRdbSiblingAux);
     out_.Count(sizeof(sibling.expires_at_ms) + sibling.bytes.size());
     out_.Fixed64(static_cast<uint64_t>(sibling.expires_at_ms));
     WriteInPieces(sibling.bytes, spend);
   }
+  if (resolved) {
+    out_.Type(kRdbAux);
+    out_.String(kRdbResolvedAux);
+    out_.String("");
+  }
   WriteHead(kDumpedString, key, newest.expires_at_ms);
+  if (resolved) {
+    out_.Count(resolved->size());
+    return WriteInPieces(*resolved, spend);
+  }
   if (newest.chunked_bytes == 0 && newest.size() <= kEntryPieceBytes) {
     out_.String(newest.bytes);
     return spend(WorkToDump(newest.size()));

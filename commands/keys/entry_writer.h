@@ -22,7 +22,9 @@ class EntryWriter {
       : settings_(settings), family_(family) {}
 
   // Writes nothing if the key has no live value. The object is a copy, which this may change.
-  void WriteKey(const KeyName& key, Object* object, const View& view, SpendWork spend);
+  // `resolved` takes the place of a string's newest value, which then stands among the siblings.
+  void WriteKey(const KeyName& key, Object* object, const View& view, SpendWork spend,
+                const std::optional<std::string>& resolved = {});
   // The object is the hash of the ring's libraries, from name to text.
   void WriteLibraries(Object* object, const View& view, SpendWork spend);
   // The object is the hash of the ring's search indexes, from "db:name" to the stored definition.
@@ -35,7 +37,8 @@ class EntryWriter {
 
  private:
   void WriteHead(uint8_t type, std::string_view key, int64_t expires_at_ms);
-  void WriteString(std::string_view key, Object* object, const View& view, SpendWork spend);
+  void WriteString(std::string_view key, Object* object, const View& view, SpendWork spend,
+                   const std::optional<std::string>& resolved);
   void WriteInPieces(std::string_view bytes, SpendWork spend);
 
   const ProgramSettings* const settings_;

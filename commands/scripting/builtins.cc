@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstring>
 
+#include "commands/scripting/libraries.h"
 #include "commands/scripting/lua_replies.h"
 #include "commands/scripting/sandbox.h"
 #include "commands/scripting/script_engine.h"
@@ -101,41 +102,12 @@ int LoadSource(lua_State* lua) {
 
 // --- strings
 
-template <uint64_t kByteWork, uint64_t kMostWork = UINT64_MAX>
+template <uint64_t kByteWork>
 int MeterText(lua_State* lua) {
   constexpr size_t kLeastBytes = 64;
   const size_t bytes = LengthIf(lua, 1, LUA_TSTRING);
-  if (bytes > kLeastBytes) ScriptEngine::Charge(lua, std::min(bytes * kByteWork, kMostWork));
+  if (bytes > kLeastBytes) ScriptEngine::Charge(lua, bytes * kByteWork);
   return RunGuarded(lua);
-}
-
-// Lua's matcher recurses for each repetition in the pattern, without a bound.
-void CheckPattern(lua_State* lua) {
-  constexpr size_t kMostRepetitions = 5000;
-  if (LengthIf(lua, 2, LUA_TSTRING) <= kMostRepetitions) return;
-  const std::string_view pattern = TextAt(lua, 2);
-  ScriptEngine::Charge(lua, pattern.size());
-  size_t repetitions = 0;
-  for (const char c : pattern) repetitions += c == '?' || c == '*' || c == '+' || c == '-' ? 1 : 0;
-  if (repetitions > kMostRepetitions) luaL_error(lua, "pattern too complex");
-}
-
-constexpr lua_CFunction kMeterSearch = MeterText<4, 16384>;  // a search often ends early
-
-int FindInText(lua_State* lua) {
-  const bool is_plain = lua_toboolean(lua, 4) != 0;
-  if (!is_plain) CheckPattern(lua);
-  return kMeterSearch(lua);
-}
-
-int MatchOnce(lua_State* lua) {
-  CheckPattern(lua);
-  return kMeterSearch(lua);
-}
-
-int MatchEverywhere(lua_State* lua) {
-  CheckPattern(lua);
-  return MeterText<16>(lua);
 }
 
 // Lua's string.rep adds byte after byte, and notices only at the end that memory is short.
@@ -299,12 +271,7 @@ constexpr GuardRow kGuards[] = {
     {"coroutine", "create", CreateCoroutine},
     {"coroutine", "resume", ResumeCoroutine},
     {"coroutine", "wrap", WrapCoroutine},
-    {"string", "find", FindInText},
-    {"string", "gfind", MatchEverywhere},
-    {"string", "gmatch", MatchEverywhere},
-    {"string", "gsub", MatchEverywhere},
     {"string", "lower", MeterText<1>},
-    {"string", "match", MatchOnce},
     {"string", "rep", RepeatText},
     {"string", "reverse", MeterText<1>},
     {"string", "upper", MeterText<1>},
@@ -327,6 +294,7 @@ void GuardBuiltins(lua_State* lua, uint64_t* chance) {
     lua_setfield(lua, -2, row.name);
     lua_pop(lua, 1);
   }
+  ReplacePatternFunctions(lua);
   lua_getglobal(lua, "math");
   for (const luaL_Reg& row : {luaL_Reg{"random", DrawNumber}, {"randomseed", SeedNumbers}}) {
     lua_pushlightuserdata(lua, chance);

@@ -13,4 +13,7 @@ void OpenJson(lua_State* lua);
 void OpenStruct(lua_State* lua);
 void OpenMessagePack(lua_State* lua);
 
+// Gives the library `string` functions that count their work (lua_pattern.h).
+void ReplacePatternFunctions(lua_State* lua);
+
 }  // namespace cartwheel

@@ -7,7 +7,10 @@ namespace cartwheel {
 
 struct LuaMemory {
   // A script may build a value of 512 MB in two pieces.
-  size_t most_bytes = size_t{3} << 29;
+  static constexpr size_t kMostBytes = size_t{3} << 29;
+
+  size_t most_bytes = kMostBytes;
+  bool is_lowered = false;  // by the node's budgets
   size_t bytes = 0;
 };
 

@@ -58,7 +58,7 @@ std::optional<ScriptDenial> DenialOf(ScriptEngine* engine,
   const std::string_view rights = engine->running().x->rights();
   if (rights.empty()) return std::nullopt;
   if (engine->host() == nullptr) return ScriptDenial{"ERR this node cannot check a user's rights"};
-  return engine->host()->Deny(rights, words);
+  return engine->host()->Deny(rights, words, engine->running().db);
 }
 
 // WAITAOF numlocal numreplicas timeout. No disk has a script's writes before the script ends.
@@ -140,12 +140,14 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
   if (allowed && running.only_reads && (row->flags & (kWrite | kMayReplicate)) != 0) {
     return reply.Error("ERR Write commands are not allowed from read-only scripts.");
   }
-  if (allowed && row->action.program != nullptr) {
+  const CommandRow* const program =
+      row->action.program != nullptr ? row : FindDynProgram(row->name);
+  if (allowed && program != nullptr) {
     Execution& x = *running.x;
     if ((row->flags & kDenyOom) != 0 && !running.allows_oom && x.lacks_room()) {
       return reply.Error(NoRoomError(x.settings().in_memory));
     }
-    return x.Run(*row, words, running.db, running.resp, &running.reply);
+    return x.Run(*program, words, running.db, running.resp, &running.reply);
   }
   if (const Program listing = FindListing(row->name);
       listing != nullptr && engine->host() != nullptr) {
@@ -337,6 +339,11 @@ void RedisLibrary::Open(lua_State* lua, ScriptEngine* engine) {
                                      {"acl_check_cmd", CheckAcl},
                                      {"breakpoint", Breakpoint},
                                      {"debug", Debug}};
+  PushTable(lua, engine, kFunctions);
+}
+
+void RedisLibrary::OpenPure(lua_State* lua, ScriptEngine* engine) {
+  constexpr luaL_Reg kFunctions[] = {{"error_reply", ErrorReply}, {"sha1hex", Sha1}};
   PushTable(lua, engine, kFunctions);
 }
 

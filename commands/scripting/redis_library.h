@@ -14,6 +14,8 @@ class RedisLibrary {
  public:
   // Pushes the table.
   static void Open(lua_State* lua, ScriptEngine* engine);
+  // The same without the functions that have effects, or ask the node.
+  static void OpenPure(lua_State* lua, ScriptEngine* engine);
   // Pushes the table that a library of functions sees while it loads (register_function.cc).
   static void OpenForLibraries(lua_State* lua, ScriptEngine* engine);
 

@@ -18,8 +18,6 @@ namespace {
 // A state gets this much even if others have taken all. So small scripts always run.
 constexpr size_t kAssuredBytes = 8 << 20;
 constexpr size_t kMostIdleBytes = 32 << 20;
-// Filling such a block takes seconds.
-constexpr size_t kRefusedBlockBytes = 1 << 30;
 // A run in one piece gives up before it fills such a block.
 constexpr size_t kLargeBlockBytes = 1 << 20;
 // Smaller blocks are not counted: their number differs from run to run.
@@ -228,6 +226,16 @@ void Sandbox::SetGlobal(const char* name) {
   lua_pop(lua(), 2);
 }
 
+void Sandbox::Hide(const char* library, const char* name) {
+  lua_rawgeti(lua(), LUA_REGISTRYINDEX, globals_);
+  lua_getfield(lua(), -1, library);
+  CHECK(lua_getmetatable(lua(), -1) != 0);
+  lua_rawgeti(lua(), -1, 2);  // the table behind the view
+  lua_pushnil(lua());
+  lua_setfield(lua(), -2, name);
+  lua_pop(lua(), 4);
+}
+
 std::string Sandbox::Compile(std::string_view text, const char* name) {
   if (CompileText(lua(), text, name)) return {};
   const char* const reason = lua_tostring(lua(), -1);
@@ -267,7 +275,7 @@ void Sandbox::GrowStackOf(lua_State* lua, lua_State* coroutine, int slots) {
 }
 
 bool Sandbox::MayGrow(size_t old_bytes, size_t bytes) {
-  if (bytes >= kRefusedBlockBytes) return false;
+  if (bytes >= refused_bytes_) return false;
   const size_t growth = bytes - old_bytes;
   if (memory_->bytes + growth > memory_->most_bytes && bytes_ + growth > kAssuredBytes) {
     has_lacked_memory_ = true;

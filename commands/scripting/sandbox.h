@@ -26,6 +26,8 @@ class Sandbox {
   lua_State* lua() const { return state_.get(); }
   // Pops a value, which scripts see under this name from now on.
   void SetGlobal(const char* name);
+  // Removes a function from one of the libraries, such as `math`.
+  void Hide(const char* library, const char* name);
   // Compiles a text and pushes its function. On failure, returns the reason.
   std::string Compile(std::string_view text, const char* name);
   // While a library loads, it sees only its own `redis`, which may also be called `server`.
@@ -42,6 +44,8 @@ class Sandbox {
   }
   // Call after a script. Clears its writes to the views, which table.insert does not refuse.
   void End();
+  // Scripts get no string or table of this size.
+  void set_refused_bytes(size_t bytes) { refused_bytes_ = bytes; }
   // The largest string or table that was made since the last End.
   size_t largest_block() const { return largest_block_; }
   // Whether the state takes many megabytes.
@@ -63,8 +67,9 @@ class Sandbox {
 
   LuaMemory* const memory_;
   size_t bytes_ = 0;
-  size_t live_bytes_ = 0;     // after the last full collection; libraries may hold much
-  size_t largest_block_ = 0;  // 0 if all are small
+  size_t live_bytes_ = 0;           // after the last full collection; libraries may hold much
+  size_t largest_block_ = 0;        // 0 if all are small
+  size_t refused_bytes_ = 1 << 30;  // filling such a block takes seconds
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
   bool has_valkey_globals_ = false;

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/hash.h"
 #include "base/sha1.h"
 #include "base/text.h"
 #include "commands/programs.h"
@@ -16,8 +15,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr size_t kMostScripts = 5000;
-constexpr size_t kMostTextBytes = 128 << 20;
 // A home also holds libraries that the ring has deleted since.
 constexpr size_t kMostHeldLibraries = 4 * kMostLibraries;
 // The interpreter's steps between two checks of a script.
@@ -52,6 +49,12 @@ const CommandRow* FindProgramOf(std::span<const std::string_view> words) {
   const CommandRow* const row = FindProgram(name);
   if (row != nullptr || words.size() == 1) return row;
   return FindProgram(name + "|" + LowerCase(words[1]));
+}
+
+std::string NoMemoryError(const LuaMemory& memory) {
+  if (!memory.is_lowered) return "ERR not enough memory";
+  return "ERR not enough memory: 'maxmemory' or the container's limit leaves " +
+         std::to_string(memory.most_bytes) + " bytes to Lua";
 }
 
 // The first line may say "#!lua flags=no-writes,allow-stale". Leaves the rest in *text, with the
@@ -106,22 +109,13 @@ bool ScriptEngine::holds_much() const { return sandbox_ && sandbox_->holds_much(
 void ScriptEngine::Open() {
   if (sandbox_) return;
   sandbox_ = std::make_unique<Sandbox>(memory(), [this](lua_State* lua, bool loads) {
-    loads ? RedisLibrary::OpenForLibraries(lua, this) : RedisLibrary::Open(lua, this);
+    if (loads) return RedisLibrary::OpenForLibraries(lua, this);
+    is_pure_ ? RedisLibrary::OpenPure(lua, this) : RedisLibrary::Open(lua, this);
   });
   lua_State* const lua = sandbox_->lua();
   lua_pushlightuserdata(lua, const_cast<char*>(&kEngineKey));
   lua_pushlightuserdata(lua, this);
   lua_rawset(lua, LUA_REGISTRYINDEX);
-}
-
-const Script* ScriptEngine::Add(std::unique_ptr<Script> script) {
-  // A client can make two texts with one hash. The second takes the next free number.
-  uint64_t hash = Hash64(script->text);
-  while (by_text_.contains(hash)) ++hash;
-  text_bytes_ += script->text.size();
-  by_sha_[script->sha] = script.get();
-  by_text_[hash] = script.get();
-  return scripts_.emplace_back(std::move(script)).get();
 }
 
 void ScriptEngine::PinLibrary(std::string_view sha, std::string_view text) {
@@ -144,18 +138,14 @@ void ScriptEngine::AgePins() {
 }
 
 void ScriptEngine::DropScripts(const std::function<bool(const Script&)>& is_chosen) {
-  by_text_.clear();
-  by_sha_.clear();
-  text_bytes_ = 0;
-  const size_t count = scripts_.size();
-  for (std::unique_ptr<Script>& script : std::exchange(scripts_, {})) {
-    if (is_chosen(*script)) {
-      luaL_unref(sandbox_->lua(), LUA_REGISTRYINDEX, script->function);
-    } else {
-      Add(std::move(script));
-    }
+  Release(scripts_.Take(is_chosen));
+}
+
+void ScriptEngine::Release(const ScriptTable::Scripts& scripts) {
+  for (const auto& script : scripts) {
+    luaL_unref(sandbox_->lua(), LUA_REGISTRYINDEX, script->function);
   }
-  if (scripts_.size() < count && holds_much()) sandbox_->Collect();
+  if (!scripts.empty() && holds_much()) sandbox_->Collect();
 }
 
 void ScriptEngine::Release(const FunctionLibrary& library) {
@@ -190,34 +180,25 @@ void ScriptEngine::DropIdleLibraries() {
 
 Result<const Script*> ScriptEngine::Load(std::string_view text) {
   Open();
-  uint64_t hash = Hash64(text);
-  for (auto known = by_text_.find(hash); known != by_text_.end(); known = by_text_.find(++hash)) {
-    if (known->second->text == text) return known->second;
-  }
-  if (scripts_.size() >= kMostScripts || text_bytes_ > kMostTextBytes) {
-    DropScripts([this](const Script& script) { return !IsPinned(script); });
-    if (scripts_.size() > kMostScripts / 2 || text_bytes_ > kMostTextBytes / 2)
-      DropScripts([](const Script&) { return true; });
-  }
+  if (const Script* const known = scripts_.FindText(text)) return known;
+  if (scripts_.IsFull())
+    Release(scripts_.TakeOldest([this](const Script& script) { return IsPinned(script); }));
   auto script = std::make_unique<Script>();
   std::string_view body = text;
   if (Result<void> good = ReadHeader(&body, script.get()); !good) {
     return tl::unexpected(std::move(good.error()));
   }
+  const size_t lua_bytes = memory()->bytes;
   const std::string error = sandbox_->Compile(body, kScriptSource);
   if (!error.empty()) {
     return Error(ErrorCode::kInvalid, "ERR Error compiling script (new function): " + error);
   }
   script->function = luaL_ref(sandbox_->lua(), LUA_REGISTRYINDEX);
+  // Lua may have freed garbage meanwhile.
+  script->code_bytes = std::max(memory()->bytes, lua_bytes + text.size()) - lua_bytes;
   script->sha = Sha1Hex(text);
   script->text = text;
-  return Add(std::move(script));
-}
-
-const Script* ScriptEngine::Find(std::string_view sha) const {
-  auto found = by_sha_.find(absl::string_view(sha.data(), sha.size()));
-  if (found == by_sha_.end()) found = by_sha_.find(LowerCase(sha));
-  return found == by_sha_.end() ? nullptr : found->second;
+  return scripts_.Add(std::move(script));
 }
 
 Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) {
@@ -395,7 +376,8 @@ int ScriptEngine::RunCode(lua_State* lua) {
     if (running.arguments == 0) engine->sandbox_->SetGlobal("ARGV");
   }
   lua_call(lua, running.arguments, 1);
-  if (running.x == nullptr) return 0;
+  if (running.x != nullptr && engine->is_pure_) TakeResult(lua, &running);
+  if (running.x == nullptr || engine->is_pure_) return 0;
   running.reply.clear();
   WriteValue(lua, running.resp == Resp::k3,
              ReplyWriter(&running.reply, running.x->reply().version()));
@@ -450,7 +432,7 @@ bool ScriptEngine::RunProtected(Running* running) {
   const int status = lua_pcall(lua, 1, 0, 1);
   // Without memory or stack, Lua does not call NoteError.
   if (status != 0 && running->error.empty()) {
-    running->error = status == LUA_ERRMEM ? "ERR not enough memory" : "ERR stack overflow";
+    running->error = status == LUA_ERRMEM ? NoMemoryError(*memory()) : "ERR stack overflow";
   }
   lua_sethook(lua, nullptr, 0, 0);
   lua_settop(lua, 0);

@@ -27,6 +27,7 @@
 #include "commands/scripting/function_library.h"
 #include "commands/scripting/lua_memory.h"
 #include "commands/scripting/script_host.h"
+#include "commands/scripting/script_table.h"
 
 struct lua_State;
 struct lua_Debug;
@@ -34,20 +35,6 @@ struct lua_Debug;
 namespace cartwheel {
 
 class Sandbox;
-
-struct Script {
-  std::string sha;  // 40 lowercase hex digits
-  std::string text;
-  bool only_reads = false;            // it says "#!lua flags=no-writes"
-  bool allows_oom = false;            // it may write although the engine is full
-  int function = 0;                   // its place in the registry
-  mutable uint64_t pinned_until = 0;  // ScriptEngine::Pin
-
-  // Whether it has a line "#!lua", and may write. A script without that line declares nothing.
-  bool declares_writes() const { return !only_reads && text.starts_with("#!"); }
-  // Whether a full node refuses to begin the script.
-  bool needs_room() const { return declares_writes() && !allows_oom; }
-};
 
 class ScriptEngine {
  public:
@@ -65,6 +52,8 @@ class ScriptEngine {
   // Returns an empty engine for the same node. The two share one bound on memory.
   std::unique_ptr<ScriptEngine> MakeAnother() const;
   LuaMemory* memory() const { return &shared_->memory; }
+  // Past this, the least recently used scripts go. See ScriptTable.
+  void set_most_script_bytes(uint64_t bytes) { scripts_.set_most_bytes(bytes); }
   // Whether this engine's own state takes many megabytes.
   bool holds_much() const;
   // A script that cannot pause is ended after this many steps of the interpreter.
@@ -77,7 +66,9 @@ class ScriptEngine {
   // Compiles the script, unless it is here already. The error is a line for the client.
   Result<const Script*> Load(std::string_view text);
   // Returns nullptr if the script was never loaded, or has been dropped since.
-  const Script* Find(std::string_view sha) const;
+  const Script* Find(std::string_view sha) const { return scripts_.FindSha(sha); }
+  // Unlike Find, it counts as no use of the script.
+  bool HasScript(const std::string& sha) const { return scripts_.Has(sha); }
   // The same for libraries of functions. A library takes the place of another with its name.
   Result<const FunctionLibrary*> LoadLibrary(std::string_view text);
   const FunctionLibrary* FindLibrary(std::string_view sha) const;
@@ -109,6 +100,13 @@ class ScriptEngine {
   // Runs a script or a function, and writes its result as the reply of `x`.
   void Run(Execution& x, const Script& script, const Request& request);
   void Call(Execution& x, const FunctionLibrary::Function& function, const Request& request);
+
+  // As MakeAnother, for Evaluate. Its functions have no commands, no clock and no random numbers.
+  std::unique_ptr<ScriptEngine> MakePure() const;
+  // Loads the library, calls its function, and returns the string that it gives. Of `x` it uses
+  // only the meter and the settings.
+  Result<std::string> Evaluate(Execution& x, std::string_view library_text, std::string_view name,
+                               const Request& request);
 
   // A function in C counts its work here, because the interpreter sees only one step. The script
   // may pause. If the script is stopped, this raises an error.
@@ -172,6 +170,7 @@ class ScriptEngine {
   };
 
   static int RunCode(lua_State* lua);
+  static void TakeResult(lua_State* lua, Running* running);
   static int NoteError(lua_State* lua);
   static void Supervise(lua_State* lua, lua_Debug* where);
   void ScheduleCheck(lua_State* lua);
@@ -182,28 +181,26 @@ class ScriptEngine {
   void ClearWords();
   bool RunProtected(Running* running);
   void RunProgram(Running* running);
-  const Script* Add(std::unique_ptr<Script> script);
+  void Release(const ScriptTable::Scripts& scripts);
   void Release(const FunctionLibrary& library);
 
   // Two or three seconds.
   static constexpr uint64_t kMostSteps = 500'000'000;
 
   FindRow find_row_;
+  bool is_pure_ = false;
   uint64_t most_steps_ = kMostSteps;
   Stopwatch stopwatch_ = nullptr;
   // Shared, because a sliced call may outlive its node.
   std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
   std::unique_ptr<Sandbox> sandbox_;  // from the first script on
-  std::vector<std::unique_ptr<Script>> scripts_;
+  ScriptTable scripts_;
   struct PinnedText {
     std::string text;
     uint64_t until = 0;
   };
   std::map<std::string, PinnedText, std::less<>> pinned_libraries_;  // by SHA1
   uint64_t pin_age_ = 0;
-  size_t text_bytes_ = 0;                                 // of all scripts
-  absl::flat_hash_map<uint64_t, const Script*> by_text_;  // by the hash of the text
-  absl::flat_hash_map<std::string, const Script*> by_sha_;
   std::map<std::string, std::unique_ptr<FunctionLibrary>, std::less<>> libraries_;  // by name
   absl::flat_hash_map<std::string, const FunctionLibrary*> libraries_by_sha_;
   Running* running_ = nullptr;

@@ -24,9 +24,10 @@ class ScriptHost {
   virtual bool StaysTogether(uint32_t db) = 0;
   // The command that a script means by this name. Nothing if `rename-command` took the name away.
   virtual std::optional<std::string_view> RealName(std::string_view spoken) = 0;
-  // Nothing if a user with these rights may run the command.
+  // Nothing if a user with these rights may run the command in the database.
   virtual std::optional<ScriptDenial> Deny(std::string_view rights,
-                                           std::span<const std::string_view> words) = 0;
+                                           std::span<const std::string_view> words,
+                                           uint32_t db) = 0;
   // Runs a command of the server, such as INFO. Returns false if that command would have to wait.
   virtual bool Run(std::span<const std::string_view> words, uint32_t db, ReplyWriter reply) = 0;
 };

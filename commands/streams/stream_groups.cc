@@ -20,6 +20,12 @@ constexpr std::string_view kNeedsStream =
 struct GroupOptions {
   std::optional<uint64_t> entries_read;
   bool makes_stream = false;
+
+  // No group has read more entries than were ever added.
+  std::optional<uint64_t> ReadOf(const StreamHead& head) const {
+    if (!entries_read) return std::nullopt;
+    return std::min(*entries_read, head.Added());
+  }
 };
 
 // [MKSTREAM] [ENTRIESREAD count]. On an error, replies and returns nothing.
@@ -70,7 +76,7 @@ void CreateGroup(Execution& x) {
   StreamGroup group(stream, x.word(3));
   if (group.exists()) return x.Error("BUSYGROUP Consumer Group name already exists");
   if (!stream.exists()) stream.PutHead(head);
-  group.Set(*last, options->entries_read);
+  group.Set(*last, options->ReadOf(head));
   x.Note(kNotifyStream, "xgroup-create", x.Key(2));
   x.reply().Ok();
 }
@@ -82,12 +88,13 @@ void SetGroupId(Execution& x) {
   auto group = NamedGroup(x);
   if (!group) return;
   const std::string_view word = x.word(4);
-  const auto last = word == "$"   ? group->stream().ReadHead().last
+  const StreamHead head = group->stream().ReadHead();
+  const auto last = word == "$"   ? head.last
                     : word == "-" ? StreamId()
                     : word == "+" ? kLastStreamId
                                   : ReadStreamId(x, word);
   if (!last) return;
-  group->Set(*last, options->entries_read);
+  group->Set(*last, options->ReadOf(head));
   x.Note(kNotifyStream, "xgroup-setid", x.Key(2));
   x.reply().Ok();
 }

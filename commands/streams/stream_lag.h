@@ -1,6 +1,6 @@
-// StreamLag: how far a group is behind its stream, as Redis 7.0 estimates it. Redis counts the
-// entries ever added, and those that a group has read. After an XDEL among the unread entries, the
-// lag is unknown.
+// StreamLag: how far a group is behind its stream, as Redis 8.8 estimates it. Redis counts the
+// entries ever added, and those that a group has read or lost to a trim. After an XDEL among the
+// unread entries, the lag is unknown.
 //
 // Those numbers need one order of all writes. For a forked stream, StandingOf counts the entries.
 #pragma once
@@ -20,8 +20,9 @@ class StreamLag {
   uint64_t added() const { return added_; }
   // How many entries were ever added up to an id.
   std::optional<uint64_t> CountTo(StreamId id) const;
-  // A group's count of entries read after it gets the next entry, which has this id.
-  std::optional<uint64_t> Next(std::optional<uint64_t> entries_read, StreamId id) const;
+  // The count of entries read, after a group that is at `last` gets the next entry.
+  std::optional<uint64_t> Next(StreamId last, std::optional<uint64_t> entries_read,
+                               StreamId next) const;
   // How many entries a group has still to get.
   std::optional<int64_t> Of(StreamId last, std::optional<uint64_t> entries_read) const;
 

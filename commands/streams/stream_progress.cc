@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/sort.h"
 #include "storage/collection/element.h"
 
 namespace cartwheel {
@@ -24,8 +25,7 @@ void StreamProgress::Join(std::string_view value, const Actor& minter) {
     reach.writer = actors[writer] == Actor() ? minter : actors[writer];
     reaches_.push_back(std::move(reach));
   }
-  std::stable_sort(reaches_.begin(), reaches_.end(),
-                   [](const Reach& a, const Reach& b) { return a.last > b.last; });
+  StableSort(&reaches_, [](const Reach& a, const Reach& b) { return a.last > b.last; });
 }
 
 std::string StreamProgress::Encode() const {

@@ -302,8 +302,12 @@ class GroupRead {
   void Advance(const std::vector<StreamPlace>& places) {
     const StreamLag lag(&group_.stream());
     std::optional<uint64_t> read = group_.entries_read();
-    for (const StreamPlace& place : places) read = lag.Next(read, place.id);
-    group_.Advance(places.back().id, read);
+    StreamId last = group_.last();
+    for (const StreamPlace& place : places) {
+      read = lag.Next(last, read, place.id);
+      last = place.id;
+    }
+    group_.Advance(last, read);
   }
 
   Execution& x_;

@@ -1,10 +1,11 @@
-// Commands on numbers in string values: INCR, DECR, INCRBY, DECRBY, INCRBYFLOAT.
+// Commands on numbers in string values: INCR, DECR, INCRBY, DECRBY, INCRBYFLOAT, INCREX.
 #include <cmath>
 #include <string>
 
 #include "base/decimal.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
+#include "commands/strings/increx.h"
 #include "values/float_text.h"
 
 namespace cartwheel {
@@ -68,6 +69,12 @@ constexpr CommandRow kCounterPrograms[] = {
      "Adds a number to an integer.", "key increment", kAddsUp},
     {"incrbyfloat", 3, kValueWrite | kFast, OneKey(kChangesKey), IncrByFloat, "2.6.0",
      "Adds a decimal fraction to a number.", "key increment:double", kAddsUp},
+    {"increx", -2, kValueWrite | kFast | kFromLevel4, OneKey(kChangesKey), IncrEx, "8.8.0",
+     "Adds to a number within bounds, and sets its expiry.",
+     "key increment:[BYFLOAT float:double | BYINT integer:integer] [SATURATE] "
+     "[LBOUND lowerbound:string] [UBOUND upperbound:string] expiration:[EX seconds | "
+     "PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]",
+     "after a network partition, the increments of both sides add up, and may pass a bound"},
 };
 
 }  // namespace

@@ -24,6 +24,16 @@ Result<BackupOutput> BackupOutput::Open(const std::string& path, RdbFamily famil
   return output;
 }
 
+Result<BackupOutput> BackupOutput::ToCommand(const std::string& command, RdbFamily family) {
+  auto input = CommandInput::Start(command);
+  if (!input) return tl::unexpected(input.error());
+  BackupOutput output;
+  output.family_ = family;
+  output.command_ = *std::move(input);
+  output.name_ = "the command";  // its text may hold a password
+  return output;
+}
+
 void BackupOutput::LookForModules(std::string_view bytes) {
   last_bytes_.append(bytes);
   for (const uint64_t id : {kJsonModule, kBloomModule}) {
@@ -44,7 +54,7 @@ Result<void> BackupOutput::Append(std::string bytes) {
     bytes.replace(0, kFirstSignature.size(), SignatureForDeadlines(family_));
   }
   sum_ = ExtendCrc64(sum_, bytes);
-  return pipe_->Write(bytes);
+  return command_ ? command_->Write(bytes) : pipe_->Write(bytes);
 }
 
 Result<std::string> BackupOutput::Finish(std::string bytes, std::string_view signature) {
@@ -57,7 +67,7 @@ Result<std::string> BackupOutput::Finish(std::string bytes, std::string_view sig
   std::string checksum;
   PutFixed64(&checksum, sum_);
   if (written) written = Append(std::move(checksum));
-  if (written) written = pipe_->Sync();
+  if (written) written = command_ ? command_->Finish() : pipe_->Sync();
   return written.map([] { return std::string(); });
 }
 

@@ -1,5 +1,5 @@
-// BackupOutput: where the bytes of a backup go: into a file that replaces an older one, or into a
-// pipe. The main thread.
+// BackupOutput: where the bytes of a backup go: into a file that replaces an older one, into a
+// pipe, or to a command. The main thread.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "ctl/copying/command_input.h"
 #include "ctl/copying/pipe.h"
 #include "io/files/replacing_file.h"
 #include "values/rdb/rdb_format.h"
@@ -17,6 +18,7 @@ namespace cartwheel::ctl {
 class BackupOutput {
  public:
   static Result<BackupOutput> Open(const std::string& path, RdbFamily family);
+  static Result<BackupOutput> ToCommand(const std::string& command, RdbFamily family);
 
   // The first bytes include the signature.
   Result<void> Append(std::string bytes);
@@ -34,10 +36,11 @@ class BackupOutput {
 
   std::string name_;
   RdbFamily family_ = RdbFamily::kRedis;
-  std::unique_ptr<ReplacingFile> file_;  // one of these two is set
+  std::unique_ptr<ReplacingFile> file_;  // one of these three is set
   std::unique_ptr<Pipe> pipe_;
+  std::unique_ptr<CommandInput> command_;
   uint64_t size_ = 0;
-  uint64_t sum_ = 0;  // of what the pipe has got
+  uint64_t sum_ = 0;  // of what the pipe or the command has got
   bool has_modules_ = false;
   std::string last_bytes_;  // in which an id may have begun
 };

@@ -180,6 +180,7 @@ void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
       .Add("left_out", counts.left_out)
       .Add("libraries", counts.libraries_written)
       .Add("indexes", counts.indexes_written)
+      .Add("resolvers", counts.resolvers_written)
       .Add("elapsed_ms", elapsed_ms);
   console->Say(fmt::format("Copied {} and {} in {}.", Counted(counts.written, "key"),
                            Counted(counts.libraries_written, "library", "libraries"),
@@ -191,6 +192,16 @@ void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
   if (counts.indexes_stayed > 0) {
     console->Say(fmt::format("Kept {} that the ring already had. FT.DROPINDEX removes one.",
                              Counted(counts.indexes_stayed, "search index", "search indexes")));
+  }
+  if (counts.resolvers_written > 0)
+    console->Say(fmt::format("Set {}.", Counted(counts.resolvers_written, "resolver")));
+  if (counts.resolvers_stayed > 0) {
+    console->Say(fmt::format("Kept {} that the ring already had.",
+                             Counted(counts.resolvers_stayed, "resolver")));
+  }
+  if (counts.resolvers_left > 0) {
+    console->Warn(fmt::format("left behind {}: {}", Counted(counts.resolvers_left, "resolver"),
+                              counts.resolver_refusal));
   }
   if (counts.expired > 0) {
     console->Say(fmt::format("Left out {} that had expired.", Counted(counts.expired, "key")));

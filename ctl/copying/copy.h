@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "ctl/copying/job.h"
 #include "ctl/frame/progress.h"
-#include "moving/rdb_contents.h"
+#include "migration/rdb_contents.h"
 
 namespace cartwheel::ctl {
 

@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/info.h"
-#include "moving/key_walks.h"
+#include "migration/key_walks.h"
 
 namespace cartwheel::ctl {
 

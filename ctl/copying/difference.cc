@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/hash.h"
-#include "moving/held_deadline.h"
-#include "moving/json_sum.h"
+#include "migration/held_deadline.h"
+#include "migration/json_sum.h"
 #include "values/hyperloglog_coding.h"
 #include "values/rdb/dumped_value.h"
 

@@ -14,7 +14,7 @@
 #include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 #include "io/files/input_file.h"
-#include "moving/rdb_contents.h"
+#include "migration/rdb_contents.h"
 
 namespace cartwheel::ctl {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 #include "ctl/copying/job.h"
-#include "moving/load_commands.h"
+#include "migration/load_commands.h"
 
 namespace cartwheel::ctl {
 

@@ -19,7 +19,7 @@
 #include "ctl/copying/source.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/console.h"
-#include "moving/rdb_contents.h"
+#include "migration/rdb_contents.h"
 
 namespace cartwheel::ctl {
 

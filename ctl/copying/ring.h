@@ -19,7 +19,7 @@
 #include "base/status.h"
 #include "ctl/copying/databases.h"
 #include "ctl/frame/console.h"
-#include "moving/loader.h"
+#include "migration/loader.h"
 
 namespace cartwheel::ctl {
 

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/hash_tag.h"
+#include "base/sort.h"
 #include "ctl/copying/databases.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/info.h"
@@ -30,7 +31,7 @@ Result<void> ReadSlots(std::vector<Reply> ranges, const Endpoint& asked, Source*
   std::erase_if(ranges, [](const Reply& range) {
     return range.elements.size() < 3 || range.elements[2].elements.size() < 3;
   });
-  std::ranges::sort(ranges, {}, [](const Reply& range) { return range.elements[0].integer; });
+  Sort(&ranges, {}, [](const Reply& range) { return range.elements[0].integer; });
   std::vector<std::string> ids;
   std::string owners;
   for (const Reply& range : ranges) {

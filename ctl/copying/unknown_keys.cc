@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "moving/search_indexes.h"
+#include "migration/search_indexes.h"
 #include "values/rdb/foreign_data.h"
 
 namespace cartwheel::ctl {

@@ -15,7 +15,7 @@
 #include "ctl/copying/dumps.h"
 #include "ctl/copying/ring.h"
 #include "ctl/frame/console.h"
-#include "moving/load_commands.h"
+#include "migration/load_commands.h"
 
 namespace cartwheel::ctl {
 

@@ -18,7 +18,7 @@
 #include "ctl/copying/databases.h"
 #include "ctl/copying/psync.h"
 #include "ctl/copying/scratch_file.h"
-#include "moving/command_stream.h"
+#include "migration/command_stream.h"
 
 namespace cartwheel::ctl {
 

@@ -22,7 +22,7 @@
 #include "base/status.h"
 #include "ctl/copying/job.h"
 #include "ctl/copying/psync.h"
-#include "moving/replay_plan.h"
+#include "migration/replay_plan.h"
 
 namespace cartwheel::ctl {
 

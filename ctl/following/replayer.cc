@@ -106,27 +106,29 @@ void Replayer::Judge(const PlannedStep& step, const Reply& reply,
                      std::vector<PlannedStep>* pushes) {
   if (IsRingFailure(reply)) return Doubt(step, reply.text);
   const Reply* const refusal = RefusalIn(reply);
-  const std::string& name = step.words[0];
-  if (refusal != nullptr && refused_.insert(name).second) {
-    job_.console->Warn(
-        fmt::format("the ring refuses {} at offset {} ({}), so such keys are "
-                    "fetched whole",
-                    UpperCase(name), step.offset, Shown(refusal->text)));
-  }
-  const bool is_move = step.kind == PlannedStep::Kind::kMove;
-  // The source has found an element or a key, so the ring's key is not the source's.
-  const bool finds_nothing =
-      is_move ? reply.type == Reply::Type::kNull
-              : (name == "pexpireat" || name == "persist" || name == "copy") && reply.integer == 0;
+  const ReplayEffect effect = refusal != nullptr ? ReplayEffect::kLost : step.effect.Judge(reply);
   // An earlier step of this pipeline may have failed, and this one has built on its key.
-  const auto is_stale = [this](const DbKey& key) { return mender_->IsStale(key); };
-  if (refusal != nullptr || finds_nothing || std::ranges::any_of(step.keys, is_stale)) {
+  const bool is_stale =
+      std::ranges::any_of(step.keys, [this](const DbKey& key) { return mender_->IsStale(key); });
+  if (refusal != nullptr) {
+    WarnOnce(step, "the ring refuses", Shown(refusal->text));
+  } else if (effect == ReplayEffect::kLost && !is_stale) {
+    WarnOnce(step, "the ring does not apply", "it has no effect there");
+  }
+  if (effect != ReplayEffect::kApplied || is_stale) {
     for (const DbKey& key : step.keys) mender_->MarkStale(key);
-  } else if (is_move) {
+  } else if (step.kind == PlannedStep::Kind::kMove) {
     const DbKey& key = step.keys[1];
     pushes->push_back(
         {PlannedStep::Kind::kRun, step.offset, {key}, {step.push, key.name, reply.text}});
   }
+}
+
+void Replayer::WarnOnce(const PlannedStep& step, std::string_view what, std::string_view why) {
+  const std::string name = UpperCase(step.words[0]);
+  if (!warned_.insert(fmt::format("{} {}", what, name)).second) return;
+  job_.console->Warn(fmt::format("{} {} at offset {} ({}), so such keys are fetched whole", what,
+                                 name, step.offset, why));
 }
 
 void Replayer::Doubt(const PlannedStep& step, std::string_view why) {

@@ -1,6 +1,6 @@
 // Replayer: runs the steps of the stream in the ring, in pipelines. It never sends a step twice.
-// If a step fails or has an unknown outcome, it leaves the step's keys to the Mender. The main
-// thread.
+// If a step fails, has no effect or has an unknown outcome, it leaves the step's keys to the
+// Mender. The main thread.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "ctl/copying/job.h"
 #include "ctl/following/mender.h"
-#include "moving/replay_plan.h"
+#include "migration/replay_plan.h"
 
 namespace cartwheel::ctl {
 
@@ -33,6 +33,7 @@ class Replayer {
   void Send(PlannedStep step);
   void Collect();
   void Judge(const PlannedStep& step, const Reply& reply, std::vector<PlannedStep>* pushes);
+  void WarnOnce(const PlannedStep& step, std::string_view what, std::string_view why);
   void Doubt(const PlannedStep& step, std::string_view why);
 
   const ImportJob& job_;
@@ -41,7 +42,7 @@ class Replayer {
   std::deque<PlannedStep> sent_;
   std::set<DbKey> awaiting_;  // keys whose push waits for the element of a pop
   std::string trouble_;       // why an outcome is unknown
-  std::set<std::string> refused_;
+  std::set<std::string> warned_;
 };
 
 }  // namespace cartwheel::ctl

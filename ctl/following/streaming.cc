@@ -12,7 +12,7 @@
 #include "ctl/following/mender.h"
 #include "ctl/following/replayer.h"
 #include "ctl/frame/stop.h"
-#include "moving/search_indexes.h"
+#include "migration/search_indexes.h"
 
 namespace cartwheel::ctl {
 namespace {

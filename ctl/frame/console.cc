@@ -4,6 +4,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 
@@ -64,6 +65,20 @@ void Console::Say(const TextTable& table) {
   for (const std::string& line : table.Lines(TerminalColumns(STDOUT_FILENO, SIZE_MAX))) Say(line);
 }
 
+void Console::BeginLongList(std::string_view name) {
+  if (!json_) return;
+  const std::lock_guard lock(mutex_);
+  has_long_list_ = true;
+  Print(results_, "{" + JsonString(name) + ": [");
+}
+
+void Console::AddToLongList(const JsonObject& element) {
+  const std::lock_guard lock(mutex_);
+  if (!has_long_list_) return;
+  Print(results_, (is_long_list_empty_ ? "" : ", ") + element.ToString());
+  is_long_list_empty_ = false;
+}
+
 Result<void> Console::Confirm(std::string_view question) {
   if (yes_) return {};
   Print(stderr, WithoutControls(question) + " [y/N] ");
@@ -86,6 +101,24 @@ Result<void> Console::WarnAndAsk(std::string_view line) {
   Print(stderr, "Go on? [y/N] ");
   if (ReadYes()) return {};
   return Error(ErrorCode::kInvalid, "the answer was no; --yes goes on without asking");
+}
+
+bool Console::has_screen() const { return !json_ && isatty(fileno(results_)) == 1; }
+
+Console::ScreenSize Console::SizeOfScreen() {
+  winsize size{};
+  const bool is_known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 1;
+  return {TerminalColumns(STDOUT_FILENO, 80), is_known ? size.ws_row : size_t{24}};
+}
+
+void Console::ShowScreen(std::span<const std::string> lines) {
+  const ScreenSize size = SizeOfScreen();
+  std::string text = "\x1b[H";
+  for (const std::string& line : lines.first(std::min(lines.size(), size.rows - 1))) {
+    text += "\x1b[K" + TextTable(std::vector{line}).Lines(size.columns).front() + "\n";
+  }
+  const std::lock_guard lock(mutex_);
+  Print(results_, text + "\x1b[J");
 }
 
 void Console::ShowStatus(std::string_view text, const JsonObject& facts) {
@@ -116,7 +149,8 @@ int Console::Finish(const Result<void>& outcome) {
   if (json_) {
     result_.Add("ok", outcome.has_value());
     if (!outcome) result_.Add("error", outcome.error().message);
-    if (!Print(results_, result_.AddList("warnings", warnings_).ToString() + "\n")) return 1;
+    const std::string object = result_.AddList("warnings", warnings_).ToString() + "\n";
+    if (!Print(results_, has_long_list_ ? "], " + object.substr(1) : object)) return 1;
   }
   return outcome ? 0 : 1;
 }

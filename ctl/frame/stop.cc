@@ -5,6 +5,8 @@
 #include <csignal>
 #include <thread>
 
+#include "io/time/clocks.h"
+
 namespace cartwheel::ctl {
 namespace {
 
@@ -14,12 +16,6 @@ void OnStopSignal(int number) {
   if (!stop_requested.exchange(true)) return;
   std::signal(number, SIG_DFL);
   std::raise(number);
-}
-
-template <typename Clock>
-int64_t MillisecondsOf() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch())
-      .count();
 }
 
 }  // namespace
@@ -42,9 +38,9 @@ tl::unexpected<Status> Interrupted() {
   return Error(ErrorCode::kIo, "stopped by a signal before the work was done");
 }
 
-int64_t SteadyMs() { return MillisecondsOf<std::chrono::steady_clock>(); }
+int64_t SteadyMs() { return MonotonicUs() / 1000; }
 
-int64_t WallMs() { return MillisecondsOf<std::chrono::system_clock>(); }
+int64_t WallMs() { return WallUs() / 1000; }
 
 void SleepMs(int64_t duration_ms) {
   std::this_thread::sleep_for(std::chrono::milliseconds(duration_ms));

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/sort.h"
 #include "ctl/frame/console.h"
 #include "io/network/hosts.h"
 
@@ -47,7 +48,7 @@ Result<RingReport> AskOnce(Connection* node) {
                               asked.At(ValueOf(facts, "host").text, static_cast<uint16_t>(port)),
                               facts, ValueOf(vitals, id)});
   }
-  std::ranges::sort(report.members, {}, [](const MemberReport& member) {
+  Sort(&report.members, {}, [](const MemberReport& member) {
     return std::tuple(member.site(), std::string_view(member.endpoint.host), member.endpoint.port);
   });
   return report;
@@ -112,6 +113,14 @@ std::span<const MemberReport> RingReport::MembersOf(std::string_view site) const
   const auto is_in_site = [site](const MemberReport& member) { return member.site() == site; };
   const auto first = std::ranges::find_if(members, is_in_site);
   return {first, std::find_if_not(first, members.end(), is_in_site)};
+}
+
+uint64_t RingReport::CopiesIn(std::string_view site) const {
+  for (const Reply& row : ValueOf(health, "sites").elements) {
+    if (ValueOf(row, "name").text != site) continue;
+    return static_cast<uint64_t>(ValueOf(row, "copies").integer);
+  }
+  return 0;
 }
 
 bool RingReport::IsSilent(std::string_view site) const {

@@ -51,6 +51,8 @@ struct RingReport {
   }
   // None if no site has that name.
   std::span<const MemberReport> MembersOf(std::string_view site) const;
+  // How many copies of a key the site keeps if it has enough nodes. 0 if the release does not tell.
+  uint64_t CopiesIn(std::string_view site) const;
   // Whether it is another site, and the node hears none of its members.
   bool IsSilent(std::string_view site) const;
   // nullptr if it is no member.

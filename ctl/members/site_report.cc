@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/sort.h"
 #include "ctl/frame/console.h"
 #include "ctl/frame/progress.h"
 
@@ -58,7 +59,7 @@ std::vector<SiteRow> SiteRowsOf(const RingReport& ring) {
   };
   const bool has_data = std::ranges::none_of(rows, loads);
   for (SiteRow& row : rows) row.is_far_ahead = has_data && row.behind_ms > kLargeLagMs;
-  std::ranges::sort(rows, {}, &SiteRow::name);
+  Sort(&rows, {}, &SiteRow::name);
   return rows;
 }
 

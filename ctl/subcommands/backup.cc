@@ -18,7 +18,10 @@ namespace cartwheel::ctl {
 namespace {
 
 constexpr Argument kBackupArguments[] = {
-    {"FILE", "", "the file to write, or - for standard output"},
+    {"FILE", "", "the file to write, or - for standard output", Argument::Words::kOptional,
+     "--to-command"},
+    {"--to-command", "COMMAND",
+     "pipe the backup to this shell command; it counts only if that succeeds"},
     {"--format", "FORMAT", "redis (default) or valkey: the form for expiries of hash fields"},
     {"--force", "", "also without a majority: take the best copies in reach, and warn"},
 };
@@ -31,13 +34,15 @@ enum BackupField : uint8_t {
   kPartitionsDone,
   kPartitions,
   kSignature,
-  kBehind
+  kBehind,
+  kUnresolved
 };
 
 struct Fetched {
   uint64_t keys = 0;
   uint64_t partitions_behind = 0;
   std::string warning;
+  bool has_unresolved = false;
 };
 
 Result<Reply> BeginBackup(Connection* ring, std::string_view format, bool forces) {
@@ -62,8 +67,9 @@ Result<Fetched> FetchBackup(Connection* ring, std::string_view format, bool forc
     if (!signature.empty() && !StopRequested()) {
       // Release 0.2.0 lacks the field.
       const int64_t behind = fields.size() > kBehind ? fields[kBehind].integer : 0;
+      const bool has_unresolved = fields.size() > kUnresolved && fields[kUnresolved].integer != 0;
       return file->Finish(std::move(bytes), signature).map([&](std::string warning) {
-        return Fetched{keys, static_cast<uint64_t>(behind), std::move(warning)};
+        return Fetched{keys, static_cast<uint64_t>(behind), std::move(warning), has_unresolved};
       });
     }
     const Result<void> written = StopRequested() ? Interrupted() : file->Append(std::move(bytes));
@@ -85,7 +91,28 @@ bool HasFollower(Connection* ring) {
          ring->Call({"EXISTS", kRecordPrefix}).value_or(Reply()).integer != 0;
 }
 
+Result<void> CheckBackupTarget(const Invocation& invocation) {
+  const bool has_command = invocation.Has("--to-command");
+  if (has_command && invocation.Has("FILE")) {
+    return Error(ErrorCode::kInvalid,
+                 "give FILE or --to-command, not both; a command with blanks needs quotes");
+  }
+  if (has_command &&
+      invocation.Text("--to-command").find_first_not_of(" \t\n") == std::string::npos) {
+    return Error(ErrorCode::kInvalid, "--to-command needs a command");
+  }
+  return {};
+}
+
+// This is for the metric, and earlier releases refuse it. The node may have closed the idle
+// connection while a command finished its upload.
+void NoteBackupStored(Connection* ring, const Endpoint& endpoint) {
+  if (ring->Call({"DYN.BACKUP", "STORED"})) return;
+  if (const auto again = Connection::Open(endpoint)) (void)(*again)->Call({"DYN.BACKUP", "STORED"});
+}
+
 Result<void> Backup(const Invocation& invocation, Console* console) {
+  if (auto checked = CheckBackupTarget(invocation); !checked) return checked;
   const std::string path = invocation.Text("FILE");
   if (Pipe::IsStandardOutput(path)) console->LeaveOutputToData();
   const std::string format = invocation.Text("--format", "redis");
@@ -94,7 +121,10 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
   }
   const auto ring = Connection::Open(invocation.ring);
   if (!ring) return tl::unexpected(ring.error());
-  auto file = BackupOutput::Open(path, format == "redis" ? RdbFamily::kRedis : RdbFamily::kValkey);
+  const RdbFamily family = format == "redis" ? RdbFamily::kRedis : RdbFamily::kValkey;
+  auto file = invocation.Has("FILE")
+                  ? BackupOutput::Open(path, family)
+                  : BackupOutput::ToCommand(invocation.Text("--to-command"), family);
   if (!file) return tl::unexpected(file.error());
   const bool forces = invocation.Has("--force");
   // A user that may only back up gets no time left. Without a majority, INFO would wait.
@@ -104,16 +134,21 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
   Progress progress(console, "backing up", total);
   const auto fetched = FetchBackup(ring->get(), format, forces, &*file, &progress);
   if (!fetched) return tl::unexpected(fetched.error());
-  // This is for the metric, and earlier releases refuse it. A file that may lack whole databases
-  // must not count there, and the note would wait for disks that hang.
-  if (!forces || fetched->partitions_behind == 0) (void)(*ring)->Call({"DYN.BACKUP", "STORED"});
+  // A file that may lack whole databases must not count, and the note would wait for disks that
+  // hang.
+  if (!forces || fetched->partitions_behind == 0) NoteBackupStored(ring->get(), invocation.ring);
   if (HasFollower(ring->get())) {
     console->Warn(
         "an import follows a Redis, so the file has expiries that lie far ahead: after a restore, "
         "run that import with --detach");
   }
-  const auto& [keys, behind, warning] = *fetched;
+  const auto& [keys, behind, warning, has_unresolved] = *fetched;
   if (!warning.empty()) console->Warn(warning);
+  if (has_unresolved) {
+    console->Warn(
+        "a resolver has failed, so some keys have their newest value in the place of its result. "
+        "The file has all their siblings, and GET of such a key shows the error");
+  }
   if (behind > 0) {
     console->Warn(
         fmt::format("the file may lack the latest writes of {}, whose replicas were "

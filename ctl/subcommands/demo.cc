@@ -18,6 +18,7 @@
 
 #include "base/text.h"
 #include "ctl/demo/demo_directory.h"
+#include "ctl/demo/demo_profile.h"
 #include "ctl/demo/local_node.h"
 #include "ctl/frame/stop.h"
 #include "ctl/members/ring_report.h"
@@ -43,6 +44,7 @@ constexpr Argument kDemoArguments[] = {
     {"--sites", "N", "how many sites, named a, b and so on (default 1); each has --nodes nodes"},
     {"--dir", "DIR", "where data and logs stay (default ./cartwheel-demo)"},
     {"--http-port", "PORT", "the first node's console, if free (default 8001); 0: none"},
+    {"--profile", "FILE", "the options of a new ring, such as the recipe profiles/cache.conf"},
     {"--redis-mode", "MODE", "standalone, cluster or both"},
     {"--strict", "LIST", "the strict databases of a new ring, such as 1-15"},
     {"--server", "PROGRAM", "the server (default: the cartwheel beside this program)"},
@@ -54,6 +56,7 @@ struct DemoPlan {
   uint32_t port = 0;
   uint32_t http_port = 0;
   fs::path dir;
+  DemoProfile profile;
 
   char SiteAt(uint32_t node_port) const {
     return static_cast<char>('a' + (node_port - port) / (nodes / sites));
@@ -78,7 +81,7 @@ Result<void> CheckDemoMode(const std::string& mode) {
   }
   return Error(ErrorCode::kInvalid,
                fmt::format("there is no mode {}: --redis-mode takes standalone, cluster or both, "
-                           "and MODE of `make run` also takes strict",
+                           "and MODE of `make run` also takes strict, cache, queue or store",
                            Quoted(mode)));
 }
 
@@ -90,14 +93,21 @@ Result<DemoPlan> ReadDemoPlan(const Invocation& invocation) {
   for (const auto* const number : {&nodes, &sites, &port, &http_port}) {
     if (!*number) return tl::unexpected(number->error());
   }
-  const DemoPlan plan{sites->value_or(1), sites->value_or(1) * nodes->value_or(kDemoReplicas),
-                      port->value_or(7001), http_port->value_or(8001),
-                      invocation.Text("--dir", "cartwheel-demo")};
+  DemoPlan plan{sites->value_or(1),
+                sites->value_or(1) * nodes->value_or(kDemoReplicas),
+                port->value_or(7001),
+                http_port->value_or(8001),
+                invocation.Text("--dir", "cartwheel-demo"),
+                {}};
   if (plan.dir.empty()) return Error(ErrorCode::kInvalid, "--dir must not be empty");
   if (auto fits = CheckDemoSites(plan); !fits) return tl::unexpected(fits.error());
   if (auto known = CheckDemoMode(invocation.Text("--redis-mode", "both")); !known) {
     return tl::unexpected(known.error());
   }
+  if (!invocation.Has("--profile")) return plan;
+  auto profile = ReadDemoProfile(invocation.Text("--profile"), plan.nodes);
+  if (!profile) return tl::unexpected(profile.error());
+  plan.profile = *std::move(profile);
   return plan;
 }
 
@@ -128,6 +138,7 @@ Result<void> WriteRingConfig(const DemoPlan& plan, const fs::path& path) {
   std::ofstream file(draft);
   umask(mask);
   if (plan.sites > 1) file << kMadeWith << plan.SiteFlags() << '\n';
+  file << plan.profile.text;
   file << fmt::format(
       "seeds {}\n# Only nodes that know this may join the ring.\ncluster-secret {}\n", seeds,
       Hex(secret));
@@ -182,6 +193,7 @@ Result<void> PrepareDemoDir(const DemoPlan& plan) {
     }
   }
   if (auto same = CheckSameSites(plan, shared); !same) return same;
+  if (auto same = CheckSameProfile(plan.profile, shared); !same) return same;
   for (uint32_t port = plan.port; port < plan.port + plan.nodes; ++port) {
     if (auto copied = CopyRingConfig(plan, shared, port); !copied) return copied;
   }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "ctl/members/change.h"
+#include "ctl/members/copies_warning.h"
 #include "ctl/subcommands/table.h"
 
 namespace cartwheel::ctl {
@@ -204,6 +205,8 @@ Result<void> RemoveReplaced(const Invocation& invocation, const Status& refusal,
       });
   if (!near) return tl::unexpected(near.error());
   const auto is_done = [&](const RingReport& now) { return now.WithId(lost.id) == nullptr; };
+  const std::string_view leavers[] = {lost.id};
+  WarnOfFewerCopies(*node, leavers, console);
   return console
       ->Confirm(fmt::format("{} has joined already. Remove {} ({}) for good?",
                             fresh->connection->endpoint().Name(), lost.Name(),

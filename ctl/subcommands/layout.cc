@@ -1,4 +1,4 @@
-// cartwheelctl layout: lists which databases stay together, or changes one (DYN.LAYOUT).
+// cartwheelctl layout: lists which databases are sharded, or changes one (DYN.LAYOUT).
 #include <fmt/format.h>
 
 #include <string>
@@ -15,7 +15,8 @@ namespace {
 
 constexpr Argument kLayoutArguments[] = {
     {"DB", "", "the empty database to change (default: list all)", Argument::Words::kOptional},
-    {"LAYOUT", "", "together or spread", Argument::Words::kOptional},
+    {"LAYOUT", "", "sharded or unsharded (the list says spread, together; those work too)",
+     Argument::Words::kOptional},
     {"--flush", "", "also if the database has keys: delete them all"},
 };
 
@@ -74,10 +75,12 @@ Result<void> RunLayout(const Invocation& invocation, Console* console) {
   const auto number = invocation.Number("DB");
   if (!number) return tl::unexpected(number.error());
   const std::optional<uint32_t> db = *number;
-  const std::string layout = LowerCase(invocation.Text("LAYOUT"));
+  // Older nodes know only the words of the replies.
+  const std::string word = LowerCase(invocation.Text("LAYOUT"));
+  const std::string layout = word == "sharded" ? "spread" : word == "unsharded" ? "together" : word;
   const bool flushes = invocation.Has("--flush");
   if ((db || flushes) && layout != "together" && layout != "spread")
-    return Error(ErrorCode::kInvalid, "write `layout DB together` or `layout DB spread`");
+    return Error(ErrorCode::kInvalid, "write `layout DB sharded` or `layout DB unsharded`");
   const auto node = AskedNode::OpenMember(invocation.ring);
   if (!node) return tl::unexpected(node.error());
   return db ? ChangeLayout(*node, *db, layout, flushes, console) : ListLayouts(*node, console);
@@ -85,7 +88,7 @@ Result<void> RunLayout(const Invocation& invocation, Console* console) {
 
 }  // namespace
 
-const Subcommand kLayout = {"layout", "List which databases stay together, or change one",
+const Subcommand kLayout = {"layout", "List which databases are sharded, or change one",
                             kLayoutArguments, RunLayout};
 
 }  // namespace cartwheel::ctl

@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "ctl/members/change.h"
+#include "ctl/members/copies_warning.h"
 #include "ctl/subcommands/table.h"
 
 namespace cartwheel::ctl {
@@ -68,6 +69,7 @@ Result<void> LeaveRing(const Invocation& invocation, Console* console) {
   };
   return ShowPlan(*near, {"DYN.PLAN", "LEAVE", leaver.id}, console)
       .and_then([&] {
+        WarnOfFewerCopies(*node, leavers, console);
         return console->Confirm(fmt::format("Let {} hand over its data, and exit?", leaver.Name()));
       })
       .and_then([&] { return AskedNode::Open(endpoint); })
@@ -117,6 +119,7 @@ Result<void> RemoveMembers(const Invocation& invocation, Console* console) {
     return std::ranges::none_of(ids,
                                 [&now](std::string_view id) { return now.WithId(id) != nullptr; });
   };
+  WarnOfFewerCopies(*node, ids, console);
   return console
       ->Confirm(fmt::format("Remove {} for good{}?", listed,
                             forces ? ", with the writes that no other node has" : ""))

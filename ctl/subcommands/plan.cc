@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "ctl/members/change.h"
+#include "ctl/members/copies_warning.h"
 #include "ctl/subcommands/table.h"
 
 namespace cartwheel::ctl {
@@ -44,9 +45,12 @@ Result<void> PlanChange(const Invocation& invocation, Console* console) {
         ErrorCode::kInvalid,
         fmt::format("site {} is silent, and only its nodes know its plans", member.site()));
   }
-  return node->OpenInSite(member.site()).and_then([&](const AskedNode& near) {
-    return ShowPlan(near, {"DYN.PLAN", change, member.id}, console);
-  });
+  const std::string_view leavers[] = {member.id};
+  return node->OpenInSite(member.site())
+      .and_then([&](const AskedNode& near) {
+        return ShowPlan(near, {"DYN.PLAN", change, member.id}, console);
+      })
+      .map([&] { WarnOfFewerCopies(*node, leavers, console); });
 }
 
 }  // namespace

@@ -134,17 +134,8 @@ Result<void> AwaitSiteRemoval(const AskedNode& node, const std::string& site,
                      console);
 }
 
-// 0 if the node knows no such site, or its release has no COPIES.
-uint64_t ReportedCopies(const RingReport& ring, std::string_view site) {
-  for (const Reply& row : ValueOf(ring.health, "sites").elements) {
-    if (ValueOf(row, "name").text == site)
-      return static_cast<uint64_t>(ValueOf(row, "copies").integer);
-  }
-  return 0;
-}
-
 Result<void> PrepareCopies(const RingReport& ring, const SiteRequest& request, Console* console) {
-  if (ReportedCopies(ring, request.what) == 0) {
+  if (ring.CopiesIn(request.what) == 0) {
     return Error(ErrorCode::kInvalid,
                  "this node's release keeps N copies in each site: upgrade all nodes, then send "
                  "DYN.UPGRADE");
@@ -165,9 +156,9 @@ Result<void> PrepareCopies(const RingReport& ring, const SiteRequest& request, C
 void WarnOfFewerCopiesWithout(const RingReport& ring, const std::string& site, Console* console) {
   uint64_t most = 0;
   for (const MemberReport& member : ring.members) {
-    if (member.site() != site) most = std::max(most, ReportedCopies(ring, member.site()));
+    if (member.site() != site) most = std::max(most, ring.CopiesIn(member.site()));
   }
-  if (most == 0 || most >= ReportedCopies(ring, site)) return;
+  if (most == 0 || most >= ring.CopiesIn(site)) return;
   console->Warn(fmt::format(
       "each remaining site keeps fewer copies than site {}: see `cartwheelctl sites copies`",
       site));
@@ -180,7 +171,7 @@ Result<void> AwaitCopies(const AskedNode& node, const SiteRequest& request,
   const auto alive = std::ranges::find_if(members, &MemberReport::is_alive);
   const Endpoint& far = (alive != members.end() ? *alive : members.front()).endpoint;
   const auto has_copies = [&request](const RingReport& ring) {
-    return ReportedCopies(ring, request.what) == ParseUnsigned(request.to).value_or(0);
+    return ring.CopiesIn(request.what) == ParseUnsigned(request.to).value_or(0);
   };
   const auto is_done = [&](const RingReport& now) -> Result<bool> {
     if (has_copies(now)) return true;

@@ -1,9 +1,11 @@
 // cartwheelctl status: shows the ring as one node sees it, and says what needs doing.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -21,6 +23,8 @@ namespace cartwheel::ctl {
 namespace {
 
 constexpr int64_t kWrongClockMs = 1000;
+// console/advice.js and the alert CartwheelResolverFails have the same limit.
+constexpr int64_t kRecentResolverFailureMs = 600'000;
 
 std::string StateOf(const MemberReport& member) {
   if (!member.is_alive()) return "down";
@@ -36,20 +40,11 @@ bool TellsVitals(const MemberReport& member) {
   return member.is_alive() && !member.vitals.elements.empty();
 }
 
-// 0 if the node's release does not tell it.
-uint64_t CopiesInSite(const RingReport& ring, std::string_view site) {
-  for (const Reply& row : ValueOf(ring.health, "sites").elements) {
-    if (ValueOf(row, "name").text != site) continue;
-    return static_cast<uint64_t>(ValueOf(row, "copies").integer);
-  }
-  return 0;
-}
-
 // The share of the keys of which the member has a copy. Partitions are a poor measure: a database
 // that stays together lies in one of them. console/ring_page.js has the same rule.
 std::string ShareOfKeys(const RingReport& ring, const MemberReport& member) {
   const auto site = ring.MembersOf(member.site());
-  const uint64_t copies = CopiesInSite(ring, member.site());
+  const uint64_t copies = ring.CopiesIn(member.site());
   if (copies == 0 || !TellsVitals(member)) return "-";
   if (site.size() > copies && !std::ranges::all_of(site, TellsVitals)) return "-";
   uint64_t sum = 0;
@@ -140,6 +135,24 @@ Result<AskedNode> LookTwiceIfCut(AskedNode node) {
   return RingReport::Ask(node.connection.get()).map([&node](RingReport ring) {
     return AskedNode{std::move(node.connection), std::move(ring)};
   });
+}
+
+// console/advice.js has the same words.
+void WarnOfCrowding(const RingReport& ring, Console* console) {
+  std::map<int64_t, std::vector<std::string>> names;
+  for (const MemberReport& member : ring.members) {
+    const Reply* const db = FieldOf(member.vitals, "crowding-db");
+    if (!member.is_alive() || db == nullptr || db->integer < 0) continue;
+    names[db->integer].push_back(member.Name());
+  }
+  for (const auto& [db, nodes] : names) {
+    console->Warn(fmt::format(
+        "Database {0} is unsharded and fills {1}, while other nodes have room. A cache then evicts "
+        "keys, and a store refuses writes; more nodes do not help. Give its replicas more room, or "
+        "shard it if its clients allow that: `cartwheelctl layout {0} sharded` needs it empty (see "
+        "docs/layout.md).",
+        db, fmt::join(nodes, ", ")));
+  }
 }
 
 std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& asked) {
@@ -248,6 +261,40 @@ void SayIndexes(const RingReport& ring, Console* console) {
   console->Say(fmt::format("Search indexes take up to {} on a node.", FormatBytes(most_bytes)));
 }
 
+// The asked node's own figure is newer than its vitals. 0 if the member's release lacks the figure.
+int64_t NewestFigureOf(const RingReport& ring, const MemberReport& member, std::string_view name) {
+  if (!member.is_alive()) return 0;
+  return ValueOf(member.id == ring.own_id() ? ring.status : member.vitals, name).integer;
+}
+
+// Concurrent writes are no fault of the ring, so conflicts do not count as a problem.
+void SayConflicts(const RingReport& ring, Console* console) {
+  uint64_t copies = 0;
+  for (const MemberReport& member : ring.members) {
+    copies += static_cast<uint64_t>(NewestFigureOf(ring, member, "keys-in-conflict"));
+  }
+  console->result().Add("copies_in_conflict", copies);
+  if (copies == 0) return;
+  console->Say(Counted(copies, "copy of a key is", "copies of keys are") +
+               " in conflict: `cartwheelctl conflicts` lists the keys.");
+}
+
+// The function may have been corrected since, so its failure does not count as a problem.
+void SayResolverFailures(const RingReport& ring, Console* console) {
+  std::vector<std::string> names;
+  for (const MemberReport& member : ring.members) {
+    const int64_t failed_ms = NewestFigureOf(ring, member, "resolver-last-failure");
+    if (failed_ms <= 0 || WallMs() - failed_ms > kRecentResolverFailureMs) continue;
+    names.push_back(member.Name());
+  }
+  console->result().AddList("resolver_failed_on", names);
+  if (names.empty()) return;
+  console->Say(
+      fmt::format("A resolver failed on {} in the last {} minutes. The error of the read names its "
+                  "function: correct that, and send DYN.RESOLVER SET again.",
+                  fmt::join(names, ", "), kRecentResolverFailureMs / 60'000));
+}
+
 Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   const auto node =
       AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections).and_then(LookTwiceIfCut);
@@ -267,6 +314,9 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   SayMotion(ring, console);
   SayCrossSlots(ring, console);
   SayIndexes(ring, console);
+  SayConflicts(ring, console);
+  SayResolverFailures(ring, console);
+  WarnOfCrowding(ring, console);
   for (const std::string& line : StrictHomesOf(ring)) console->Say(line);
   std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
   std::ranges::move(SiteProblemsOf(ring, nodes_per_site), std::back_inserter(problems));

@@ -1,4 +1,4 @@
-// cartwheelctl strict: lists the strict databases, switches one, or moves its home (DYN.STRICT).
+// cartwheelctl strict: lists the strict databases, switches one, or moves its leader (DYN.STRICT).
 #include <fmt/format.h>
 
 #include <string>
@@ -16,8 +16,9 @@ namespace {
 constexpr Argument kStrictArguments[] = {
     {"DB", "", "the database to change (default: list the strict ones)",
      Argument::Words::kOptional},
-    {"MODE", "", "on, off or home", Argument::Words::kOptional},
-    {"NODE", "", "the new home: host:port, or the first digits of its id",
+    {"MODE", "", "on, off or leader (the list says home; that works too)",
+     Argument::Words::kOptional},
+    {"NODE", "", "the new leader: host:port, or the first digits of its id",
      Argument::Words::kOptional},
     {"--force", "", "also if that drops siblings, or most replicas have lost their data"},
 };
@@ -71,13 +72,13 @@ Result<void> MoveStrictHome(const AskedNode& node, uint32_t db, std::string_view
   const std::vector<std::string_view> command = {"DYN.STRICT", number, "HOME", (*home)->id};
   StepBar bar(console);
   const auto reply = CallPatiently(node.connection.get(), command,
-                                   [&] { bar.Update("moving the home of database " + number); });
+                                   [&] { bar.Update("moving the leader of database " + number); });
   if (!reply) {
     const std::string& why = reply.error().message;
     const bool is_old =
         why.ends_with("syntax error") || FieldOf(node.ring.health, "strict") == nullptr;
     return Error(reply.error().code,
-                 is_old ? "this node's release cannot move a home: upgrade all nodes first"
+                 is_old ? "this node's release cannot move a leader: upgrade all nodes first"
                         : node.ring.WithAddresses(why));
   }
   console->result().Add("done", true).Add("elapsed_ms", bar.elapsed_ms());
@@ -92,12 +93,12 @@ Result<void> RunStrict(const Invocation& invocation, Console* console) {
   const std::string mode = LowerCase(invocation.Text("MODE"));
   const bool forces = invocation.Has("--force");
   const std::string home(invocation.Text("NODE"));
-  const bool moves = mode == "home" && !home.empty() && !forces;
+  const bool moves = (mode == "leader" || mode == "home") && !home.empty() && !forces;
   const bool switches = (mode == "on" || mode == "off") && home.empty();
   if ((db || forces) && !moves && !switches) {
     return Error(
         ErrorCode::kInvalid,
-        "write `strict DB on` or `strict DB off`, or `strict DB home NODE` without --force");
+        "write `strict DB on` or `strict DB off`, or `strict DB leader NODE` without --force");
   }
   const auto node = AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections);
   if (!node) return tl::unexpected(node.error());
@@ -108,7 +109,7 @@ Result<void> RunStrict(const Invocation& invocation, Console* console) {
 
 }  // namespace
 
-const Subcommand kStrict = {"strict", "List the strict databases, switch one, or move its home",
+const Subcommand kStrict = {"strict", "List the strict databases, switch one, or move its leader",
                             kStrictArguments, RunStrict};
 
 }  // namespace cartwheel::ctl

@@ -7,6 +7,7 @@
 namespace cartwheel::ctl {
 
 extern const Subcommand kBackup;
+extern const Subcommand kConflicts;
 extern const Subcommand kDemo;
 extern const Subcommand kExplain;
 extern const Subcommand kImport;
@@ -21,12 +22,13 @@ extern const Subcommand kRestore;
 extern const Subcommand kSites;
 extern const Subcommand kStatus;
 extern const Subcommand kStrict;
+extern const Subcommand kTop;
 extern const Subcommand kWait;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
-    &kDemo,    &kStatus, &kWait,   &kExplain, &kPlan,  &kJoin,   &kLeave,  &kRemove,
-    &kReplace, &kRepair, &kLayout, &kStrict,  &kSites, &kImport, &kBackup, &kRestore,
+    &kDemo,   &kStatus,  &kTop,    &kWait,   &kExplain, &kConflicts, &kPlan,   &kJoin,   &kLeave,
+    &kRemove, &kReplace, &kRepair, &kLayout, &kStrict,  &kSites,     &kImport, &kBackup, &kRestore,
 };
 
 }  // namespace cartwheel::ctl

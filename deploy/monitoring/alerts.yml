@@ -278,6 +278,30 @@ groups:
           action: >-
             `cartwheelctl status` names its source. Run that import again, or end it with --detach.
 
+      - alert: CartwheelManySiblings
+        expr: >-
+          increase(cartwheel_siblings_past_warn_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A key at {{ $labels.instance }} has passed siblings-warn. At siblings-max, it refuses further siblings.
+          action: >-
+            Its log names the key, and `cartwheelctl conflicts` counts the values. Merge them, and let the client
+            pass the context of its DYN.GET to DYN.PUT.
+
+      - alert: CartwheelResolverFails
+        expr: >-
+          increase(cartwheel_resolver_failures_total[10m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A resolver fails at {{ $labels.instance }}, so reads of its keys in conflict get an error.
+          action: >-
+            The error names the function. Correct it, load it, and send DYN.RESOLVER SET again. DYN.GET still shows
+            the values.
+
       - alert: CartwheelWrongPasswords
         expr: >-
           rate(cartwheel_wrong_passwords_total[5m]) > 0.1

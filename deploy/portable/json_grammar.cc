@@ -18,26 +18,14 @@ struct DepthGuard : rapidjson::BaseReaderHandler<rapidjson::UTF8<>, DepthGuard> 
 
 }  // namespace
 
-JsonFault CheckJsonGrammar(std::string_view text) {
+bool HasJsonGrammar(std::string_view text) {
   constexpr unsigned kFlags =
       rapidjson::kParseValidateEncodingFlag | rapidjson::kParseNumbersAsStringsFlag;
   rapidjson::MemoryStream stream(text.data(), text.size());
   DepthGuard guard;
-  switch (rapidjson::Reader().Parse<kFlags>(stream, guard).Code()) {
-    // RapidJSON takes a NUL for the end.
-    case rapidjson::kParseErrorNone:
-      return stream.Tell() == text.size() ? JsonFault::kNone : JsonFault::kSyntax;
-    case rapidjson::kParseErrorStringInvalidEncoding: return JsonFault::kUtf8;
-    case rapidjson::kParseErrorStringUnicodeEscapeInvalidHex:
-    case rapidjson::kParseErrorStringUnicodeSurrogateInvalid:
-    case rapidjson::kParseErrorStringEscapeInvalid:
-    case rapidjson::kParseErrorStringMissQuotationMark: return JsonFault::kString;
-    case rapidjson::kParseErrorNumberTooBig:
-    case rapidjson::kParseErrorNumberMissFraction:
-    case rapidjson::kParseErrorNumberMissExponent: return JsonFault::kNumber;
-    case rapidjson::kParseErrorTermination: return JsonFault::kDepth;
-    default: return JsonFault::kSyntax;
-  }
+  // RapidJSON takes a NUL for the end.
+  return !rapidjson::Reader().Parse<kFlags>(stream, guard).IsError() &&
+         stream.Tell() == text.size();
 }
 
 }  // namespace cartwheel

@@ -2,9 +2,9 @@
 
 _cartwheel_options() { "$@" --help 2> /dev/null | sed -n 's/^  \(-[-a-z]*\).*/\1/p'; }
 
-# The help lists them as "CHANGE   a (a remark), b or c".
-_cartwheel_changes() {
-  "$@" --help 2> /dev/null | sed -nE '/^  CHANGE /{s/CHANGE|\([^)]*\)|,| or / /g;p}'
+# The help lists an argument's words as "CHANGE   a (a remark), b or c".
+_cartwheel_choices() {
+  "$@" --help 2> /dev/null | sed -nE '/^  (CHANGE|LAYOUT|MODE) /{s/^  [A-Z]+|\([^)]*\)|,| or / /g;p}'
 }
 
 _cartwheel() {
@@ -15,7 +15,10 @@ _cartwheel() {
       [[ -z $command && $'\n'$words$'\n' == *$'\n'"$word"$'\n'* ]] && command=$word
     done
     [[ -z $command && $3 != @(--cacert|--cert|--key) ]] || words=''
-    [[ $3 != @(plan|sites) ]] || words=$(_cartwheel_changes "$program" "$3")
+    [[ $3 != @(plan|sites) ]] || words=$(_cartwheel_choices "$program" "$3")
+    if [[ $command == @(layout|strict) && ${COMP_WORDS[COMP_CWORD-2]} == "$command" ]]; then
+      words=$(_cartwheel_choices "$program" "$command")
+    fi
   fi
   if [[ $current == -* ]]; then
     words=$(_cartwheel_options "$program"; [[ -z $command ]] || _cartwheel_options "$program" "$command")

@@ -50,6 +50,8 @@ class ByteStream {
   // For options and questions only. It is valid until Close.
   virtual int fd() const = 0;
   virtual bool securing() const = 0;
+  // From OnSecured on: those of TlsSession.
+  virtual std::string PeerNames() const = 0;
   // How many bytes may be on their way between the owner and the socket, in each direction.
   virtual void SetWindows(size_t input_bytes, size_t output_bytes) = 0;
 

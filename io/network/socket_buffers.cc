@@ -37,9 +37,13 @@ void FreeSocketBuffers(int fd) {
   setsockopt(fd, SOL_SOCKET, SO_BUF_LOCK, &none, sizeof(none));
 }
 
+size_t UntakenSocketBytes(int fd) {
+  int bytes = 0;
+  return ioctl(fd, SIOCOUTQ, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
 SentBytes CheckSentBytes(int fd) {
-  int unacknowledged = 0;
-  if (ioctl(fd, SIOCOUTQ, &unacknowledged) != 0 || unacknowledged == 0) return SentBytes::kTaken;
+  if (UntakenSocketBytes(fd) == 0) return SentBytes::kTaken;
   pollfd state{.fd = fd, .events = 0, .revents = 0};
   const bool is_broken = poll(&state, 1, 0) == 1;
   return is_broken ? SentBytes::kRefused : SentBytes::kUnderWay;
@@ -48,6 +52,11 @@ SentBytes CheckSentBytes(int fd) {
 bool HasHungUp(int fd) {
   pollfd state{.fd = fd, .events = POLLRDHUP, .revents = 0};
   return poll(&state, 1, 0) == 1;
+}
+
+size_t UnreadSocketBytes(int fd) {
+  int bytes = 0;
+  return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
 }  // namespace cartwheel

@@ -52,6 +52,7 @@ class NetStream final : public ByteStream {
 
   const TlsSession* tls() const { return tls_.get(); }
   bool securing() const override { return tls_ != nullptr && !tls_->established(); }
+  std::string PeerNames() const override { return tls_ != nullptr ? tls_->PeerNames() : ""; }
   uv_stream_t* handle() { return &handle_.stream; }
   uv_tcp_t* tcp() { return &handle_.tcp; }
   int fd() const override;

@@ -19,6 +19,8 @@ using TlsContext = std::shared_ptr<ssl_ctx_st>;
 inline constexpr unsigned char kTlsContextName[] = "cartwheel";
 
 enum class ClientCertificates : uint8_t { kNo, kYes, kOptional };
+// The field of a certificate that names a user: the subject's CN, or the alternative names' URIs.
+enum class NameField : uint8_t { kNone, kCommonName, kUri };
 
 // The options tls-*, with Redis's meanings.
 struct TlsSettings {
@@ -32,6 +34,7 @@ struct TlsSettings {
   std::string ca_cert_file;
   std::string ca_cert_dir;
   ClientCertificates auth_clients = ClientCertificates::kYes;
+  NameField auth_clients_user = NameField::kNone;
   std::string protocols;  // empty: TLSv1.2 and TLSv1.3
   std::string ciphers;
   std::string ciphersuites;

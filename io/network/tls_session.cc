@@ -2,6 +2,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <uv.h>
 
 #include <algorithm>
@@ -31,6 +32,16 @@ SSL_SESSION* SharedKeyOf(SSL* ssl, std::string_view secret) {
         SSL_SESSION_set1_id_context(session, kTlsContextName, sizeof(kTlsContextName)) == 1 &&
         SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1);
   return session;
+}
+
+// A NUL or a line feed could make one name pass for another.
+void AppendPeerName(const ASN1_STRING* text, std::string* names) {
+  unsigned char* bytes = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&bytes, text);
+  if (size > 0 && std::none_of(bytes, bytes + size, [](unsigned char c) { return c < ' '; })) {
+    names->append(names->empty() ? "" : "\n").append(bytes, bytes + size);
+  }
+  OPENSSL_free(bytes);
 }
 
 }  // namespace
@@ -128,6 +139,27 @@ int TlsSession::Shake() {
 
 bool TlsSession::HasCertifiedPeer() const {
   return SSL_get0_peer_certificate(ssl_) != nullptr && SSL_get_verify_result(ssl_) == X509_V_OK;
+}
+
+std::string TlsSession::PeerNames() const {
+  std::string names;
+  if (name_field_ == NameField::kNone || !HasCertifiedPeer()) return names;
+  const X509* const certificate = SSL_get0_peer_certificate(ssl_);
+  if (name_field_ == NameField::kCommonName) {
+    const X509_NAME* const subject = X509_get_subject_name(certificate);
+    const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (index < 0) return names;
+    AppendPeerName(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)), &names);
+    return names;
+  }
+  auto* const others = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  for (int index = 0; index < sk_GENERAL_NAME_num(others); ++index) {
+    const GENERAL_NAME* const other = sk_GENERAL_NAME_value(others, index);
+    if (other->type == GEN_URI) AppendPeerName(other->d.uniformResourceIdentifier, &names);
+  }
+  GENERAL_NAMES_free(others);
+  return names;
 }
 
 bool TlsSession::HasInput() const {

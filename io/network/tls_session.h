@@ -49,6 +49,10 @@ class TlsSession {
   bool established() const { return established_; }
   // Whether the peer has shown a certificate of our authority.
   bool HasCertifiedPeer() const;
+  void set_name_field(NameField field) { name_field_ = field; }
+  // The names in that field of such a certificate, with a line feed between two. A name with a
+  // control character is left out.
+  std::string PeerNames() const;
   // The secret that both sides have proven. It is empty if they use certificates.
   const std::string& secret() const { return secret_; }
   // Why the connection has failed, or an empty string.
@@ -69,6 +73,7 @@ class TlsSession {
   std::string key_name_;  // OpenSSL keeps a view of it
   bool has_foreign_key_ = false;
   bool established_ = false;
+  NameField name_field_ = NameField::kNone;
   std::string failure_;
 };
 

@@ -24,12 +24,20 @@ uint64_t UsableMemoryBytes() {
     // The limits of the parent groups apply too.
     for (std::filesystem::path group = line.substr(line.find('/') + 1);;
          group = group.parent_path()) {
-      std::ifstream file(root / group / (is_unified ? "memory.max" : "memory.limit_in_bytes"));
-      if (uint64_t limit = 0; file >> limit) least = std::min(least, limit);
+      // Past `memory.high` the kernel does not kill the process, but it all but stops it.
+      for (const char* const name : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
+        std::ifstream file(root / group / name);
+        if (uint64_t limit = 0; file >> limit) least = std::min(least, limit);
+      }
       if (!group.has_relative_path()) break;
     }
   }
   return least;
+}
+
+uint64_t ContainerMemoryBytes() {
+  const uint64_t usable = UsableMemoryBytes();
+  return usable < SystemMemoryBytes() ? usable : 0;
 }
 
 }  // namespace cartwheel

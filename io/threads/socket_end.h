@@ -40,7 +40,7 @@ class SocketEnd final : NetStream::Owner {
   void OnClosed() override {
     Tell(ToLoop::kClosed, write_error_ == 0 && stream_->has_sent_all() ? 1 : 0);
   }
-  void OnSecured() override { Tell(ToLoop::kSecured); }
+  void OnSecured() override { Tell(ToLoop::kSecured, 0, stream_->PeerNames()); }
 
   void Tell(ToLoop kind, int64_t number = 0, std::string_view bytes = {}) {
     place_.mail->Add(other_end_, kind, number, bytes);

@@ -75,7 +75,10 @@ void ThreadStream::Resume() {
 void ThreadStream::Receive(ToLoop kind, int64_t number, std::string_view bytes) {
   if (closing_ && kind != ToLoop::kClosed) return;
   switch (kind) {
-    case ToLoop::kSecured: securing_ = false; return owner_.OnSecured();
+    case ToLoop::kSecured:
+      securing_ = false;
+      peer_names_ = bytes;
+      return owner_.OnSecured();
     case ToLoop::kRead: held_.append(held_.empty() ? HandOver(bytes) : bytes); return;
     case ToLoop::kReadEnd:
       read_end_ = static_cast<int>(number);

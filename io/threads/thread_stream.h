@@ -28,6 +28,7 @@ class ThreadStream final : public ByteStream {
   int Accept(uv_stream_t* listener, std::unique_ptr<TlsSession> tls) override;
   int fd() const override { return fd_; }
   bool securing() const override { return securing_; }
+  std::string PeerNames() const override { return peer_names_; }
   void SetWindows(size_t input_bytes, size_t output_bytes) override;
   int StartReading() override;
   void StopReading() override { reads_ = false; }
@@ -64,6 +65,7 @@ class ThreadStream final : public ByteStream {
   std::unique_ptr<SocketEnd> other_end_;  // null if Accept has failed
   int fd_ = -1;
   bool securing_ = false;
+  std::string peer_names_;
   int64_t input_window_ = kFirstWindow;
   int64_t output_window_ = kFirstWindow;
 

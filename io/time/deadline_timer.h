@@ -32,6 +32,12 @@ class DeadlineTimer {
     uv_timer_start(&timer_, OnTimer, static_cast<uint64_t>(delay_ms), 0);
   }
 
+  // libuv's clock stands while the machine is suspended. Call this after a gap in the time, so that
+  // a deadline from within the gap does not wait any longer.
+  void CatchUp(int64_t now_us) {
+    if (armed_for_us_ <= now_us) uv_timer_start(&timer_, OnTimer, 0, 0);
+  }
+
  private:
   static void OnTimer(uv_timer_t* timer) {
     auto* const self = static_cast<DeadlineTimer*>(timer->data);

@@ -24,23 +24,25 @@ int64_t LatestMint(const Write& write) {
   return write.outcome == WriteOutcome::kAcknowledged ? write.ended_us : INT64_MAX;
 }
 
-// Returns the dot that `answer` adds to `given`. Returns nothing unless it adds exactly one.
-std::optional<Dot> NewDot(const CausalContext& given, const CausalContext& answer) {
-  std::vector<Dot> fresh;
-  for (const auto& entry : answer.vector()) {
-    Dot dot{entry.actor, entry.counter};
-    while (dot.counter > 0 && given.Contains(dot)) --dot.counter;
-    if (dot.counter > 0) fresh.push_back(dot);
-  }
-  for (const DotRun& run : answer.cloud()) {
-    for (Dot dot{run.actor, run.first}; dot.counter <= run.last; ++dot.counter) {
-      if (!given.Contains(dot)) fresh.push_back(dot);
+// The answer to a longer context may also name replaced versions (docs/reference/dyn-commands.md).
+constexpr size_t kLongContextEntries = 16;
+
+std::vector<Dot> AddedDots(const Write& write) {
+  std::vector<Dot> added;
+  const auto add = [&](Actor actor, uint64_t first, uint64_t last) {
+    for (Dot dot{actor, first}; dot.counter <= last; ++dot.counter) {
+      if (!write.given.Contains(dot)) added.push_back(dot);
     }
-  }
-  if (fresh.empty()) return std::nullopt;
-  CausalContext expected = given;
-  expected.Add(fresh.front());
-  return expected == answer ? std::optional(fresh.front()) : std::nullopt;
+  };
+  for (const auto& entry : write.answer.vector()) add(entry.actor, 1, entry.counter);
+  for (const DotRun& run : write.answer.cloud()) add(run.actor, run.first, run.last);
+  return added;
+}
+
+bool HasLongAnswer(const Write& write) {
+  return write.outcome == WriteOutcome::kAcknowledged && !IsPlain(write) &&
+         write.given.size() > kLongContextEntries && write.answer.Covers(write.given) &&
+         AddedDots(write).size() > 1;
 }
 
 }  // namespace
@@ -73,6 +75,9 @@ Verdict HistoryChecker::Check() {
     for (const SeenSibling& sibling : read.siblings) LearnSibling(sibling, "a read");
   }
   for (const SeenSibling& sibling : final_.siblings) LearnSibling(sibling, "the end");
+  for (size_t i = 0; i < history_.writes.size(); ++i) {
+    if (HasLongAnswer(history_.writes[i])) LearnLongAnswer(i);
+  }
   CheckReads();
   CheckResurrected();
   CheckLost();
@@ -103,20 +108,47 @@ void HistoryChecker::LearnAnswer(size_t index) {
   if (write.outcome != WriteOutcome::kAcknowledged || IsPlain(write)) return;
   // If the write was minted twice, a concurrent write may have replaced it already.
   if (write.answer == write.given && WasContended(index)) return;
-  const std::optional<Dot> dot = NewDot(write.given, write.answer);
-  if (!dot) {
+  if (HasLongAnswer(write)) return;
+  const std::vector<Dot> added = AddedDots(write);
+  if (added.size() != 1 || !write.answer.Covers(write.given)) {
     Fail(Fault::kWrongAnswer,
          "the answer's context is not what was given and a new dot: " + Describe(index));
     return;
   }
-  const auto [known, fresh] = values_.try_emplace(*dot, write.value);
+  const Dot& dot = added.front();
+  const auto [known, fresh] = values_.try_emplace(dot, write.value);
   if (!fresh) {
     Fail(Fault::kTwoValues,
-         ToString(*dot) + " was answered to two writes, the later " + Describe(index));
+         ToString(dot) + " was answered to two writes, the later " + Describe(index));
     return;
   }
-  standings_[index].dots.push_back(*dot);
-  writes_by_dot_[*dot] = index;
+  standings_[index].dots.push_back(dot);
+  writes_by_dot_[dot] = index;
+}
+
+// Runs when all other dots are known. A dot of no known write may be this write's own.
+void HistoryChecker::LearnLongAnswer(size_t index) {
+  const Write& write = history_.writes[index];
+  for (const Dot& dot : AddedDots(write)) {
+    const auto owner = writes_by_dot_.find(dot);
+    if (owner == writes_by_dot_.end()) {
+      standings_[index].dots.push_back(dot);
+    } else if (owner->second != index && !MayBeReplaced(owner->second, write.ended_us)) {
+      Fail(Fault::kWrongAnswer, "the answer to " + Describe(index) +
+                                    " names what nothing had replaced: " + Describe(owner->second));
+    }
+  }
+  if (!AnyDotIn(index, write.answer) && !WasContended(index))
+    Fail(Fault::kWrongAnswer, "the answer's context has no new dot: " + Describe(index));
+}
+
+bool HistoryChecker::MayBeReplaced(size_t index, int64_t by_us) const {
+  const Write& old = history_.writes[index];
+  return std::ranges::any_of(history_.writes, [&](const Write& write) {
+    if (&write == &old || write.began_us > by_us || write.outcome == WriteOutcome::kNotDone)
+      return false;
+    return IsPlain(write) ? LatestMint(write) >= old.began_us : AnyDotIn(index, write.given);
+  });
 }
 
 void HistoryChecker::LearnValue(const std::string& value, const std::string& where) {

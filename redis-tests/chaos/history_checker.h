@@ -5,7 +5,8 @@
 // before it.
 //
 // The rules:
-//   - The answer to a DYN.PUT or DYN.DEL is the given context plus exactly one new dot.
+//   - The answer to a DYN.PUT or DYN.DEL is the given context plus exactly one new dot. The answer
+//     to a long context may also name versions that were replaced.
 //   - A dot has one value. Every value comes from a client's write.
 //   - A read has seen every write that was acknowledged before it began. It shows nothing that such
 //     a write covered. A DEL covers all of those writes.
@@ -91,6 +92,8 @@ class HistoryChecker {
   std::string Describe(size_t write) const;
   bool WasContended(size_t index) const;
   void LearnAnswer(size_t write);
+  void LearnLongAnswer(size_t write);
+  bool MayBeReplaced(size_t write, int64_t by_us) const;
   void LearnSibling(const SeenSibling& sibling, const std::string& where);
   void LearnValue(const std::string& value, const std::string& where);
   void CheckReads();

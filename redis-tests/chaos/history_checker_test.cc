@@ -171,6 +171,41 @@ TEST_F(HistoryCheckerTest, FindsAnAnswerThatClaimsMoreThanWasGiven) {
   EXPECT_EQ(verdict.violations.front().fault, Fault::kWrongAnswer);
 }
 
+class LongContextTest : public HistoryCheckerTest {
+ protected:
+  LongContextTest() {
+    for (uint64_t node = 10; node < 27; ++node) long_.Add(At(node, 1));
+  }
+  CausalContext LongWith(std::initializer_list<Dot> dots) const {
+    CausalContext context = Of(dots);
+    context.Join(long_);
+    return context;
+  }
+
+  CausalContext long_;
+};
+
+TEST_F(LongContextTest, TheAnswerMayNameTheFirstVersionOfItsPut) {
+  Put("one", long_, At(1, 2));
+  history_.writes.back().answer.Add(At(1, 1));
+  End(LongWith({At(1, 1), At(1, 2)}), {{At(1, 2), "one", false}});
+  ExpectClean();
+  End(LongWith({At(1, 1), At(1, 2)}), {});
+  ExpectOne(Fault::kLost, "one");
+}
+
+TEST_F(LongContextTest, TheAnswerMayNameOnlyWhatWasReplaced) {
+  Put("one", {}, At(1, 1));
+  Put("two", Of({At(1, 1)}), At(1, 2));
+  Put("three", long_, At(2, 1));
+  history_.writes.back().answer.Add(At(1, 1));
+  End(LongWith({At(1, 1), At(1, 2), At(2, 1)}),
+      {{At(1, 2), "two", false}, {At(2, 1), "three", false}});
+  ExpectClean();
+  history_.writes.back().answer.Add(At(1, 2));
+  ExpectOne(Fault::kWrongAnswer, "nothing had replaced: two");
+}
+
 TEST_F(HistoryCheckerTest, FindsTheNewDotWhereItClosesAGap) {
   Put("one", {}, At(1, 1));
   Put("three", Of({At(1, 1)}), At(1, 3));

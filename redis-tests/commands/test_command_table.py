@@ -28,21 +28,34 @@ DIFFERENCES = {
 ONE_VALUE = "Redis has a block around the one value"
 NO_ARGUMENTS = "Redis tells no arguments"
 NO_MEMBERS = "Redis does not say that it works without members"
+LATER_FILTERS = (
+    "'MAXAGE' maxage:integer{optional} 'NAME' name:string{optional} 'IDLE' idle:integer{optional} "
+    "'FLAGS' flags:string{optional} 'LIB-NAME' lib-name:string{optional} "
+    "'LIB-VER' lib-ver:string{optional} 'DB' db:integer{optional} 'CAPA' capa:string{optional} "
+    "'IP' ip:string{optional} 'NOT-TYPE' not-type:string{optional} "
+    "'NOT-ID' not-client-id:integer{optional,multiple} 'NOT-USER' not-username:string{optional} "
+    "'NOT-ADDR' not-addr:string{optional} 'NOT-LADDR' not-laddr:string{optional} "
+    "'NOT-NAME' not-name:string{optional} 'NOT-FLAGS' not-flags:string{optional} "
+    "'NOT-LIB-NAME' not-lib-name:string{optional} 'NOT-LIB-VER' not-lib-ver:string{optional} "
+    "'NOT-DB' not-db:integer{optional} 'NOT-CAPA' not-capa:string{optional} "
+    "'NOT-IP' not-ip:string{optional}")
 KILL_FILTERS = (
     "filter:oneof(ip:port:string new-format:oneof('ID' client-id:integer{optional} "
     "'TYPE' normal_master_slave_pubsub:oneof('NORMAL' normal:pure-token 'MASTER' master:pure-token "
     "'SLAVE' slave:pure-token 'REPLICA' replica:pure-token 'PUBSUB' pubsub:pure-token){optional} "
     "'USER' username:string{optional} 'ADDR' ip:port:string{optional} "
     "'LADDR' ip:port:string{optional} 'SKIPME' yes/no:string{optional} "
-    "'MAXAGE' maxage:integer{optional}){multiple})")
+    + LATER_FILTERS + "){multiple})")
 
 # The same for the arguments of COMMAND DOCS, as `told` writes them.
 DIFFERENT_ARGUMENTS = {
-    "client|kill": (KILL_FILTERS, "MAXAGE is of Redis 7.4"),
+    "client|kill": (KILL_FILTERS, "as in Valkey 9"),
     "client|list": ("'TYPE' normal_master_replica_pubsub:oneof('NORMAL' normal:pure-token "
                     "'MASTER' master:pure-token 'REPLICA' replica:pure-token "
                     "'PUBSUB' pubsub:pure-token){optional} "
-                    "'ID' client-id:integer{optional,multiple}", ONE_VALUE),
+                    "'ID' client-id:integer{optional,multiple} 'USER' username:string{optional} "
+                    "'ADDR' addr:string{optional} 'LADDR' laddr:string{optional} "
+                    "'SKIPME' yes/no:string{optional} " + LATER_FILTERS, "as in Valkey 9"),
     "command|getkeys": ("command:string arg:string{optional,multiple}", NO_ARGUMENTS),
     "command|getkeysandflags": ("command:string arg:string{optional,multiple}", NO_ARGUMENTS),
     "config|get": ("parameter:string{multiple}", ONE_VALUE),
@@ -214,13 +227,14 @@ class CommandTable(unittest.TestCase):
     def test_commands_that_redis_lacks_are_listed(self):
         """A misspelt name, or a subcommand that only later versions have, would stand out."""
         extra = {name for name in self.ours.keys() - self.theirs.keys()
-                 if not name.startswith(("dyn.", "sentinel", "json.", "bf.", "ft."))}
+                 if not name.startswith(("dyn.", "sentinel", "json.", "bf.", "ft.", "hotkeys",
+                                         "commandlog", "cluster|slot-stats"))}
         self.assertEqual(extra, {"client|no-touch", "client|setinfo", "cluster|myshardid",
                                  "delifeq", "msetex", "waitaof", "hexpire", "hexpireat",
                                  "hexpiretime", "hgetdel", "hgetex", "hpersist", "hpexpire",
                                  "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
                                  "client|capa", "delex", "digest", "script|show", "xackdel",
-                                 "xdelex", "xnack"})
+                                 "xdelex", "xnack", "increx"})
 
 
 if __name__ == "__main__":

@@ -118,6 +118,16 @@ class Counted(unittest.TestCase):
         for number in range(200):
             self.client.ask("DEBUG", "ERROR", "E%d x" % number)
         self.assertEqual(len(info(self.client, "errorstats")), 128)
+        self.client.ask("DEBUG", "ERROR", "NOQUORUM x")
+        self.assertEqual(info(self.client, "errorstats")["errorstat_NOQUORUM"], "count=1")
+        for number in range(200):
+            self.client.ask("DEBUG", "ERROR", "E" * (number // 26 + 1) + chr(65 + number % 26))
+        self.assertEqual(len(info(self.client, "errorstats")), 192)
+
+    def test_names_of_missing_indexes_are_no_kinds_of_errors(self):
+        for name in ("books", "NOQUORUM at all", ""):
+            self.assertIn("no such index", str(self.client.ask("FT.SEARCH", name, "*")))
+        self.assertEqual(info(self.client, "errorstats"), {"errorstat_ERR": "count=3"})
 
     def test_times_include_those_of_the_replicas(self):
         """If a key's other replicas stand still, the node answers after it has asked a fallback."""

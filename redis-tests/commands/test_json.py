@@ -52,6 +52,19 @@ class Json(unittest.TestCase):
             self.assertEqual(client.call("JSON.DEL", "{l}", "$[?@.n>4000]"), 1000)
             self.assertTrue(json.loads(client.call("JSON.GET", "{l}")) == rows[1:4001])
 
+    def test_a_filter_deletes_no_item_that_lacks_both_values(self):
+        self.client.call("JSON.SET", "shop", "$", json.dumps(
+            [{"id": 1, "sold": 5, "stock": 5}, {"id": 2, "sold": 1, "stock": 5}, {"id": 3}]))
+        self.assertEqual(self.client.call("JSON.DEL", "shop", "$[?(@.sold>=@.stock)]"), 1)
+        self.assertEqual(self.client.call("JSON.GET", "shop", "$[*].id"), b"[2,3]")
+
+    def test_a_long_match_runs_in_slices_and_an_endless_one_changes_nothing(self):
+        self.client.call("JSON.SET", "texts", "$", json.dumps(["é" * 500_000 + "!", "José"]))
+        self.assertIn("too many steps",
+                      str(self.client.ask("JSON.DEL", "texts", r"$[?@ =~ '^(\w+){30}$']")))
+        self.assertEqual(self.client.call("JSON.DEL", "texts", r"$[?@ =~ '\w+\b\W']"), 1)
+        self.assertEqual(self.client.call("JSON.GET", "texts").decode(), '["José"]')
+
     def test_redis_py(self):
         self.assertGreater(check_methods(f"redis://127.0.0.1:{self.ring.nodes[1].port}", 2), 20)
 

@@ -1,5 +1,5 @@
 """What Cartwheel has of Redis 7.2 and of later servers. Debian's redis-server lacks it, so the
-replies stand in tables/later_commands.py and tables/level_3_commands.py.
+replies stand in tables/later_commands.py, and in the other files of that form.
 
 LATER_SERVERS may list the programs of such servers, separated by colons. They then get the same
 tables."""
@@ -11,9 +11,10 @@ import unittest
 
 from cluster import Cluster, RedisServer, ReplyError, pairs, wait_until
 from same_bytes import words_of
-from tables import later_commands, level_3_commands
+from tables import later_commands, level_3_commands, level_4_commands, load_commands
 
-TABLES = later_commands.TABLES + level_3_commands.TABLES
+TABLES = (later_commands.TABLES + level_3_commands.TABLES + level_4_commands.TABLES
+          + load_commands.TABLES)
 LATER_SERVERS = [path for path in os.environ.get("LATER_SERVERS", "").split(":") if path]
 
 
@@ -58,6 +59,17 @@ class LaterCommands(unittest.TestCase):
                 for table, since in TABLES:
                     if name in since and tuple(map(int, version)) >= since[name]:
                         self.assertEqual(wrong_replies(server, table), [])
+
+    def test_increx_sends_the_events_of_what_it_changes(self):
+        self.client.call("CONFIG", "SET", "notify-keyspace-events", "KA")
+        self.addCleanup(self.client.call, "CONFIG", "SET", "notify-keyspace-events", "")
+        listener = self.enterContext(self.ring.nodes[0].connect())
+        listener.call("SUBSCRIBE", "__keyspace@0__:n")
+        for options in ("EX 99", "EX 99 ENX", "UBOUND 0 EX 99", "PERSIST", "BYFLOAT 1 PERSIST",
+                        "EXAT 1"):
+            self.client.call("INCREX", "n", *options.split())
+        events = b"incrby expire incrby incrby persist incrbyfloat del".split()
+        self.assertEqual([listener.read()[1][2] for _ in events], events)
 
     def test_every_place_reports_the_same_version(self):
         script = "return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}"
@@ -148,7 +160,8 @@ class LaterCommands(unittest.TestCase):
                            ["SET", "k", 1]])
         counts = re.findall(rb"acl_access_denied_(\w+):(\d+)", self.client.call("INFO", "stats"))
         self.assertEqual(dict(counts),
-                         {b"auth": b"1", b"cmd": b"2", b"key": b"3", b"channel": b"4"})
+                         {b"auth": b"1", b"cmd": b"2", b"key": b"3", b"channel": b"4",
+                          b"tls_cert": b"0", b"db": b"0"})
         entries = [pairs(entry) for entry in self.client.call("ACL", "LOG")]
         self.assertEqual([(entry["reason"], entry["entry-id"]) for entry in entries],
                          [(b"command", 1), (b"channel", 3), (b"key", 2), (b"auth", 0)])

@@ -134,7 +134,7 @@ class Dyn(OneNode):
     def test_settings_tell_what_a_ring_of_one_makes_of_them(self):
         self.assertEqual(pairs(self.c.call("DYN.SETTINGS")),
                          {"n": 3, "r": 2, "w": 2, "n-in-force": 1, "r-in-force": 1, "w-in-force": 1,
-                          "placement": b"equal"})
+                          "placement": b"equal", "read-lease": 0})
         info = self.c.call("INFO", "cluster").decode()
         self.assertIn("cartwheel_quorums:n=3,r=2,w=2\r\n", info)
         self.assertIn("cartwheel_quorums_in_force:n=1,r=1,w=1\r\n", info)

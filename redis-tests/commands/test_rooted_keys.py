@@ -190,6 +190,33 @@ class InACache(OnOneNode):
     OPTIONS = {"engine": "memory", "maxmemory": "64mb", "maxmemory_policy": "allkeys-lru"}
 
 
+class ALargeFilter(unittest.TestCase):
+
+    def test_buffered_bits_survive_crashes_and_missed_writes(self):
+        batches = [range(first, first + 500) for first in range(0, 18_000, 500)]
+        with Cluster(3, redis_mode="standalone") as ring:
+            with ring.nodes[0].connect() as client:
+                client.call("BF.RESERVE", "k", 1e-9, 50_000)
+            for turn, absent in enumerate(ring.nodes):
+                absent.stop()
+                with ring.nodes[turn - 1].connect() as client:
+                    for batch in batches[turn::3]:
+                        wait_until(lambda: isinstance(client.ask("BF.MADD", "k", *batch), list),
+                                   "the filter takes the items")
+                absent.start()
+                ring.wait_ready()
+            for node in ring.nodes:
+                node.kill()
+            for node in ring.nodes:
+                node.start()
+            ring.wait_ready()
+            with ring.nodes[0].connect() as client:
+                client.call("RESTORE", "copy", 0, client.call("DUMP", "k"))
+                for key in "k", "copy":
+                    self.assertEqual(client.call("BF.MEXISTS", key, -1, *range(18_000)),
+                                     [0] + [1] * 18_000)
+
+
 class Names(unittest.TestCase):
 
     def test_modules_categories_and_statistics(self):

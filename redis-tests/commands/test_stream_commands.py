@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Streams: redis-server and Cartwheel must reply with the same bytes, apart from times. Some
-commands are handwritten. Many are random, with any words in any order. Then the streams go over as
-dumps, and come back."""
+"""Streams: redis-server and Cartwheel must reply with the same bytes, apart from times and lags.
+Some commands are handwritten. Many are random, with any words in any order. Then the streams go
+over as dumps, and come back."""
 
 import random
 import re
@@ -9,7 +9,7 @@ import shutil
 import unittest
 
 from cluster import Cluster, RedisServer
-from same_bytes import commands_of, differences, without_active_times
+from same_bytes import commands_of, differences, without_active_times, without_lags
 
 TABLE = r"""
 XADD s * a
@@ -336,7 +336,8 @@ class SameBytesAsRedis(unittest.TestCase):
 
     def compare(self, commands, hello):
         theirs, ours = self.connect(hello)
-        found = differences(theirs, ours, commands, compared=without_times)
+        found = differences(theirs, ours, commands,
+                            compared=lambda reply: without_lags(without_times(reply)))
         self.assertEqual(found, [], "\n" + "\n".join(found[:20]))
         return theirs, ours
 
@@ -375,6 +376,7 @@ class SameBytesAsRedis(unittest.TestCase):
                     theirs.call("RESTORE", "back", 0, ours.call("DUMP", "taken"), "REPLACE")
                     shown = [without_times(server.raw("XINFO", "STREAM", name, "FULL", "COUNT", 0))
                              for server, name in ((theirs, key), (ours, "taken"), (theirs, "back"))]
+                    shown = [without_lags(reply, [b"lag"]) for reply in shown]
                     self.assertEqual(shown[1:], shown[:1] * 2)
 
 

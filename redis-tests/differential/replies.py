@@ -2,7 +2,7 @@
 
 import re
 
-from same_bytes import without_active_times
+from same_bytes import without_active_times, without_lags
 
 from cluster import encoded
 
@@ -63,7 +63,7 @@ def same_without(pattern):
 
 def same_stream_facts(expected, got):
     is_same = same_without(rb"(idle|radix-tree-keys|radix-tree-nodes)\r\n:\d+|:\d{13}\r")
-    return is_same(expected, without_active_times(got))
+    return is_same(without_lags(expected), without_lags(without_active_times(got)))
 
 
 # The commands whose replies may differ in their bytes.

@@ -153,6 +153,31 @@ class OneStalledNode(CheckpointTest):
         self.assertLess(figure(self.node, "used_memory") - before, MAXMEMORY)
         self.assertLess(figure(self.node, "used_memory_dataset"), MAXMEMORY)
 
+    def test_writers_that_have_left_free_their_places(self):
+        insist(self.node, "CONFIG", "SET", "maxclients", 20)
+        for number in range(100):
+            writes = encoded("INCR", "left") * (1000 if number % 2 else 1)
+            with self.node.connect() as client:
+                client.send_bytes(encoded("PING") + writes)
+                self.assert_replies(client, "PONG")
+        self.assertEqual(ask(self.node, "GET", "old"), b"1")
+        self.stall.end()
+        wait_until(lambda: ask(self.node, "GET", "left") == b"50050")
+
+    def test_past_a_bound_of_those_new_writers_are_refused(self):
+        insist(self.node, "CONFIG", "SET", "maxclients", 20)
+        for waiting in range(10_000):
+            with self.node.connect() as client:
+                client.send_bytes(encoded("PING") + encoded("INCR", "left"))
+                self.assert_replies(client, "PONG")
+                # Both replies would leave in one turn.
+                if client.buffer:
+                    self.assertIn("BUSY a checkpoint is late", str(client.read()[1]))
+                    break
+        self.assertEqual(ask(self.node, "GET", "old"), b"1")
+        self.stall.end()
+        wait_until(lambda: ask(self.node, "GET", "left") == b"%d" % waiting)
+
     def test_a_kill_during_the_stop_loses_nothing(self):
         self.node.process.terminate()
         self.assert_replies(self.writer, "OK")  # a stop answers the commands that it has read

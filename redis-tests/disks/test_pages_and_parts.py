@@ -68,13 +68,15 @@ class PagesTest(unittest.TestCase):
             restart(node, meanwhile=lambda node: drop_from_page_cache(node.directory))
             with node.connect() as client:
                 self.check_all(client)
+                # The code of this command may have to come from the disk, too.
+                client.call("ZINCRBY", "zset", 0.5, "ranked:1")
                 before = bytes_read(node, only_loop=True)
                 self.assertEqual(client.call("LRANGE", "list", 0, -1),
                                  [b"%d" % i for i in range(ELEMENTS)])
                 for i in range(0, ELEMENTS, 200):
                     self.assertEqual(client.call("ZINCRBY", "zset", 0.5, f"ranked:{i}"),
                                      b"%d.5" % i)
-                self.assertLess(bytes_read(node, only_loop=True) - before, 500_000)
+                self.assertLess(bytes_read(node, only_loop=True) - before, 100_000)
 
     def test_writes_of_pages_survive_a_kill(self):
         with cluster.Cluster(1) as ring:

@@ -63,7 +63,7 @@ def read_page(path, ports):
     def moved_port(match):
         return str(ports[int(match[2])] + (BUS if match[1] else 0))
     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
-        text = re.sub(r"\b(1?)(700[1-6]|6379|6380|8001)\b", moved_port, file.read())
+        text = re.sub(r"\b(1?)(700[1-6]|6379|6380|800[12])\b", moved_port, file.read())
     return text.replace("192.0.2.", "127.0.2.")
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the shopping carts of examples/ and the clients of docs/applications.md against three nodes.
+"""Runs the shopping carts of examples/ and the clients of docs/reference/clients.md on a ring.
 CARTWHEEL_CART names the C++ cart."""
 
 import os
@@ -37,7 +37,7 @@ class CartTest(unittest.TestCase):
 
     def clients_in(self, language):
         ports = Ports(zip((7001, 7002, 7003), map(int, self.ports)))
-        page = read_page("docs/applications.md", ports)
+        page = read_page("docs/reference/clients.md", ports)
         found = re.findall(r"^```%s\n(.*?)^```" % language, page, re.M | re.S)
         self.assertTrue(found)
         return found

@@ -1,4 +1,4 @@
-"""Runs the commands, paths and queries of docs/json.md on the ring of `make run`."""
+"""Runs the commands, paths and queries of docs/json.md and docs/search.md on `make run`."""
 
 import json
 import re
@@ -13,7 +13,7 @@ SCHEMA = ("name TEXT color TAG price NUMERIC shop GEO "
 
 def examples_under(heading, page):
     """The code in the first column of a section's table."""
-    section = page.partition(f"### {heading}\n")[2].partition("\n#")[0]
+    section = page.partition(f"## {heading}\n")[2].partition("\n#")[0]
     cells = "".join(re.findall(r"(?m)^\| (`.*?`) \| ", section))
     return re.findall("`(.*?)`", cells.replace("\\|", "|"))
 
@@ -22,7 +22,7 @@ class JsonPage(PageTest):
 
     def test_the_page(self):
         self.start_demo()
-        page = self.checkout.read("docs/json.md")
+        page = self.checkout.read("docs/json.md") + self.checkout.read("docs/search.md")
         commands = commands_of(page)
         self.assertGreaterEqual(len(commands), 12)
         for _, text, answer in commands:

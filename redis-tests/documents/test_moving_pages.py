@@ -9,6 +9,8 @@ from cluster import BINARY, Connection, RedisServer, ReplyError, free_ports, wai
 from ctl import CTL
 from documented import PageTest, commands_of, write_script
 
+EXAMPLE = "\n## An example with TLS and users"
+
 
 class Pages(PageTest):
 
@@ -19,7 +21,8 @@ class Pages(PageTest):
         self.checkout.ports[6380] = redis.port
         pathlib.Path(self.directory, "redis.conf").write_text(f"port {redis.port}\nsave 60 1\n")
         old.call("SET", "greeting", "hello")
-        before, _, rest = self.checkout.read("docs/moving.md").partition("When the lag is small")
+        steps = self.checkout.read("docs/moving.md").partition(EXAMPLE)[0]
+        before, _, rest = steps.partition("When the lag is small")
         self.follow(before, least=8)
         old.call("RPUSH", "late", "write")
         self.follow(rest, least=7)
@@ -65,7 +68,8 @@ class Pages(PageTest):
         authority.issue("node", "serverAuth,clientAuth")
         redis, app = self.start_old_server_with_tls()
         app.call("SET", "greeting", "hello")
-        before, _, rest = self.checkout.read("docs/whole-move.md").partition("## Switch")
+        example = self.checkout.read("docs/moving.md").partition(EXAMPLE)[2]
+        before, _, rest = example.partition("### Switch")
         self.run_whole(before, least=20)
         app.call("SET", "late", "write", "EX", 100_000)
         self.run_whole(rest, least=5)

@@ -46,7 +46,7 @@ class Reference(unittest.TestCase):
                          "run `make compatibility`")
 
     def test_every_dyn_command_is_described(self):
-        commands = {name.decode().upper()
+        commands = {name.decode().upper().split("|")[0]
                     for name in self.node.call("COMMAND", "LIST", "FILTERBY", "PATTERN", "dyn.*")}
         described = first_column(page("reference/dyn-commands.md"))
         self.assertEqual({name for name in described if not name.startswith("-")}, commands)
@@ -88,7 +88,7 @@ class Reference(unittest.TestCase):
                          set(re.findall(r"INFO `(cartwheel_\w+)`", text)), shown - repeated)
 
     def test_the_log_lines_and_counters_of_faults_exist(self):
-        table = page("monitoring.md").partition("\n## The log")[2]
+        table = page("reference/log.md")
         rows = re.findall(r"^\|[^|]*\|([^|]*)\|([^|]*)\|$", table, re.M)
         self.assertGreater(len(rows), 10)
         source, fields = source_text(), self.status_fields()

@@ -30,6 +30,9 @@ class CountersTest(PartitionTest):
         self.assertEqual(here.call("INCRBYFLOAT", "x", "0.2"), b"0.3")
         self.assertEqual(there.call("INCRBYFLOAT", "x", "0.4"), b"0.5")
         self.assertEqual([here.call("INCR", "new"), there.call("DECRBY", "new", 3)], [1, -3])
+        for side in (here, there):
+            self.assertEqual(side.call("INCREX", "limit", "BYINT", 9, "UBOUND", 3, "SATURATE",
+                                       "EX", 1000, "ENX"), [3, 3])
         here.call("EXPIRE", "expiring", 1000)
         here.call("COPY", "{c}from", "{c}to")
         self.assertEqual(here.call("INCR", "{c}to"), 6)
@@ -43,6 +46,7 @@ class CountersTest(PartitionTest):
         self.expect(b"25", "GET", "n")
         self.expect(b"0.7", "GET", "x")
         self.expect(b"-2", "GET", "new")
+        self.expect(b"6", "GET", "limit")
         # An expiry holds for both sides.
         self.expect(b"6", "GET", "expiring")
         wait_until(lambda: all(0 < ttl <= 1000 for ttl in self.everywhere("TTL", "expiring")),

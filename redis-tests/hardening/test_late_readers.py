@@ -1,10 +1,13 @@
 """Clients that read their replies late, slowly or never."""
 
+import contextlib
+import re
 import socket
 import struct
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import PATIENT_SECONDS, Cluster, encoded, wait_until
 
@@ -51,6 +54,28 @@ class LateReaders(unittest.TestCase):
         client.skip(len(REPLY) * 160_000)
         sender.join()
         self.assertEqual(client.call("PING"), "PONG")
+
+    def test_all_of_them_share_that_bound(self):
+        other = self.start(1, **SMALL_CACHE, maxmemory_policy="allkeys-lru")
+
+        def send(client):
+            with contextlib.suppress(ConnectionError):
+                client.send_bytes(encoded("GET", KEY) * 50_000)
+        with ThreadPoolExecutor(3) as pool:
+            clients = [self.enterContext(self.node.connect(PATIENT_SECONDS)) for _ in range(3)]
+            list(pool.map(send, clients))
+        self.assertEqual(other.call("GET", KEY), VALUE)
+
+    def test_a_blocked_client_is_seen_to_leave_behind_unread_input(self):
+        other = self.start(1)
+        other.call("CLIENT", "PAUSE", 600_000, "WRITE")
+        with self.node.connect() as client:
+            client.send("SET", "a", 1)
+            wait_until(lambda: len(other.call("CLIENT", "LIST").splitlines()) == 2)
+            client.send_bytes(b"PING\r\n" * 16_000)
+            wait_until(lambda: max(map(int, re.findall(rb" qbuf=(\d+)",
+                                                       other.call("CLIENT", "LIST")))) >= 64 << 10)
+        wait_until(lambda: len(other.call("CLIENT", "LIST").splitlines()) == 1)
 
     def test_commands_run_though_their_client_has_closed(self):
         other = self.start(3)

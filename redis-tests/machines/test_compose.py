@@ -3,7 +3,6 @@ At each start, a container is a machine with a new address. Only a running one h
 
 import os
 import pathlib
-import re
 import shutil
 import signal
 
@@ -11,16 +10,11 @@ import yaml
 
 from cluster import BINARY, PATIENT_SECONDS, REPLICA_TIMEOUT, ROOT, wait_until
 from on_machines import MachineNode, MachinesTest, main
+from recipe_pages import interpolated
 
 COMPOSE = yaml.safe_load(pathlib.Path(ROOT, "deploy/compose.yaml").read_text())
 FROM_ENV_FILE = "a-value-of-the-env-file"
 RESTING = "This node has left its ring. Stop its container"
-
-
-def interpolated(text):
-    """Compose reads $$ as $, and ${...} as a variable. No other $ may occur."""
-    return re.sub(r"\$(.)(?:(?<=\{).*\})?",
-                  lambda found: {"$": "$", "{": FROM_ENV_FILE}[found[1]], text)
 
 
 class Container(MachineNode):
@@ -35,7 +29,8 @@ class Container(MachineNode):
     def mounted(self, text):
         volume = self.service["volumes"][0].partition(":")[2]
         config = self.service["configs"][0]["target"]
-        return interpolated(text).replace(volume, self.directory).replace(config, self.config)
+        return (interpolated(text, FROM_ENV_FILE).replace(volume, self.directory)
+                .replace(config, self.config))
 
     def start(self):
         self.machine = self.test.network.machine()

@@ -1,4 +1,5 @@
-"""Follows docs/deploying.md on machines, with the page's own addresses and ports."""
+"""Follows docs/deploying.md and docs/reference/addresses.md on machines, with the pages' own
+addresses and ports."""
 
 import os
 import re
@@ -13,8 +14,10 @@ from documents.documented import SLOW_MACHINE, Shell, commands_of, write_script
 from network import ENDS_WITH_PARENT, PATH
 from on_machines import BUS_PORT, PORT, MachinesTest, main
 
-PAGE = document.read(os.path.join(ROOT, "docs/deploying.md"))
-SECTIONS = {text.partition("\n")[0]: commands_of(text) for text in PAGE.split("\n## ")}
+PAGES = [document.read(os.path.join(ROOT, path))
+         for path in ("docs/deploying.md", "docs/reference/addresses.md")]
+SECTIONS = {text.partition("\n")[0]: commands_of(text)
+            for page in PAGES for text in page.split("\n## ")}
 FIRST = SECTIONS["Start the ring"]
 # The commands that make ring.conf and give redis-cli its password.
 PREPARATION = [command for command in FIRST if not command.machine

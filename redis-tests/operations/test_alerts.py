@@ -250,6 +250,27 @@ class LostFollower(Fault):
         self.call("DYN.IMPORT", "BEGIN", "name", "owner", "redis.example:6379")
 
 
+class NeverMerges(Fault):
+    options = {"siblings_warn": 2}
+    raises = {"ManySiblings"}
+
+    def make(self):
+        self.keep(lambda: [self.call("DYN.PUT", key, "", value)
+                           for key in [os.urandom(8)] for value in "abc"])
+
+
+class BrokenResolver(Fault):
+    raises = {"ResolverFails"}
+
+    def make(self):
+        self.call("FUNCTION", "LOAD", "#!lua name=carts\n"
+                  "redis.register_function('broken', function() error('no') end)")
+        self.call("DYN.RESOLVER", "SET", "cart", "broken")
+        for value in "ab":
+            self.call("DYN.PUT", "cart", "", value)
+        self.keep(lambda: self.call("GET", "cart"))
+
+
 class Guessing(Fault):
     options = {"requirepass": "right", "login": ("right",)}
     raises = {"WrongPasswords"}
@@ -277,7 +298,7 @@ class OldCertificate(Fault):
 
 FAULTS = [Well, OneDown, TwoDownAfterACrash, JoinerDies, Overload, Slow, FullDisk, FullMemory,
           Damage, SecondRing, WrongClock, FailedBackup, OldBackup, LostFollower, Guessing,
-          OldCertificate, SilentSite, LaggingSite, EmptiedSite]
+          OldCertificate, SilentSite, LaggingSite, EmptiedSite, NeverMerges, BrokenResolver]
 
 
 class Prometheus:

@@ -101,9 +101,8 @@ class MemoryLimit(Checked):
                              r"^`maxmemory` is 200.* is only 100")
             self.assertEqual(self.warning(100, f"engine {engine}\nmaxmemory 50%\n"), "")
 
-    def test_the_caches_of_lmdb_count_without_maxmemory(self):
-        self.assertRegex(self.warning(256, ""), "^the caches of lmdb may take 328")
-        self.assertEqual(self.warning(512, ""), "")
+    def test_without_maxmemory_the_node_fits_itself(self):
+        self.assertEqual(self.warning(256, ""), "")
         self.assertEqual(self.warning(256, "engine memory\n"), "")
 
     def test_config_set_warns_too(self):

@@ -149,6 +149,29 @@ class Console(BrowserTest):
         self.press("strlen cart", Keys.ENTER)
         self.await_text("#transcript", "(integer) 13")
 
+    def test_conflicts_are_counted_and_siblings_show_beside_any_resolver(self):
+        self.start()
+        self.await_text("#totals", "Copies in conflict\n0")
+        for key in ("good", "bad"):
+            for value in ("book", "lamp"):
+                self.client.call("DYN.PUT", key, "", value, "W", 3)
+        self.await_text("#totals", "Copies in conflict\n6")
+        self.await_text("#verdict", "All is well")
+        self.client.call("FUNCTION", "LOAD", """#!lua name=carts
+            redis.register_function('join', function(_, all) return table.concat(all, '+') end)
+            redis.register_function('broken', function() error('no') end)""")
+        self.client.call("DYN.RESOLVER", "SET", "good", "join")
+        self.client.call("DYN.RESOLVER", "SET", "bad", "broken")
+        self.browser.get(self.url + "#keys")
+        for key, shows in (("good", "lamp+book"), ("bad", "broken")):
+            self.search(key)
+            self.await_text("#resolved", shows)
+            self.assertEqual(self.text(".sibling pre"), "lamp\nbook")
+            self.assertNotIn("GET shows the first", self.text("#value"))
+            self.picture("resolver-" + key)
+        self.browser.get(self.url + "#ring")
+        self.await_text("#advice", "A resolver failed on 127.0.0.1:")
+
     def test_values_of_each_type_stay_text(self):
         self.start("#keys", redis_mode="cluster")
         self.client.pipeline([

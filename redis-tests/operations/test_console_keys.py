@@ -121,6 +121,27 @@ class Keys(KeysPage):
         self.refused("The siblings have changed")
         self.assertEqual(self.on_key("EXISTS"), 0)
 
+    def test_conflicts_are_marked_and_listed_until_they_are_merged(self):
+        self.client.pipeline([["DYN.PUT", key, "", value, "W", 3] for key, values in (
+            ("cart:1", "ab"), ("cart:2", "aa"), ("cart:3", "a"), (KEY, "ab")) for value in values])
+        self.search("*")
+        self.await_text("#found .folder", "cart:\n1 conflict\n3")
+        self.click("cart:", "#found")
+        self.await_text("#found ul", "1\nconflict\nstring\n2\nstring\n3\nstring")
+        self.picture("conflicts")
+        self.click("1", "#found ul")
+        self.await_text("#key", "2 siblings")
+        self.change("Merge")
+        self.await_text("#found .folder", "cart:\n3")
+        self.assertEqual(self.text("#found .conflict"), "conflict")
+        self.browser.execute_script("document.getElementById('only-conflicts').click()")
+        wait_until(lambda: self.text("#search-note") == "1 key in conflict",
+                   lambda: self.text("#search-note"))
+        self.click("k<img", "#found")
+        self.await_text("#key", "2 siblings")
+        self.change("Keep only this")
+        self.await_text("#search-note", "0 keys in conflict")
+
     def test_keys_fold_into_a_tree_with_type_and_expiry(self):
         self.client.pipeline([
             *(["SET", f"user:{number}", "x"] for number in range(150)),

@@ -61,6 +61,19 @@ class Health(unittest.TestCase):
         with ring_with_http(1) as ring:
             self.await_reason(ring.nodes[0], "/safe-to-stop", "the only one")
 
+    def test_nodes_that_are_never_safe_to_stop_still_take_turns(self):
+        def ask(node):
+            return get(node, "/safe-to-stop", headers={"Stopping": "yes"}).text.strip()
+
+        with ring_with_http(n=2, r=1, w=2, node_timeout=1000) as ring:
+            first, second, third = ring.nodes
+            self.await_reason(third, "/safe-to-stop", "the quorums need every replica")
+            wait_until(lambda: ask(first) == "stop now", lambda: ask(first))
+            first.stop()
+            wait_until(lambda: f":{first.port} is down" in ask(second), lambda: ask(second))
+            first.start()
+            wait_until(lambda: ask(second) == "stop now", lambda: ask(second))
+
 
 class WithPassword(unittest.TestCase):
     @classmethod

@@ -14,6 +14,7 @@ import unittest
 import yaml
 
 from cluster import BINARY, ROOT, SECRET, Connection, free_ports, port_with_bus, wait_until
+from recipe_pages import RECIPES, interpolated
 from web import says_yes
 
 BUILD = os.path.dirname(BINARY)
@@ -60,7 +61,17 @@ class Installed(WithScratch):
     def test_the_examples_in_the_configuration_are_options(self):
         named = set(re.findall(r"^(?:# )?([a-z-]+) \S+$", self.config.read_text(), re.M))
         self.assertGreater(len(named), 15)
+        named.remove("include")  # a directive, which the next test follows
         self.assertLessEqual(named, set(re.findall(r"^  --(\S+)", run(BINARY, "--help"), re.M)))
+
+    def test_the_configuration_offers_each_recipe(self):
+        text = self.config.read_text()
+        for recipe in RECIPES:
+            chosen, count = re.subn(rf"(?m)^# (include .*/{recipe}\.conf)$", r"\1", text)
+            self.assertEqual(count, 1)
+            self.config.write_text(chosen)
+            self.assertEqual(run(BINARY, self.config, "--dir", self.scratch, "--check-config"),
+                             "The options are valid.\n")
 
     def test_a_second_install_and_a_removal_keep_the_configuration(self):
         self.config.write_text("mine")
@@ -84,6 +95,9 @@ class Installed(WithScratch):
         for line, offered in (("cartwheel --http-", "--http-hosts --http-port --http-tls"),
                               ("cartwheelctl -p 1 rep", "repair replace"),
                               ("cartwheelctl remove --f", "--force"),
+                              ("cartwheelctl layout 1 ''", "sharded unsharded"),
+                              ("cartwheelctl strict 1 ''", "leader off on"),
+                              ("cartwheelctl top --s", "--seconds"),
                               ("cartwheelctl plan l", "leave"),
                               ("cartwheelctl plan ''", "join leave remove"),
                               ("cartwheelctl sites ''", "away copies home remove rename")):
@@ -98,6 +112,7 @@ class Package(WithScratch):
         package, = self.scratch.glob("*.deb")
         files = run("dpkg-deb", "--contents", package)
         for path in ("etc/cartwheel/cartwheel.conf", "usr/bin/cartwheelctl",
+                     "usr/share/cartwheel/profiles/queue.conf",
                      "usr/share/man/man1/cartwheel.1.gz"):
             self.assertIn(f" ./{path}\n", files)
         self.assertRegex(files, r" \./(usr/)?lib/systemd/system/cartwheel\.service\n")
@@ -146,7 +161,13 @@ class Containers(WithScratch):
             self.assertIn(f"{service}:16379", config)
             self.assertNotIn("depends_on", compose["services"][service])  # none is ready alone
         checked = re.search(r":8001(/\w+)", (DEPLOY / "Containerfile").read_text())[1]
-        self.form_ring(re.sub(r"\$\{.*\}", "a-value-of-the-env-file", config), [checked])
+        for recipe in ("", *RECIPES):
+            text = interpolated(config, "a-value-of-the-env-file", recipe)
+            self.assertEqual(f"include /usr/share/cartwheel/profiles/{recipe}.conf\n" in text,
+                             bool(recipe))
+            self.form_ring(text.replace("/usr/share/cartwheel", str(DEPLOY)), [checked])
+            for index in range(3):
+                shutil.rmtree(self.scratch / str(index))
 
     def test_kubernetes(self):
         manifests = (DEPLOY / "kubernetes.yaml").read_text()

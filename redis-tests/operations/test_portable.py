@@ -100,8 +100,8 @@ class Portable(MachinesTest):
         licences = self.folder / "licences"
         sources = re.findall(r"^(\S+)=\d", (licences / "SOURCES").read_text(), re.M)
         for library in ("abseil bitop chart cjson cli11 expected fmt gcc glibc http-parser "
-                        "jemalloc libuv lmdb lua5.1 openssl rapidjson re2 snowball spdlog "
-                        "utf8proc xxhash zstd").split():
+                        "jemalloc libuv lmdb lua5.1 lz4 openssl pcre2 rapidjson snowball "
+                        "spdlog utf8proc xxhash zstd").split():
             self.assertIn(library, " ".join(sources))
         for source in sources:
             self.assertRegex((licences / source).read_text(), "(?i)copyright")
@@ -131,7 +131,7 @@ class Portable(MachinesTest):
 
     def test_it_reads_json_as_the_ordinary_program_does(self):
         def results(ask):
-            return [ask("JSON.SET", "k", "$", text) == "OK" and ask("JSON.GET", "k")
+            return [(str(ask("JSON.SET", "k", "$", text)), ask("JSON.GET", "k"))
                     for text in ODD_TEXTS]
         self.await_serving(self.start("bin/cartwheel cartwheel.conf"))
         with self.network.machine().inside(), Cluster(1) as ring:
@@ -140,6 +140,11 @@ class Portable(MachinesTest):
         self.assertEqual(results(self.ask), right)
         self.ask("JSON.SET", "k", "$", '["ab", "ba"]')
         self.assertEqual(self.ask("JSON.GET", "k", "$[?@ =~ '^b']"), b'["ba"]')
+
+    def test_the_configuration_names_recipes_of_the_folder(self):
+        lines = (self.folder / "cartwheel.conf").read_text().splitlines()
+        paths = [line.split()[2] for line in lines if line.startswith("# include ")]
+        self.assertEqual([(self.folder / path).is_file() for path in paths], [True] * 3)
 
     def test_the_configuration_works_from_the_folder_and_keeps_data(self):
         self.assertNotRegex((self.folder / "cartwheel.conf").read_text(),

@@ -1,6 +1,6 @@
 """Procedures that change the binary: docs/upgrading.md.
 
-CARTWHEEL_LEVEL0 to CARTWHEEL_LEVEL2 name the servers of releases 0.1.0 to 0.3.0."""
+CARTWHEEL_LEVEL0 to CARTWHEEL_LEVEL3 name the servers of releases 0.1.0 to 0.4.0."""
 
 import os
 from typing import Any
@@ -15,7 +15,7 @@ AS_IN_LEVEL_0 = {"users": "none", "tls": "secret none", "mode": "both"}
 
 
 def beginning_with(variable: str) -> dict[str, Any]:
-    """The arguments of a procedure whose ring begins with that release. None has arcs."""
+    """The arguments of a procedure whose ring begins with that release, and equal partitions."""
     def prepare(trial: Trial) -> None:
         for node in trial.nodes:
             node.binary = os.environ[variable]
@@ -55,6 +55,11 @@ def upgrade_from_level_1(trial: Trial) -> None:
 
 @procedure(**beginning_with("CARTWHEEL_LEVEL2"))
 def upgrade_from_level_2(trial: Trial) -> None:
+    try_and_upgrade(trial)
+
+
+@procedure(**beginning_with("CARTWHEEL_LEVEL3"))
+def upgrade_from_level_3(trial: Trial) -> None:
     try_and_upgrade(trial)
 
 

@@ -11,7 +11,8 @@ from procedures.procedure import PROCEDURES
 from procedures.settings import SETTINGS
 from procedures.trial import Trial
 
-for family in ("restarts", "members", "backups", "damage", "access", "releases", "caches"):
+for family in ("restarts", "members", "backups", "damage", "access", "releases", "caches",
+               "recipes"):
     importlib.import_module("procedures." + family)  # it enters its procedures
 
 

@@ -1,6 +1,7 @@
 """DYN.LAYOUT and `cartwheelctl layout`. The simulator's mode --layouts plays their faults."""
 
 import concurrent.futures
+import itertools
 import threading
 import time
 import unittest
@@ -85,6 +86,44 @@ class RingOfFour(Layouts):
             admin.read()  # the change fails if the entry comes first
             admin.call("XLEN", "t")  # waits until the database is open again
             self.assertEqual(reader.read()[1], [[b"t", [[b"1-1", [b"a", b"1"]]]]])
+
+    def test_a_blocked_reader_of_two_streams_outlasts_their_sharding(self):
+        admin, reader, looker = (self.client(node, 12) for node in (0, 1, 1))
+        reader.send("XREAD", "BLOCK", 0, "STREAMS", "s", "t", "$", "$")
+        wait_until(lambda: b"blocked_clients:1" in looker.call("INFO", "clients"))
+        admin.pipeline([("DYN.LAYOUT", 12, "SPREAD"), ("XADD", "t", "1-1", "a", 1)])
+        self.assertEqual(reader.read()[1], [[b"t", [[b"1-1", [b"a", b"1"]]]]])
+
+    def test_commands_with_several_keys_run_in_their_order_while_the_keys_are_parted(self):
+        admin, ends = self.client(db=13), threading.Event()
+
+        def write(node, depth):
+            client, (a, b, c) = self.client(node, 13), (f"{key}{node}{depth}" for key in "abc")
+            for turn in itertools.count(0, 10):
+                if ends.is_set():
+                    return
+                commands = [("GET", a), ("MSET", a, turn, b, turn), ("INCR", a), ("MGET", a, b),
+                            ("EXISTS", a, b), ("SET", c, turn), ("DEL", b, c), ("INCR", c),
+                            ("SUNION", b, b + "x"), ("MGET", b, c), ("UNLINK", a, c)]
+                replies = [reply for at in range(0, len(commands), depth)
+                           for reply in client.pipeline(commands[at:at + depth])]
+                self.assertEqual([one for one in replies if isinstance(one, ReplyError)], [])
+                # A flush may take any key, but no command may overtake an earlier one.
+                self.assertIsNone(replies[0])
+                self.assertIn(replies[2], (1, turn + 1))
+                self.assertIn(replies[3][0], (None, b"%d" % replies[2]))
+                self.assertEqual(replies[7], 1)
+                self.assertIn(replies[9], ([None, b"1"], [None, None]))
+
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            writers = pool.map(write, (1, 1, 2, 2, 3, 3), (1, 11, 3, 11, 4, 11))
+            try:
+                for layout in ("SPREAD", "TOGETHER") * 8:
+                    admin.call("DYN.LAYOUT", 13, layout, "FLUSH")
+                    time.sleep(0.05)
+            finally:
+                ends.set()
+            list(writers)
 
     def test_pipelines_get_no_error_and_leave_each_key_once(self):
         admin, ends = self.client(db=3), threading.Event()

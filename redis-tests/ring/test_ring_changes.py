@@ -196,7 +196,7 @@ class RingChangesTest(unittest.TestCase):
                     self.assertEqual(pairs(connection.call("DYN.SETTINGS")),
                                      {"n": 3, "r": 2, "w": 3,
                                       "n-in-force": 3, "r-in-force": 2, "w-in-force": 3,
-                                      "placement": b"equal"})
+                                      "placement": b"equal", "read-lease": 0})
                 time.sleep(0.3)
             self.assert_nothing_lost(cluster, load)
 

@@ -105,11 +105,11 @@ class OnOneNode(unittest.TestCase):
 
     def test_errors_name_their_cause(self):
         self.assertEqual(self.refusal(*CREATE), "Index already exists")
-        for line, cause in (("FT.AGGREGATE books *", "'FT.AGGREGATE'.*only FT.CREATE"),
-                            ("FT.SEARCH books * WITHSCORES", "WITHSCORES"),
+        for line, cause in (("FT.HYBRID books *", "'FT.HYBRID'.*search has only"),
+                            ("FT.SEARCH books * EXPLAINSCORE", "EXPLAINSCORE"),
                             ("FT.SEARCH books @year:[1", "^Syntax error"),
                             ("FT.SEARCH books " + "(" * 5000, "deep"),
-                            ("FT.CREATE i TEMPORARY 5 SCHEMA a TAG", "TEMPORARY"),
+                            ("FT.CREATE i NOFREQS SCHEMA a TAG", "NOFREQS"),
                             ("FT.DROPINDEX books DDD", "DDD"),
                             ("FT.DROPINDEX books DD now", "now")):
             self.assertRegex(self.refusal(*line.split()), cause)

@@ -118,13 +118,13 @@ class RightsTest(unittest.TestCase):
         user = self.user("~*", "+@all", "-@dangerous")
         allowed = {name for name, arity, *_ in self.rows if name.startswith("dyn.") and
                    self.admin.call("ACL", "DRYRUN", "u", *words_of(name, arity, "k")) == "OK"}
-        harmless = ("del explain get health history nodes preflist put quorum ring scope siblings "
-                    "status usage")
+        harmless = ("conflicts del explain get health history nodes preflist put quorum "
+                    "resolver|help ring scope siblings status usage")
         self.assertEqual(allowed, {"dyn." + name for name in harmless.split()})
         for name, _, _, categories, _ in self.rows:
             if name.startswith("dyn.") and name not in allowed:
                 # Those of a restore write keys, and have the categories of RESTORE.
-                self.assertIn("@write" if "restore" in name else "@admin", categories, name)
+                self.assertIn("@write" if "dyn.restore" in name else "@admin", categories, name)
         self.assertRegex(str(user.ask("CLUSTER", "FORGET", "0" * 40)), "^NOPERM")
 
     def test_no_command_on_data_escapes_the_categories_of_data(self):

@@ -8,14 +8,15 @@ from cluster import Cluster, wait_until
 from configured import Configured
 
 DEFAULT = "user default on nopass ~* &* +@all\n"
-DENIALS = "-sync -shutdown -cluster -config -replicaof -restore -get -set -del".split()
+DENIALS = "-sync -shutdown -cluster -config -replicaof -restore -get -set -del -function".split()
 
 
 class ForeignRules(Configured):
 
     def test_they_are_kept_and_grant_nothing(self):
-        rules = ("+increx +commandlog|get -hotkeys|get +sentinel|failover +vadd|key +json.get "
-                 "+@search -@cuckoo +@array")
+        rules = ("+increx +commandlog|get -cluster|migration +sentinel|failover +vadd|key "
+                 "+json.get +@search -@cuckoo +@array -backup +himport|set +acl|setrole "
+                 "-config|info +lmovem|key -@pathhash")
         (self.folder / "users.acl").write_text(
             f"{DEFAULT}user app on nopass ~* +ping {rules.upper()} (~a +xcfgset)\n")
         client = self.start("engine memory\naclfile users.acl\n")
@@ -31,7 +32,7 @@ class ForeignRules(Configured):
     def test_a_typo_is_refused(self):
         client = self.start("engine memory\n")
         for rule in ("-flushal", "-@jsn", "-json.dell", "-commandlog|gte", "-client|kil", "+vadd|",
-                     "+@json|get", "-delex delex", "-json.", "-", "-@"):
+                     "+@json|get", "-delex delex", "-json.", "-", "-@", "-backup|strat"):
             self.assertRegex(str(client.ask("ACL", "SETUSER", "app", "+@all", rule)),
                              "^ERR Error in ACL SETUSER modifier", rule)
 
@@ -51,10 +52,10 @@ class KeptPowers(Configured):
     def test_the_advice_closes_every_dyn_command_that_changes_something(self):
         client = self.start(f"engine memory\n{DEFAULT}user app on nopass ~* +@all "
                             f"{' '.join(DENIALS)}\n")
-        names = {name.decode() for category in ("admin", "write")
+        names = {name.decode().split("|")[0] for category in ("admin", "write")
                  for name in client.call("ACL", "CAT", category) if name.startswith(b"dyn.")}
         harmless = {"dyn.plan", "dyn.repair"}
-        self.assertEqual({rule[1:] for rule in self.advice("app")},
+        self.assertEqual({rule[1:].split("|")[0] for rule in self.advice("app")},
                          names - harmless | {"dyn.get", "dyn.siblings"})
 
     def test_only_a_user_who_keeps_such_a_power_gets_a_warning(self):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The layouts of docs/sites.md, and DYN.SITES COPIES with its tool."""
+"""The topologies of docs/sites.md, and DYN.SITES COPIES with its tool."""
 
 import unittest
 
@@ -75,7 +75,7 @@ class Layouts(unittest.TestCase):
         b = self.client(3)
         self.assertEqual(pairs(b.call("DYN.SETTINGS")), {
             "n": 3, "r": 2, "w": 2, "n-in-force": 1, "r-in-force": 1, "w-in-force": 1,
-            "placement": b"equal"})
+            "placement": b"equal", "read-lease": 0})
         b.call("DYN.QUORUM", "R", 3, "W", 3)
         self.assertEqual(b.call("INCR", "n"), 1)
         b.call("SELECT", 1)

@@ -2,6 +2,8 @@
 """What operators see of a site that lacks data. Each site keeps one copy."""
 
 import os
+import signal
+import time
 import unittest
 
 from cluster import Cluster, pairs, wait_until
@@ -76,6 +78,21 @@ class ThreeFarNodes(unittest.TestCase):
             return value == b"v"
 
         wait_until(has_loaded, "site b has loaded")
+
+
+class ThreeNodesEach(unittest.TestCase):
+
+    def test_a_delete_of_a_missing_key_outlasts_a_replica_that_goes_without_an_answer(self):
+        ring = self.enterContext(Cluster(6, site=list("aaabbb"), bootstrap=["yes"] + 5 * ["no"],
+                                         engine="memory"))
+        client, going = self.enterContext(ring.nodes[0].connect()), ring.nodes[2]
+        client.call("DYN.QUORUM", "SITES", 2)
+        wait_until(lambda: client.ask("SET", "k", "v") == "OK", "both sites take writes")
+        going.process.send_signal(signal.SIGSTOP)
+        client.send("DEL", "missing")
+        time.sleep(1)  # the other two replicas answer meanwhile
+        going.kill()
+        self.assertEqual(client.read()[1], 0)
 
 
 if __name__ == "__main__":

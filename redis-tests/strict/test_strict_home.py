@@ -56,7 +56,7 @@ class ChosenHome(StrictTest):
             self.assert_error(ask(second, "DYN.STRICT", *words), cause)
         for words in (("home",), ("on", address), ("home", address, "--force")):
             refusal = run_ctl("-p", home.port, "strict", 0, *words, status=1).stderr
-            self.assertIn("strict DB home NODE", refusal)
+            self.assertIn("strict DB leader NODE", refusal)
         self.assertEqual(rows(second)[0]["home"].decode(), second.id())
 
 

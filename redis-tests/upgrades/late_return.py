@@ -8,9 +8,9 @@ import resource
 import unittest
 
 from cluster import BINARY, Cluster, Node, wait_until
-from old_releases import LEVEL0, LEVEL1, LEVEL2, Release, ask, start_in_vain
+from old_releases import LEVEL0, LEVEL1, LEVEL2, LEVEL3, Release, ask, start_in_vain
 
-RELEASES = (LEVEL0, LEVEL1, LEVEL2)
+RELEASES = (LEVEL0, LEVEL1, LEVEL2, LEVEL3)
 ENDS = (Node.stop, Node.kill)
 REPLICA_TIMEOUT_MS = 20_000  # a large write may take this long, and a pledge lasts longer
 TEXT = "Levels below 2 store this plain. " * 50

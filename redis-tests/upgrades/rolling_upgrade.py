@@ -279,6 +279,9 @@ class RollingUpgrade(unittest.TestCase):
     def test_from_level_2(self) -> None:
         self.upgrade_from(LEVEL2)
 
+    def test_from_level_3(self) -> None:
+        self.upgrade_from(LEVEL3)
+
     def write_documents(self, writer: Callable[[samples.Call], None]) -> None:
         """Runs the writer in databases 0 and 1, if the old release knows JSON."""
         if self.old.level < 3:
@@ -347,6 +350,8 @@ class RollingUpgrade(unittest.TestCase):
         self.restart(second, LEVEL2.binary)
         self.restart(third, BINARY)
         self.raise_level(2)
+        self.restart(second, LEVEL3.binary)
+        self.raise_level(3)
         self.restart(second, BINARY)
         self.raise_level(HIGHEST_LEVEL)
         self.finish()

@@ -46,7 +46,7 @@ class Levels(unittest.TestCase):
         with Cluster(1, engine="memory") as ring:
             node = ring.nodes[0]
             member = pairs(ask(node, "DYN.NODES")[0])
-            self.assertEqual((member["version"], member["highest-level"]), (b"0.4.0", 3))
+            self.assertEqual((member["version"], member["highest-level"]), (b"0.5.0", 4))
             self.assertEqual(node.status("level"), member["highest-level"])
             self.assertIn(b"cartwheel_version:%s\r\n" % member["version"], ask(node, "INFO"))
             self.assertEqual(ask(node, "CONFIG", "GET", "upgrade-delay")[1], b"3600")
@@ -154,6 +154,9 @@ class Levels(unittest.TestCase):
 
     def test_level_2_rises_by_itself_after_the_delay(self):
         self.check_rise_after_the_delay(2)
+
+    def test_level_3_rises_by_itself_after_the_delay(self):
+        self.check_rise_after_the_delay(3)
 
 
 if __name__ == "__main__":

@@ -130,6 +130,9 @@ def replies(ring, client):
         reply = client.ask(*[node if word == "NODE" else word for word in shlex.split(line)])
         if isinstance(reply, ReplyError):
             continue
+        # Only the last reply of a backup has its signature, and a busy node needs several.
+        while line.startswith("DYN.BACKUP BEGIN") and reply[5] is None:
+            reply = client.call("DYN.BACKUP", "NEXT", reply[0])
         facts = set(shape_of(reply))
         if line.startswith(FIELDS_IN_TEXT):
             text = reply if isinstance(reply, str) else reply.decode()

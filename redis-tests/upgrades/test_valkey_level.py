@@ -60,5 +60,34 @@ class AtLevel1(unittest.TestCase):
             self.assertIsNone(client.call("ACL", "GETUSER", "app"))
 
 
+class AtLevel3(unittest.TestCase):
+
+    def test_names_of_the_newest_servers_wait_for_level_4(self):
+        ring = Cluster(1, engine="memory", upgrade_delay=0)
+        samples.unpack(samples.FORMATS / "level3" / "memory-stopped.tar.xz",
+                       ring.nodes[0].directory)
+        with ring, ring.nodes[0].connect() as client:
+            client.call("ACL", "SETUSER", "app", "+@all", "-increx")
+            command = "ACL", "SETUSER", "app", "+@all", "-himport"
+            self.assertRegex(str(client.ask(*command)), r"needs level 4\b.* send DYN.UPGRADE")
+            client.call("DYN.UPGRADE")
+            client.call(*command)
+
+    def test_increx_and_rules_for_databases_wait_for_level_4(self):
+        ring = Cluster(1, engine="memory", upgrade_delay=0)
+        samples.unpack(samples.FORMATS / "level3" / "memory-stopped.tar.xz",
+                       ring.nodes[0].directory)
+        commands = [("ACL", "SETUSER", "app", "db=1"), ("ACL", "SETUSER", "app", "(resetdbs)"),
+                    ("INCREX", "hits"), ("EVAL", "return redis.call('INCREX', 'hits')", 1, "hits")]
+        with ring, ring.nodes[0].connect() as client:
+            client.call("ACL", "SETUSER", "app", "db=1", "alldbs")
+            for command in commands:
+                self.assertRegex(str(client.ask(*command)), r"needs level 4\b.* send DYN.UPGRADE")
+            self.assertIn("EXECABORT", str(client.pipeline([["MULTI"], commands[2], ["EXEC"]])[2]))
+            client.call("DYN.UPGRADE")
+            for command in commands:
+                client.call(*command)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -71,32 +71,37 @@ void AclList(Call& call) {
   for (const User* const user : users) call.Reply().Bulk(LineOfUser(*user));
 }
 
-void WriteSelector(const Selector& selector, ReplyWriter* reply) {
+// Only a user with rules for databases has that field, because Redis lacks it.
+void WriteSelector(const Selector& selector, bool with_databases, ReplyWriter* reply) {
   reply->Bulk("commands");
   reply->Bulk(selector.Commands());
   reply->Bulk("keys");
   reply->Bulk(selector.Keys());
   reply->Bulk("channels");
   reply->Bulk(selector.Channels());
+  if (!with_databases) return;
+  reply->Bulk("databases");
+  reply->Bulk(selector.databases().Text());
 }
 
 void AclGetUser(Call& call) {
   ReplyWriter reply = call.Reply();
   const auto user = call.server().users.Find(call.arg(2));
   if (user == nullptr) return reply.Null();
-  reply.Map(6);
+  const bool with_databases = user->has_database_rules();
+  reply.Map(with_databases ? 7 : 6);
   reply.Bulk("flags");
   reply.Set(user->Flags().size());
   for (const std::string_view flag : user->Flags()) reply.Bulk(flag);
   reply.Bulk("passwords");
   reply.Array(user->password_hashes().size());
   for (const std::string& hash : user->password_hashes()) reply.Bulk(hash);
-  WriteSelector(user->selectors().front(), &reply);
+  WriteSelector(user->selectors().front(), with_databases, &reply);
   reply.Bulk("selectors");
   reply.Array(user->selectors().size() - 1);
   for (const Selector& selector : std::span(user->selectors()).subspan(1)) {
-    reply.Map(3);
-    WriteSelector(selector, &reply);
+    reply.Map(with_databases ? 4 : 3);
+    WriteSelector(selector, with_databases, &reply);
   }
 }
 
@@ -133,8 +138,8 @@ void AclDryRun(Call& call) {
   if (!ArityFits(*command, words.size())) {
     return call.Error(fmt::format("ERR wrong number of arguments for '{}' command", command->name));
   }
-  const std::optional<Denial> denial = user->Check(*command, words);
-  denial ? call.Reply().Bulk(ExplainDenial(*denial)) : call.Reply().Ok();
+  const std::optional<Denial> denial = user->Check(*command, words, call.db());
+  denial ? call.Reply().Bulk(ExplainDenial(*user, *denial)) : call.Reply().Ok();
 }
 
 void WriteLogEntry(const AclLog::Entry& entry, int64_t now_us, ReplyWriter* reply) {

@@ -17,7 +17,7 @@ void ReplyBackupPart(Call& call, Answer& answer) {
   const BackupAnswer* const part = call.Expect<BackupAnswer>(answer);
   if (part == nullptr) return;
   ReplyWriter reply = call.Reply();
-  reply.Array(7);
+  reply.Array(8);
   reply.Integer(static_cast<int64_t>(part->backup));
   reply.Bulk(part->bytes);
   reply.Integer(part->keys);
@@ -25,6 +25,7 @@ void ReplyBackupPart(Call& call, Answer& answer) {
   reply.Integer(part->partitions);
   part->signature.empty() ? reply.Null() : reply.Bulk(part->signature);
   reply.Integer(part->partitions_behind);
+  reply.Integer(part->has_unresolved ? 1 : 0);
 }
 
 // DYN.BACKUP BEGIN [REDIS | VALKEY] [FORCE] | NEXT id | END id | STORED

@@ -1,11 +1,11 @@
 // CLIENT: names, describes and lists connections.
 #include <fmt/format.h>
 
-#include <optional>
 #include <string>
 
 #include "base/text.h"
 #include "server/commands/client_control.h"
+#include "server/commands/client_filter.h"
 #include "server/commands/families.h"
 #include "server/commands/tracking_commands.h"
 #include "server/connections/client_names.h"
@@ -44,46 +44,32 @@ void ClientSetInfo(Call& call) {
 
 // Valkey ignores capabilities that it does not know. Its only one, `redirect`, concerns a replica
 // that takes no writes, and here every node takes them.
-void ClientCapa(Call& call) { call.Reply().Ok(); }
+void ClientCapa(Call& call) {
+  for (const std::string_view word : call.args().subspan(2)) {
+    if (EqualsIgnoreCase(word, "redirect")) call.session().takes_redirects = true;
+  }
+  call.Reply().Ok();
+}
 
 void ClientInfo(Call& call) {
   call.Reply().Verbatim("txt", DescribeClient(call.session(), call.now().mono_us) + "\n");
 }
 
-void ReplyClients(Call& call, std::optional<ClientType> type) {
+void ClientList(Call& call) {
+  ClientFilter filter(call, ClientFilter::Use::kList);
+  if (const std::string error = filter.Read(); !error.empty()) return call.Error(error);
   std::string text;
-  for (const auto& [id, session] : call.server().sessions) {
-    if (type && TypeOf(*session) != *type) continue;
+  const auto add = [&](const Session* session) {
+    if (session == nullptr || !filter.Fits(*session)) return;
     text += DescribeClient(*session, call.now().mono_us);
     text += '\n';
+  };
+  const Sessions& sessions = call.server().sessions;
+  if (filter.ids().empty()) {
+    for (const auto& [id, session] : sessions) add(session);
   }
+  for (const uint64_t id : filter.ids()) add(sessions.Find(id));
   call.Reply().Verbatim("txt", text);
-}
-
-void ReplyClientsById(Call& call) {
-  const auto& sessions = call.server().sessions;
-  std::string text;
-  for (size_t index = 3; index < call.arg_count(); ++index) {
-    const auto id = ParseInteger(call.arg(index));
-    if (!id) return call.Error("ERR Invalid client ID");
-    const Session* const found = sessions.Find(static_cast<uint64_t>(*id));
-    if (found == nullptr) continue;
-    text += DescribeClient(*found, call.now().mono_us);
-    text += '\n';
-  }
-  call.Reply().Verbatim("txt", text);
-}
-
-// CLIENT LIST [TYPE normal|master|replica|pubsub] [ID id ...]
-void ClientList(Call& call) {
-  if (call.arg_count() == 2) return ReplyClients(call, std::nullopt);
-  if (call.arg_count() > 3 && EqualsIgnoreCase(call.arg(2), "ID")) return ReplyClientsById(call);
-  if (call.arg_count() != 4 || !EqualsIgnoreCase(call.arg(2), "TYPE")) {
-    return call.Error("ERR syntax error");
-  }
-  const auto type = ParseClientType(call.arg(3));
-  if (!type) return ReplyUnknownType(call, call.arg(3));
-  ReplyClients(call, type);
 }
 
 void SetSwitch(Call& call, bool* value) {
@@ -119,9 +105,19 @@ constexpr CommandRow kClientTable[] = {
     {"client|kill", -3, kOverClients, kNoKeys, ClientKillCommand, "2.4.0", "Closes connections.",
      "filter:(ip:port | new-format:([ID client-id] | [TYPE normal_master_slave_pubsub:(NORMAL | "
      "MASTER | SLAVE | REPLICA | PUBSUB)] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | "
-     "[SKIPME yes/no] | [MAXAGE maxage:integer]) ...)"},
+     "[SKIPME yes/no] | [MAXAGE maxage:integer] | [NAME name] | [IDLE idle:integer] | [FLAGS "
+     "flags] | [LIB-NAME lib-name] | [LIB-VER lib-ver] | [DB db:integer] | [CAPA capa] | [IP ip] | "
+     "[NOT-TYPE not-type] | [NOT-ID not-client-id:integer ...] | [NOT-USER not-username] | "
+     "[NOT-ADDR not-addr] | [NOT-LADDR not-laddr] | [NOT-NAME not-name] | [NOT-FLAGS not-flags] | "
+     "[NOT-LIB-NAME not-lib-name] | [NOT-LIB-VER not-lib-ver] | [NOT-DB not-db:integer] | "
+     "[NOT-CAPA not-capa] | [NOT-IP not-ip]) ...)"},
     {"client|list", -2, kOverClients, kNoKeys, ClientList, "2.4.0", "Connections, a line for each.",
-     "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id ...]"},
+     "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id ...] [USER username] [ADDR addr] "
+     "[LADDR laddr] [SKIPME yes/no] [MAXAGE maxage:integer] [NAME name] [IDLE idle:integer] [FLAGS "
+     "flags] [LIB-NAME lib-name] [LIB-VER lib-ver] [DB db:integer] [CAPA capa] [IP ip] [NOT-TYPE "
+     "not-type] [NOT-ID not-client-id:integer ...] [NOT-USER not-username] [NOT-ADDR not-addr] "
+     "[NOT-LADDR not-laddr] [NOT-NAME not-name] [NOT-FLAGS not-flags] [NOT-LIB-NAME not-lib-name] "
+     "[NOT-LIB-VER not-lib-ver] [NOT-DB not-db:integer] [NOT-CAPA not-capa] [NOT-IP not-ip]"},
     {"client|no-evict", 3, kOverClients, kNoKeys, ClientNoEvict, "7.0.0",
      "Keeps this client from being evicted.", "enabled:(ON | OFF)"},
     {"client|no-touch", 3, kAboutClients, kNoKeys, ClientNoTouch, "7.2.0",

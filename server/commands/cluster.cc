@@ -10,8 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/sort.h"
 #include "base/text.h"
 #include "server/commands/families.h"
+#include "server/commands/slot_stats.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
 #include "server/execution/ring_view.h"
@@ -108,7 +110,7 @@ std::vector<SlotRun> ShownRuns(const Server& server) {
   for (const auto& [master, runs] : FirstReplicaRuns(node.ring(), AliveAt(node))) {
     for (const SlotRun& run : runs) shown.push_back({run.first, run.last, {master}});
   }
-  std::ranges::sort(shown, {}, &SlotRun::first);
+  Sort(&shown, {}, &SlotRun::first);
   return shown;
 }
 
@@ -345,6 +347,12 @@ constexpr CommandRow kClusterTable[] = {
      "every node is a shard of its own; a slot belongs to the shard of its first live replica"},
     {"cluster|slaves", 3, kAdmin | kStale, kNoKeys, ClusterReplicas, "3.0.0",
      "The old name of REPLICAS.", "node-id", "always empty: every node is a master"},
+    {"cluster|slot-stats", -4, kAnytime, kNoKeys, ClusterSlotStatsCommand, "8.2.0",
+     "The keys, time and bytes of slots.",
+     "filter:(SLOTSRANGE start-slot:integer end-slot:integer | ORDERBY metric [LIMIT "
+     "limit:integer] order:[ASC | DESC])",
+     "also lists other masters' slots that this node's clients have used; a time includes the wait "
+     "for replicas; has no memory-bytes"},
     {"cluster|slots", 2, kAnytime, kNoKeys, ClusterSlots, "3.0.0",
      "Runs of slots, each with the nodes that hold it.", "",
      "lists a slot's replicas in the order of its preference list; nodes that are down come last; "

@@ -10,7 +10,7 @@
 
 #include "base/glob.h"
 #include "base/text.h"
-#include "cluster/context/audience.h"
+#include "cluster/pubsub/ring_subscriptions.h"
 #include "io/log/log.h"
 #include "server/commands/families.h"
 #include "server/execution/call_stats.h"

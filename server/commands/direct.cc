@@ -3,9 +3,11 @@
 // several keys share a slot and must be atomic. It depends on what it reads. Or it must keep its
 // place among the pipelined writes of its slot (server/pipeline/key_order.h).
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <unordered_set>
 #include <utility>
+#include <vector>
 
 #include "commands/key_options.h"
 #include "commands/programs.h"
@@ -22,26 +24,55 @@ void ReplyString(Call& call, const Sibling* newest) {
   call.Reply().Bulk(newest->bytes);
 }
 
-// Chunks may be many, or cold. So the command's program joins them, in slices if need be.
-[[gnu::noinline]] void ReplyChunked(Call& call, std::span<Answer> answers) {
+// The call's keys, if one of them has a resolver.
+struct ResolvedKeys : CallState {
+  std::vector<std::string> names;
+};
+
+[[gnu::noinline]] void KeepKeysForResolvers(Call& call) {
+  const auto keys = call.args().subspan(1);
+  const Resolvers& resolvers = call.server().node->state().resolvers;
+  const auto has_one = [&](std::string_view key) {
+    return FindResolver(resolvers, {call.db(), key});
+  };
+  if (std::ranges::none_of(keys, has_one)) return;
+  auto state = std::make_unique<ResolvedKeys>();
+  state->names.assign(keys.begin(), keys.end());
+  call.state = std::move(state);
+}
+
+void PrepareResolvers(Call& call) {
+  if (!call.server().node->state().resolvers.empty()) KeepKeysForResolvers(call);
+}
+
+// Chunks may be many, or cold, and a resolver may take long.
+bool NeedsProgram(const Call& call, const Object& object) {
+  return IsChunked(object) || (object.siblings.size() > 1 && call.state != nullptr);
+}
+
+// Lets the command's program make the reply, in slices if need be.
+[[gnu::noinline]] void ReplyByProgram(Call& call, std::span<Answer> answers) {
   std::vector<Object> objects;
   for (Answer& answer : answers) {
     objects.push_back(std::move(std::get<ReadAnswer>(answer.result).object));
   }
-  RunOnObjects(call, std::move(objects));
+  std::vector<std::string> names;
+  if (call.state != nullptr) names = std::move(call.StateAs<ResolvedKeys>().names);
+  RunOnObjects(call, std::move(objects), std::move(names));
 }
 
 void ReplyValue(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
-  if (IsChunked(read->object)) [[unlikely]]
-    return ReplyChunked(call, {&answer, 1});
+  if (NeedsProgram(call, read->object)) [[unlikely]]
+    return ReplyByProgram(call, {&answer, 1});
   if (HoldsCollection(call, *read)) return call.Error(kWrongType);
   ReplyString(call, NewestOf(call, *read));
 }
 
 void Get(Call& call) {
   if (IsInStrictDatabase(call)) return RunProgram(call);
+  PrepareResolvers(call);
   call.Start(ReadOperation{call.KeyAt(1), call.r(), false}, ReplyValue);
 }
 
@@ -99,10 +130,11 @@ void Del(Call& call) {
 
 void ReplyValues(Call& call) {
   if (!call.ExpectAll<ReadAnswer>()) return;
-  const auto is_chunked = [](const Answer& answer) {
-    return IsChunked(std::get<ReadAnswer>(answer.result).object);
+  const auto needs_program = [&call](const Answer& answer) {
+    return NeedsProgram(call, std::get<ReadAnswer>(answer.result).object);
   };
-  if (std::ranges::any_of(call.answers(), is_chunked)) return ReplyChunked(call, call.answers());
+  if (std::ranges::any_of(call.answers(), needs_program))
+    return ReplyByProgram(call, call.answers());
   call.Reply().Reserve(call.joined_bytes());
   call.Reply().Array(call.answers().size());
   for (const Answer& answer : call.answers()) {
@@ -115,6 +147,7 @@ void ReplyValues(Call& call) {
 
 void MGet(Call& call) {
   if (IsOneMoment(call)) return RunProgram(call);
+  PrepareResolvers(call);
   for (size_t index = 1; index < call.arg_count(); ++index) {
     call.Join(ReadOperation{call.KeyAt(index), call.r(), false}, ReplyValues);
   }

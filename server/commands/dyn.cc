@@ -4,35 +4,43 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/text.h"
 #include "cluster/api/hybrid_clock.h"
-#include "commands/key_options.h"
+#include "commands/level_gate.h"
+#include "commands/siblings/dyn_programs.h"
+#include "commands/siblings/sibling_host.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/execution/programs.h"
 #include "server/execution/replies.h"
 #include "storage/collection/liveness.h"
-#include "storage/context_token.h"
+#include "storage/given_context.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
 namespace {
 
-constexpr std::string_view kNotOneValue =
-    "WRONGTYPE the key holds a collection, which merges by itself: DYN.SIBLINGS key ELEMENT name "
-    "shows the versions of one element";
-
 const ClusterState& StateOf(const Call& call) { return call.server().node->state(); }
 
-Position PositionIn(const Call& call, std::string_view key) {
-  return PositionOf(call.db(), key, StateOf(call).settings.keys);
+const SiblingHost& SiblingsOf(const Call& call) { return *call.server().node->siblings(); }
+
+// For the key in the call's scratch.
+std::string TokenOf(const Call& call, const CausalContext& context) {
+  return SiblingsOf(call).TokenOf({call.db(), call.scratch}, context);
 }
 
-std::string TokenOf(const Call& call, const Position& key, const CausalContext& context) {
-  return EncodeToken(StateOf(call).context_key, key, context);
+// Returns nothing after an error.
+std::optional<DynOptions> OptionsOf(Call& call) {
+  if (!RingKnown(call)) return std::nullopt;
+  const auto options = ParseDynOptions(call.command().name, call.args(), SiblingsOf(call).limits(),
+                                       call.now().wall_ms);
+  if (!options) call.Error(options.error().message);
+  return options ? std::optional(*options) : std::nullopt;
 }
 
 // Keeps the key for the continuation, which needs it to encode context tokens.
@@ -64,7 +72,7 @@ void ReplySiblingValues(Call& call, Answer& answer) {
   const auto live = [&view](const Sibling& sibling) { return sibling.LiveAt(view); };
   ReplyWriter reply = call.Reply();
   reply.Array(2);
-  reply.Bulk(TokenOf(call, PositionIn(call, call.scratch), read->object.context));
+  reply.Bulk(TokenOf(call, read->object.context));
   reply.Array(static_cast<size_t>(std::count_if(siblings.begin(), siblings.end(), live)));
   for (const Sibling* const sibling : InShownOrder(read->object)) {
     if (live(*sibling)) reply.Bulk(sibling->bytes);
@@ -74,7 +82,7 @@ void ReplySiblingValues(Call& call, Answer& answer) {
 void ReplyNewContext(Call& call, Answer& answer) {
   const PutAnswer* put = call.Expect<PutAnswer>(answer);
   if (put == nullptr) return;
-  call.Reply().Bulk(TokenOf(call, PositionIn(call, call.scratch), put->context));
+  call.Reply().Bulk(TokenOf(call, put->context));
 }
 
 int64_t TtlOf(const Sibling& sibling, int64_t wall_ms) {
@@ -183,7 +191,7 @@ void ReplyExplanation(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
   const Ring& ring = call.server().node->ring();
-  const Position position = PositionIn(call, call.scratch);
+  const Position position = call.server().node->Place({call.db(), call.scratch});
   const auto replicas = ring.Replicas(position.slot);
   ReplyWriter reply = call.Reply();
   reply.Map(4);
@@ -197,35 +205,59 @@ void ReplyExplanation(Call& call, Answer& answer) {
   reply.Bulk("replicas");
   reply.Array(read->replicas.size());
   for (const ReplicaAnswer& replica : read->replicas) {
-    WriteReplica(&reply, replica, TokenOf(call, position, replica.object.context));
+    WriteReplica(&reply, replica, TokenOf(call, replica.object.context));
   }
 }
 
-// Starts a put of `kind` under the context in argument 2. `options` begins the options.
-void StartPut(Call& call, Kind kind, size_t options) {
+// A put that waits for the expiries of the versions that it covers.
+struct KeptTtlState : CallState {
+  PutOperation put;
+  bool OutlivesClient() const override { return true; }
+};
+
+void PutWithKeptTtl(Call& call, Answer& answer) {
+  const std::unique_ptr<CallState> state = std::move(call.state);
+  PutOperation& put = static_cast<KeptTtlState&>(*state).put;
+  const auto* const read = std::get_if<ReadAnswer>(&answer.result);
+  if (read == nullptr) return call.is_abandoned() ? void() : call.ReplyFailure(answer);
+  put.expires_at_ms = ExpiryOfCovered(read->object, *put.context, ViewOf(call));
+  call.Start(std::move(put), ReplyNewContext);
+}
+
+void RunConditionalPut(Call& call, uint8_t w) {
+  const uint32_t level = StateOf(call).level;
+  if (!Has(level, Feature::kSiblings))
+    return call.Error(NeedsFeature("IFCURRENT", Feature::kSiblings, level));
+  RunAtHome(call, call.r(), w);
+}
+
+// Starts a put of `kind` under the context in argument 2.
+void StartPut(Call& call, Kind kind) {
   if (!RingKnown(call)) return;
-  if (StateOf(call).strict.contains(call.db())) {
-    return call.Error(
-        fmt::format("ERR database {} is strict, so its keys have no siblings: use {}, with WATCH "
-                    "if it depends on a read",
-                    call.db(), kind == Kind::kValue ? "SET" : "DEL"));
-  }
-  const auto words = ParseDynOptions(call.args().subspan(options), kind == Kind::kValue, "W",
-                                     StateOf(call).settings.n);
-  if (!words) return call.Error(words.error().message);
-  int64_t expires_at_ms = 0;
-  if (words->expiry.given) {
-    const auto time = ExpiryTime(words->expiry, call.command().name, call.now().wall_ms);
-    if (!time) return call.Error(time.error().message);
-    expires_at_ms = *time;
-  }
-  auto context = DecodeToken(StateOf(call).context_key, PositionIn(call, call.arg(1)), call.arg(2));
-  if (!context) return call.Error("BADCONTEXT " + context.error().message);
-  const uint8_t w = words->quorum != 0 ? words->quorum : call.w();
+  const SiblingHost& host = SiblingsOf(call);
+  if (host.IsStrict(call.db()))
+    return call.Error(NoSiblingsInStrict(call.db(), kind == Kind::kValue));
+  const std::optional<DynOptions> options = OptionsOf(call);
+  if (!options) return;
+  auto context = host.ContextOf({call.db(), call.arg(1)}, call.arg(2));
+  if (!context) return call.Error(context.error().message);
+  const uint8_t w = options->w != 0 ? options->w : call.w();
+  if (options->sites != 0) call.set_sites(options->sites);
+  if (options->if_current || (host.is_cache() && StateOf(call).Has(Feature::kSiblings)))
+    return RunConditionalPut(call, w);
   call.scratch = call.CopyOf(1);
-  call.Start(PutOperation{call.KeyAt(1), *std::move(context), kind,
-                          kind == Kind::kValue ? call.ValueAt(3) : Bytes(), expires_at_ms, w},
-             ReplyNewContext);
+  PutOperation put{call.KeyAt(1),
+                   *std::move(context),
+                   kind,
+                   kind == Kind::kValue ? call.ValueAt(3) : Bytes(),
+                   options->expires_at_ms,
+                   w};
+  if (!options->keeps_ttl || put.context->empty())
+    return call.Start(std::move(put), ReplyNewContext);
+  auto state = std::make_unique<KeptTtlState>();
+  state->put = std::move(put);
+  call.state = std::move(state);
+  call.Start(ReadOperation{call.KeyAt(1), ReadQuorumWithin(call, w)}, PutWithKeptTtl);
 }
 
 void ReplyQuorum(Call& call) {
@@ -245,18 +277,12 @@ void ReplyQuorum(Call& call) {
 
 // DYN.GET key [R n]
 void DynGetCommand(Call& call) {
-  if (!RingKnown(call)) return;
-  const auto words = ParseDynOptions(call.args().subspan(2), false, "R", StateOf(call).settings.n);
-  if (!words) return call.Error(words.error().message);
-  const uint8_t r = words->quorum != 0 ? words->quorum : call.r();
-  StartRead(call, r, false, ReplySiblingValues);
+  if (const std::optional<DynOptions> options = OptionsOf(call))
+    StartRead(call, options->r != 0 ? options->r : call.r(), false, ReplySiblingValues);
 }
 
-// DYN.PUT key context value [EX s | PX ms | EXAT s | PXAT ms] [W n]
-void DynPutCommand(Call& call) { StartPut(call, Kind::kValue, 4); }
-
-// DYN.DEL key context [W n]
-void DynDelCommand(Call& call) { StartPut(call, Kind::kTombstone, 3); }
+void DynPutCommand(Call& call) { StartPut(call, Kind::kValue); }
+void DynDelCommand(Call& call) { StartPut(call, Kind::kTombstone); }
 
 // key [ELEMENT name]
 void DynSiblingsCommand(Call& call) {
@@ -275,31 +301,17 @@ void DynExplainCommand(Call& call) { StartRead(call, call.r(), true, ReplyExplan
 void DynQuorumCommand(Call& call) {
   if (!RingKnown(call)) return;
   if (call.arg_count() == 1) return ReplyQuorum(call);
-  const uint8_t n = StateOf(call).settings.n;
-  uint8_t r = call.session().r;
-  uint8_t w = call.session().w;
-  uint8_t sites = call.session().sites;
+  Session& session = call.session();
+  DynOptions quorums{session.r, session.w, session.sites};
   for (size_t index = 1; index < call.arg_count(); index += 2) {
-    if (EqualsIgnoreCase(call.arg(index), "SITES") && index + 1 < call.arg_count()) {
-      const int64_t most =
-          std::max<int64_t>(std::ssize(call.server().node->whole_state().sites), 1);
-      const int64_t wanted = ParseInteger(call.arg(index + 1)).value_or(0);
-      if (wanted < 1 || wanted > most) {
-        return call.Error(fmt::format("ERR SITES must be between 1 and the ring's {}", most));
-      }
-      sites = static_cast<uint8_t>(wanted);
-      continue;
-    }
-    const bool read = EqualsIgnoreCase(call.arg(index), "R");
-    const auto words = ParseDynOptions(
-        call.args().subspan(index).first(std::min<size_t>(2, call.arg_count() - index)), false,
-        read ? "R" : "W", n);
-    if (!words) return call.Error(words.error().message);
-    (read ? r : w) = words->quorum;
+    if (index + 1 == call.arg_count()) return call.Error("ERR syntax error");
+    const auto read =
+        ParseQuorum(call.arg(index), call.arg(index + 1), SiblingsOf(call).limits(), &quorums);
+    if (!read) return call.Error(read.error().message);
   }
-  call.session().r = r;
-  call.session().w = w;
-  call.session().sites = sites;
+  session.r = quorums.r;
+  session.w = quorums.w;
+  session.sites = quorums.sites;
   call.Reply().Ok();
 }
 
@@ -313,7 +325,7 @@ void DynScopeCommand(Call& call) {
 
 constexpr CommandRow kVersionCommands[] = {
     {"dyn.del", -3, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), DynDelCommand, "7.0.0",
-     "Deletes the versions that a context covers.", "key context [W w]"},
+     "Deletes the versions that a context covers.", "key context [IFCURRENT] [W w] [SITES n]"},
     {"dyn.explain", 2, kReadonly, OneKey(kReadsKey), DynExplainCommand, "7.0.0",
      "Shows a key's preference list and each replica's copy.", "key"},
     {"dyn.get", -2, kFastRead, OneKey(kReadsKey), DynGetCommand, "7.0.0",
@@ -321,7 +333,7 @@ constexpr CommandRow kVersionCommands[] = {
     {"dyn.put", -4, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyUpdate), DynPutCommand, "7.0.0",
      "Writes a version that replaces those a context covers.",
      "key context value [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
-     "unix-time-milliseconds] [W w]"},
+     "unix-time-milliseconds | KEEPTTL] [IFCURRENT] [W w] [SITES n]"},
     {"dyn.quorum", -1, kFast | kAnytime, kNoKeys, DynQuorumCommand, "7.0.0",
      "Sets R, W and the sites that this connection's writes wait for.", "[R r] [W w] [SITES n]"},
     {"dyn.scope", 2, kFast | kAnytime | kNoScript, kNoKeys, DynScopeCommand, "7.0.0",

@@ -45,7 +45,8 @@ CommandSet AllCommands() {
        SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
        ClusterCommands(),     MigrateCommands(), BackupCommands(),        HealthCommands(),
        SentinelCommands(),    ImportCommands(),  StrictCommands(),        SiteCommands(),
-       LayoutCommands(),      SearchCommands()},
+       LayoutCommands(),      SearchCommands(),  ResolverCommands(),      ConflictCommands(),
+       HotKeysCommands()},
       HandlerOf,
       HelpCommand};
   for (const CommandFamily& family : ProgramFamilies()) set.families.push_back(family);

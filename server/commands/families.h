@@ -20,6 +20,7 @@ CommandFamily IntrospectionCommands();  // server/commands/command.cc
 CommandFamily ServerCommands();         // server/commands/server.cc
 CommandFamily ConfigCommands();         // server/commands/config.cc
 CommandFamily SlowlogCommands();        // server/commands/slowlog.cc
+CommandFamily HotKeysCommands();        // server/commands/hotkeys.cc
 CommandFamily LatencyCommands();        // server/commands/latency.cc
 CommandFamily MemoryCommands();         // server/commands/memory.cc
 CommandFamily AclCommands();            // server/commands/acl.cc
@@ -32,11 +33,13 @@ CommandFamily WaitCommands();           // server/commands/wait.cc
 CommandFamily MemberCommands();         // server/commands/members.cc
 CommandFamily MigrateCommands();        // server/commands/migrate.cc
 CommandFamily ScanCommands();           // server/commands/scan.cc
+CommandFamily ConflictCommands();       // server/commands/scan.cc
 CommandFamily SearchCommands();         // server/commands/search.cc
 CommandFamily SaveCommands();           // server/commands/save.cc
 CommandFamily BackupCommands();         // server/commands/backup.cc
 CommandFamily ImportCommands();         // server/commands/imports.cc
 CommandFamily VersionCommands();        // server/commands/dyn.cc
+CommandFamily ResolverCommands();       // server/commands/resolvers.cc
 CommandFamily RingCommands();           // server/commands/ring.cc
 CommandFamily SiteCommands();           // server/commands/sites.cc
 CommandFamily LayoutCommands();         // server/commands/layout.cc

@@ -119,7 +119,7 @@ void NoteChange(Call& call, Answer& answer) {
   if (done != nullptr &&
       done->outcome.ends.empty()) {  // another client changed the libraries first
     if (++state.tries < kMostTries) return ReadLibraries(call);
-    return call.Error("ERR other clients change the libraries all the time");
+    return call.Error("BUSY other clients change the libraries all the time");
   }
   const int64_t now_us = MonotonicUs();
   call.server().functions.Apply(std::move(state.changes), &ScriptsOf(call));
@@ -134,13 +134,14 @@ const FunctionCatalog& TakeLibraries(Call& call, Texts& libraries) {
   return call.server().functions;
 }
 
-std::string TooManyLibraries() {
-  return fmt::format("ERR a ring may have {} libraries, with {} MB together: delete some",
-                     kMostLibraries, kMostLibraryBytes >> 20);
+std::string TooManyLibraries(size_t most_bytes = kMostLibraryBytes) {
+  return fmt::format("ERR a ring may have {} libraries, with {} MB together{}: delete some",
+                     kMostLibraries, most_bytes >> 20,
+                     most_bytes < kMostLibraryBytes ? " in this node's memory" : "");
 }
 
 // A ring that is past a bound may still shrink.
-bool GrowsPastBounds(const FunctionCatalog& catalog, const LibraryChanges& changes) {
+bool GrowsPastBounds(const FunctionCatalog& catalog, const LibraryChanges& changes, size_t most) {
   size_t count = catalog.library_count();
   size_t bytes = catalog.text_bytes();
   for (const auto& [name, text] : changes) {
@@ -153,13 +154,14 @@ bool GrowsPastBounds(const FunctionCatalog& catalog, const LibraryChanges& chang
     bytes += text->size();
   }
   return count > std::max(kMostLibraries, catalog.library_count()) ||
-         bytes > std::max(kMostLibraryBytes, catalog.text_bytes());
+         bytes > std::max(most, catalog.text_bytes());
 }
 
 // Loads the new libraries. Returns the error line, or an empty string.
 std::string WhyNoChange(Call& call, const LibraryChanges& changes) {
   const FunctionCatalog& catalog = call.server().functions;
-  if (GrowsPastBounds(catalog, changes)) return TooManyLibraries();
+  const size_t most = std::min(kMostLibraryBytes, call.server().options.budgets().Libraries());
+  if (GrowsPastBounds(catalog, changes, most)) return TooManyLibraries(most);
   std::set<std::string> added;
   for (const auto& [name, text] : changes) {
     if (!text) continue;

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "cluster/context/tool_watch.h"
+#include "cluster/shared/tool_watch.h"
 #include "server/commands/families.h"
 #include "server/commands/sites.h"
 #include "server/commands/strict.h"
@@ -36,7 +36,7 @@ void NamedNumber(ReplyWriter* reply, std::string_view name, uint64_t number) {
 void WriteVitals(ReplyWriter* reply, const Vitals& vitals, const TogetherSet& together,
                  int64_t wall_ms) {
   if (!vitals.is_known) return reply->Map(0);
-  reply->Map(15 + kUsageFields.size());
+  reply->Map(18 + kUsageFields.size());
   NamedNumber(reply, "catches-up", vitals.catches_up ? 1 : 0);
   NamedNumber(reply, "hands-over", vitals.hands_over ? 1 : 0);
   NamedNumber(reply, "full", vitals.is_full ? 1 : 0);
@@ -58,6 +58,11 @@ void WriteVitals(ReplyWriter* reply, const Vitals& vitals, const TogetherSet& to
   NamedNumber(reply, "indexes-building", indexes.building);
   NamedNumber(reply, "indexes-past-memory", indexes.past_memory);
   NamedNumber(reply, "index-bytes", indexes.bytes);
+  NamedNumber(reply, "keys-in-conflict", vitals.notices.conflicts.copies);
+  NamedNumber(reply, "resolver-last-failure", vitals.notices.conflicts.resolver_failed_ms);
+  const int64_t crowding_db = static_cast<int64_t>(vitals.notices.crowding_db) - 1;
+  reply->Bulk("crowding-db");
+  reply->Integer(together.Contains(static_cast<uint32_t>(crowding_db)) ? crowding_db : -1);
 }
 
 void WriteAllVitals(ReplyWriter* reply, const Node& node, int64_t wall_ms) {

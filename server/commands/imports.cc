@@ -12,8 +12,8 @@
 
 #include "base/decimal.h"
 #include "base/text.h"
-#include "cluster/context/tool_watch.h"
 #include "cluster/ring/import_changes.h"
+#include "cluster/shared/tool_watch.h"
 #include "commands/program_call.h"
 #include "commands/programs.h"
 #include "server/commands/families.h"

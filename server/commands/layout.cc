@@ -42,14 +42,15 @@ void ReplyLayoutFlushed(Call& call, Answer& answer) {
   ReplyDecided(call, answer);
 }
 
-// DYN.LAYOUT [db TOGETHER | SPREAD [FLUSH]]
+// DYN.LAYOUT [db SHARDED | UNSHARDED | SPREAD | TOGETHER [FLUSH]]
 void DynLayoutCommand(Call& call) {
   if (!RingKnown(call)) return;
   if (call.arg_count() == 1) return ListLayouts(call);
   const bool flushes = call.arg_count() == 4 && EqualsIgnoreCase(call.arg(3), "FLUSH");
   if (call.arg_count() != 3 && !flushes) return call.Error("ERR syntax error");
-  const bool together = EqualsIgnoreCase(call.arg(2), "TOGETHER");
-  if (!together && !EqualsIgnoreCase(call.arg(2), "SPREAD")) return call.Error("ERR syntax error");
+  const std::string layout = UpperCase(call.arg(2));
+  const bool together = layout == "UNSHARDED" || layout == "TOGETHER";
+  if (!together && layout != "SHARDED" && layout != "SPREAD") return call.Error("ERR syntax error");
   const std::optional<int64_t> number = ParseInteger(call.arg(1));
   if (!number) return call.Error("ERR value is not an integer or out of range");
   const auto db = static_cast<uint32_t>(*number);
@@ -60,14 +61,14 @@ void DynLayoutCommand(Call& call) {
       return call.Error(denial);
     LogFlush(call.session(), fmt::format("DYN.LAYOUT with FLUSH of database {}", db));
   }
-  call.Start(StrictOperation{.db = db, .on = false, .force = flushes, .together = together},
+  call.Start(LayoutOperation{.db = db, .together = together, .flushes = flushes},
              flushes ? ReplyLayoutFlushed : ReplyDecided);
 }
 
 constexpr CommandRow kLayoutCommands[] = {
     {"dyn.layout", -1, kAdmin | kNoScript | kStale | kBarrier, kNoKeys, DynLayoutCommand, "7.0.0",
      "Lists which databases stay together, or changes that for an empty one.",
-     "[db layout:(TOGETHER | SPREAD) [FLUSH]]"},
+     "[db layout:(TOGETHER | SPREAD | UNSHARDED | SHARDED) [FLUSH]]"},
 };
 
 }  // namespace

@@ -85,16 +85,18 @@ void ReplySettings(Call& call) {
       {"n-in-force", ring.n()}, {"r-in-force", ring.r()}, {"w-in-force", ring.w()},
   };
   ReplyWriter reply = call.Reply();
-  reply.Map(std::size(numbers) + 1);
+  reply.Map(std::size(numbers) + 2);
   for (const auto& [name, number] : numbers) {
     reply.Bulk(name);
     reply.Integer(number);
   }
   reply.Bulk("placement");
   reply.Bulk(PlacementName(settings.placement));
+  reply.Bulk("read-lease");
+  reply.Integer(call.server().node->state().read_lease_ms.value_or(0));
 }
 
-// DYN.SETTINGS [N n] [R r] [W w] [PLACEMENT equal | arcs]
+// DYN.SETTINGS [N n] [R r] [W w] [PLACEMENT equal | arcs] [READ-LEASE ms | OFF]
 void DynSettingsCommand(Call& call) {
   if (!RingKnown(call)) return;
   if (call.arg_count() == 1) return ReplySettings(call);
@@ -105,6 +107,12 @@ void DynSettingsCommand(Call& call) {
     if (word == "PLACEMENT" && !wanted.placement) {
       wanted.placement = PlacementAt(call, index + 1);
       if (!wanted.placement) return;
+      continue;
+    }
+    if (word == "READ-LEASE" && !wanted.read_lease_ms) {
+      wanted.read_lease_ms = ParseReadLease(call.arg(index + 1));
+      if (!wanted.read_lease_ms)
+        return call.Error(fmt::format("ERR READ-LEASE {}", kReadLeaseRule));
       continue;
     }
     uint8_t* const setting = word == "N"   ? &wanted.n
@@ -198,8 +206,8 @@ constexpr CommandRow kMemberCommands[] = {
     {"dyn.replace", 3, kOperator | kLoading, kNoKeys, DynReplaceCommand, "7.0.0",
      "Joins this node to the ring of a peer in the place of a member.", "node-id host:busport"},
     {"dyn.settings", -1, kOperator, kNoKeys, DynSettingsCommand, "7.0.0",
-     "Shows N, R, W and the placement of the ring, or changes them.",
-     "[N n] [R r] [W w] [PLACEMENT placement]"},
+     "Shows N, R, W, the placement and the read lease of the ring, or changes them.",
+     "[N n] [R r] [W w] [PLACEMENT placement] [READ-LEASE lease]"},
     {"dyn.upgrade", 1, kOperator, kNoKeys, DynUpgradeCommand, "7.0.0",
      "Raises the ring's feature level now, or names the members that hold it back."},
 };

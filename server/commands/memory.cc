@@ -9,6 +9,7 @@
 #include "commands/programs.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/memory/memory_bound.h"
 #include "server/memory/process_memory.h"
 
 namespace cartwheel {
@@ -31,6 +32,8 @@ void MemoryDoctor(Call& call) {
     text += options.engine == EngineKind::kMemory
                 ? "maxmemory is reached: new values are refused.\n"
                 : "The disk is full: new values are refused.\n";
+    const std::string advice = AdviceOnTombstones(*call.server().engine, options);
+    if (!advice.empty()) text += advice + ".\n";
   }
   if (options.BoundsProcess() &&
       Share(call.server().ClientBytes(), options.maxmemory.bytes) > 0.25) {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "cluster/context/audience.h"
+#include "cluster/pubsub/ring_subscriptions.h"
 #include "server/commands/counted_messages.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"

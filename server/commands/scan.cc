@@ -1,5 +1,5 @@
-// Commands over the keys of the whole ring: SCAN, KEYS, RANDOMKEY. Each page of keys is one
-// operation of the core, and starts at a cursor. Cursors are valid on every node and after
+// Commands over the keys of the whole ring: SCAN, KEYS, RANDOMKEY, DYN.CONFLICTS. Each page of keys
+// is one operation of the core, and starts at a cursor. Cursors are valid on every node and after
 // restarts. In a strict database, KEYS and RANDOMKEY are one program at the home instead.
 #include <algorithm>
 #include <memory>
@@ -10,11 +10,14 @@
 
 #include "base/glob.h"
 #include "base/text.h"
+#include "commands/level_gate.h"
 #include "commands/scan_cursor.h"
 #include "commands/scan_options.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/programs.h"
+#include "server/execution/replies.h"
+#include "server/users/rules/acl_user.h"
 
 namespace cartwheel {
 namespace {
@@ -35,6 +38,7 @@ struct ScanState : CallState {
   bool matches_all = true;
   std::optional<std::string> type;  // the TYPE filter; nothing: all types
   uint64_t first = 0;               // SCAN: the client's cursor
+  bool conflicts = false;           // it is DYN.CONFLICTS
   ScanAnswer page;
   size_t looked_at = 0;            // keys of the page
   std::optional<GlobMatch> match;  // of the next one, if it was interrupted
@@ -84,13 +88,26 @@ void TakePage(Call& call, Answer& answer) {
   LookThrough<then>(call);
 }
 
+ScanOperation PageFrom(Call& call, uint64_t cursor, uint32_t count) {
+  const bool conflicts = call.StateAs<ScanState>().conflicts;
+  return {call.db(), cursor, count, call.r(), call.session().lists_ring || conflicts, conflicts};
+}
+
+void KeepReadable(const Call& call, std::vector<std::string>* keys) {
+  const User& user = *call.session().user;
+  if (user.has_all_rights()) return;
+  std::erase_if(*keys, [&](const std::string& key) {
+    return std::ranges::none_of(user.selectors(), [&](const Selector& selector) {
+      return selector.AllowsRead(call.command(), call.db(), key);
+    });
+  });
+}
+
 void ReplyScanPage(Call& call) {
   ScanState& state = call.StateAs<ScanState>();
-  if (!MayEndPage(state.first, state.page.cursor)) {
-    return call.Start(
-        ScanOperation{call.db(), state.page.cursor, 1, call.r(), call.session().lists_ring},
-        TakePage<ReplyScanPage>);
-  }
+  if (!MayEndPage(state.first, state.page.cursor))
+    return call.Start(PageFrom(call, state.page.cursor, 1), TakePage<ReplyScanPage>);
+  if (state.conflicts) KeepReadable(call, &state.found);
   // The next page has the keys from the round cursor on.
   const uint64_t end = RoundCursor(state.page.cursor);
   while (end != state.page.cursor && !state.found.empty() &&
@@ -103,20 +120,30 @@ void ReplyScanPage(Call& call) {
   for (const std::string& key : state.found) reply.Bulk(key);
 }
 
-void ScanCommand(Call& call) {
+void StartScan(Call& call, bool conflicts) {
   const auto cursor = ParseCursor(call.arg(1));
   if (!cursor) return call.Error(kInvalidCursor);
   const auto options = ParseScanOptions(call.args().subspan(2), Scanned::kKeys);
   if (!options) return call.Error(options.error().message);
+  if (conflicts && options->type) return call.Error("ERR syntax error");
   auto state = std::make_unique<ScanState>();
+  state->conflicts = conflicts;
   state->pattern = options->pattern;
   state->matches_all = options->matches_all();
   state->type = options->type;
   state->first = *cursor;
   call.state = std::move(state);
   const auto count = static_cast<uint32_t>(std::min(options->count, kMaxScanCount));
-  call.Start(ScanOperation{call.db(), *cursor, count, call.r(), call.session().lists_ring},
-             TakePage<ReplyScanPage>);
+  call.Start(PageFrom(call, *cursor, count), TakePage<ReplyScanPage>);
+}
+
+void ScanCommand(Call& call) { StartScan(call, false); }
+
+void DynConflictsCommand(Call& call) {
+  if (!RingKnown(call)) return;
+  const ClusterState& ring = call.server().node->state();
+  if (ring.Has(Feature::kSiblings)) return StartScan(call, true);
+  call.Error(NeedsFeature("DYN.CONFLICTS", Feature::kSiblings, ring.level));
 }
 
 void GoOnWithKeys(Call& call) {
@@ -213,8 +240,15 @@ constexpr CommandRow kScanCommands[] = {
      "a cursor works on every node and after restarts"},
 };
 
+constexpr CommandRow kConflictCommands[] = {
+    {"dyn.conflicts", -2, kReadonly | kAllKeys, kNoKeys, DynConflictsCommand, "7.0.0",
+     "Lists the keys that have several different values, page by page.",
+     "cursor [MATCH pattern] [COUNT count]"},
+};
+
 }  // namespace
 
+CommandFamily ConflictCommands() { return {"dynamo", kConflictCommands}; }
 CommandFamily ScanCommands() { return {"generic", kScanCommands}; }
 
 }  // namespace cartwheel

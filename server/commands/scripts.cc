@@ -23,7 +23,8 @@ struct ScriptState : LocalRunState {
   std::string function;  // for FCALL
   // EVALSHA and FCALL first send only the SHA1 to the home.
   bool sends_text = false;
-  std::string script;  // takes the place of the second word
+  ScriptPlace wanted = ScriptPlace::kHere;  // for EVAL and SCRIPT LOAD
+  std::string script;                       // takes the place of the second word
   ProgramCall program;
   std::string rights;  // of `program`
   std::string words;   // of `program`, one after the other
@@ -129,22 +130,38 @@ void RunScript(Call& call) {
   RunAtHome(call);
 }
 
+// Whether the command goes on, although the ring has not taken its script. On a full ring, the
+// script may be one that frees room. An EVAL does not depend on the slot of the ring's scripts.
+bool MayKeepHere(const Answer& answer, ScriptPlace wanted) {
+  const auto* const status = std::get_if<Status>(&answer.result);
+  if (status != nullptr && status->code == ErrorCode::kFull) return true;
+  return wanted == ScriptPlace::kEvaluated && !std::holds_alternative<Loading>(answer.result);
+}
+
+void ReplySearchFailure(Call& call, const Answer& answer) {
+  const auto* const program = std::get_if<ProgramAnswer>(&answer.result);
+  if (program == nullptr) return call.ReplyFailure(answer);
+  const std::string_view error = program->outcome.reply;
+  call.Error(error.substr(1, error.find('\r') - 1));
+}
+
 // Stores the script in the ring, unless this node knows that it is there. Then calls `then`.
 using ScriptThen = void (*)(Call&);
 template <ScriptThen then>
-void Store(Call& call, const Script& script) {
+void Store(Call& call, const Script& script, ScriptPlace wanted) {
   auto& state = call.StateAs<ScriptState>();
   state.sha = script.sha;
-  if (IsStored(call, script)) return then(call);
+  state.wanted = wanted;
+  std::optional<AnyOperation> write = StoreOf(call, script, wanted);
+  if (!write) return then(call);
   call.owner().HoldUpBehind(&call);  // the next command may name the script by its SHA1
-  call.Start(StoreOf(call, script), [](Call& stored, Answer& answer) {
-    // If the ring is full, only this node keeps the script. The script may be one that frees room.
-    const auto* const status = std::get_if<Status>(&answer.result);
-    const bool is_full = status != nullptr && status->code == ErrorCode::kFull;
-    if (!is_full && stored.Expect<PutAnswer>(answer) == nullptr) return;
+  call.Start(*std::move(write), [](Call& stored, Answer& answer) {
+    const auto& asked = stored.StateAs<ScriptState>();
+    const std::optional<ScriptPlace> place = TakePlace(stored, answer);
+    if (!place && !MayKeepHere(answer, asked.wanted)) return stored.ReplyFailure(answer);
     // The engine may have dropped the script meanwhile.
-    const Script* const known = ScriptsOf(stored).Find(stored.StateAs<ScriptState>().sha);
-    if (known != nullptr) is_full ? NoteKeptHere(stored, *known) : NoteStored(stored, *known);
+    if (const Script* const known = ScriptsOf(stored).Find(asked.sha))
+      NoteStored(stored, *known, place.value_or(ScriptPlace::kHere));
     then(stored);
   });
 }
@@ -155,7 +172,25 @@ void EvalCommand(Call& call) {
   auto state = MakeScriptState(call);
   state->sends_text = true;
   call.state = std::move(state);
-  Store<RunScript>(call, **script);
+  Store<RunScript>(call, **script, ScriptPlace::kEvaluated);
+}
+
+// Returns false if the search has found nothing. Otherwise it runs the script, or replies.
+bool RunFound(Call& call, const Answer& answer) {
+  const std::optional<ScriptPlace> place = TakePlace(call, answer);
+  const std::optional<std::string_view> text = FoundText(call, answer);
+  if (!place) {
+    ReplySearchFailure(call, answer);
+  } else if (!text) {
+    return false;
+  } else if (const auto script = ScriptsOf(call).Load(*text)) {
+    NoteStored(call, **script, *place);
+    ScriptsOf(call).Pin(**script);  // the home may ask for its text
+    RunScript(call);
+  } else {
+    call.Error(script.error().message);
+  }
+  return true;
 }
 
 void EvalShaCommand(Call& call) {
@@ -163,15 +198,18 @@ void EvalShaCommand(Call& call) {
   state->sha = LowerCase(call.arg(1));
   call.state = std::move(state);
   const Script* const known = ScriptsOf(call).Find(call.arg(1));
-  if (known != nullptr && IsLoaded(call, *known)) return RunScript(call);
-  call.Start(SearchFor(call, call.arg(1)), [](Call& read, Answer& answer) {
-    if (read.Expect<ReadAnswer>(answer) == nullptr) return;
-    const Sibling* const text = FoundText(read, answer);
-    if (text == nullptr) return read.Error(kNoSuchScript);
-    const auto script = ScriptsOf(read).Load(text->bytes);
-    if (!script) return read.Error(script.error().message);
-    NoteStored(read, **script);
-    RunScript(read);
+  if (known != nullptr && IsLoaded(call, *known)) {
+    ScriptsOf(call).Pin(*known);
+    return RunScript(call);
+  }
+  call.Start(SearchFor(call, call.arg(1)), [](Call& read, Answer& loaded) {
+    if (RunFound(read, loaded)) return;
+    const std::string_view sha = read.StateAs<ScriptState>().sha;
+    auto search = SearchAmongEvaluated(read, "hget", {&sha, 1});
+    if (!search) return read.Error(kNoSuchScript);
+    read.Start(*std::move(search), [](Call& asked, Answer& evaluated) {
+      if (!RunFound(asked, evaluated)) asked.Error(kNoSuchScript);
+    });
   });
 }
 
@@ -212,27 +250,60 @@ void ScriptLoad(Call& call) {
   const auto script = ScriptsOf(call).Load(call.arg(2));
   if (!script) return call.Error(script.error().message);
   call.state = std::make_unique<ScriptState>();
-  Store<ReplySha>(call, **script);
+  if (HasRoomToLoad(call.server())) return Store<ReplySha>(call, **script, ScriptPlace::kLoaded);
+  call.StateAs<ScriptState>().sha = (*script)->sha;
+  call.Start(SearchFor(call, (*script)->sha), [](Call& read, Answer& answer) {
+    if (read.Expect<ReadAnswer>(answer) == nullptr) return;
+    if (FoundText(read, answer)) return ReplySha(read);
+    read.Error("OOM loaded scripts take a quarter of 'maxmemory': use EVAL, or SCRIPT FLUSH");
+  });
 }
 
-void ScriptExists(Call& call) {
-  for (const std::string_view sha : call.args().subspan(2)) {
-    call.JoinHead(SearchFor(call, sha), [](Call& all) {
-      if (!all.ExpectAll<ReadAnswer>()) return;
-      all.Reply().Array(all.answers().size());
-      for (const Answer& answer : all.answers()) {
-        all.Reply().Integer(FoundText(all, answer) != nullptr ? 1 : 0);
-      }
-    });
+// If a search has failed, replies with its error and returns false.
+bool ExpectSearches(Call& call) {
+  for (const Answer& answer : call.answers()) {
+    if (TakePlace(call, answer)) continue;
+    ReplySearchFailure(call, answer);
+    return false;
+  }
+  return true;
+}
+
+// The scratch has a digit for each SHA1, which says whether this node has it from an EVAL.
+void ReplyWhichExist(Call& call) {
+  constexpr size_t kReplyBytes = std::string_view(":1\r\n").size();
+  if (!ExpectSearches(call)) return;
+  const auto* const evaluated = std::get_if<ProgramAnswer>(&call.answers().back().result);
+  const std::string_view replies =
+      evaluated != nullptr ? evaluated->outcome.reply : std::string_view();
+  call.Reply().Array(call.scratch.size());
+  for (size_t i = 0; i < call.scratch.size(); ++i) {
+    const bool is_evaluated =
+        replies.substr(std::min(i * kReplyBytes, replies.size())).starts_with(":1");
+    const bool exists =
+        call.scratch[i] == '1' || is_evaluated || FoundText(call, call.answers()[i]);
+    call.Reply().Integer(exists ? 1 : 0);
   }
 }
 
+void ScriptExists(Call& call) {
+  const auto shas = call.args().subspan(2);
+  for (const std::string_view sha : shas) {
+    call.scratch.push_back(IsEvaluatedHere(call, sha) ? '1' : '0');
+    call.JoinHead(SearchFor(call, sha), ReplyWhichExist);
+  }
+  if (auto search = SearchAmongEvaluated(call, "hexists", shas))
+    call.Join(*std::move(search), ReplyWhichExist);
+}
+
 void ScriptShow(Call& call) {
-  call.Start(SearchFor(call, call.arg(2)), [](Call& read, Answer& answer) {
-    if (read.Expect<ReadAnswer>(answer) == nullptr) return;
-    const Sibling* const text = FoundText(read, answer);
-    if (text == nullptr) return read.Error("NOSCRIPT No matching script.");
-    read.Reply().Bulk(text->bytes);
+  if (IsEvaluatedHere(call, call.arg(2)))
+    return call.Reply().Bulk(ScriptsOf(call).Find(call.arg(2))->text);
+  JoinSearches(call, call.arg(2), [](Call& all) {
+    for (const Answer& answer : all.answers()) {
+      if (const auto text = FoundText(all, answer)) return all.Reply().Bulk(*text);
+    }
+    if (ExpectSearches(all)) all.Error("NOSCRIPT No matching script.");
   });
 }
 

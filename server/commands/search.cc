@@ -8,7 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/glob_prefix.h"
+#include "base/hash.h"
 #include "base/text.h"
+#include "commands/level_gate.h"
 #include "search/request.h"
 #include "server/commands/families.h"
 #include "server/commands/search_replies.h"
@@ -36,7 +39,7 @@ SearchFindings* ExpectFindings(Call& call, Answer& answer) {
     case SearchFindings::Outcome::kExists: call.Error("Index already exists"); break;
     case SearchFindings::Outcome::kRefused: call.Error(search->findings->error); break;
     case SearchFindings::Outcome::kNoIndex:
-      call.Error(call.command().name == "ft.search"
+      call.Error(call.command().name == "ft.search" || call.command().name == "ft.aggregate"
                      ? fmt::format("{}: no such index", Shown(call.scratch))
                      : kUnknownIndex);
   }
@@ -59,16 +62,23 @@ void FtList(Call& call) {
 }
 
 std::vector<std::string> ReadPatternsOf(const Call& call) {
-  const std::string_view words[] = {call.command().name, call.scratch};
+  // A cursor shows what its FT.AGGREGATE may read.
+  const Command& command =
+      call.command().name == "ft.cursor" ? *FindCommand("ft.aggregate") : call.command();
+  const std::string_view words[] = {command.name, call.scratch};
   std::vector<std::string> patterns;
   for (const Selector& selector : call.session().user->selectors())
-    selector.AddReadPatterns(call.command(), words, &patterns);
+    selector.AddReadPatterns(command, words, call.db(), &patterns);
   return patterns;
 }
 
 SearchOperation OnReadableKeys(Call& call, SearchVerb verb) {
   call.scratch = call.arg(1);
   SearchOperation operation = OnIndex(call, verb, {call.args().begin() + 2, call.args().end()});
+  // The replicas parse the words, and may have another default. A later DIALECT overrides this one.
+  const uint32_t dialect = call.server().options.search_default_dialect;
+  if (dialect != 1 && !operation.words.empty())
+    operation.words.insert(operation.words.begin() + 1, {"DIALECT", std::to_string(dialect)});
   std::vector<std::string> patterns = ReadPatternsOf(call);
   if (std::ranges::count(patterns, "*") == 0) operation.readable = std::move(patterns);
   return operation;
@@ -80,12 +90,41 @@ void FtSearch(Call& call) {
   });
 }
 
-bool MayReadAllDocuments(const Call& call, const IndexDefinition& definition) {
-  const std::vector<std::string> patterns = ReadPatternsOf(call);
-  return std::ranges::all_of(definition.prefixes, [&patterns](const std::string& prefix) {
-    return std::ranges::any_of(
-        patterns, [&prefix](const std::string& pattern) { return CoversPrefix(pattern, prefix); });
+void StartAggregation(Call& call, SearchOperation&& operation) {
+  operation.is_resp3 = call.Reply().version() == Resp::k3;
+  operation.owner = Hash64(call.session().user->name());
+  for (const std::string& pattern : ReadPatternsOf(call))
+    operation.owner = Hash64(pattern, operation.owner);
+  call.Start(std::move(operation), [](Call& asked, Answer& answer) {
+    if (auto* found = ExpectFindings(asked, answer)) asked.Reply().Encoded(std::move(found->reply));
   });
+}
+
+void FtAggregate(Call& call) {
+  StartAggregation(call, OnReadableKeys(call, SearchVerb::kAggregate));
+}
+
+void FtTagVals(Call& call) {
+  SearchOperation operation = OnReadableKeys(call, SearchVerb::kTagValues);
+  operation.words = {call.CopyOf(2)};
+  StartAggregation(call, std::move(operation));
+}
+
+// FT.CURSOR READ|DEL index cursor [COUNT rows]
+void FtCursor(Call& call) {
+  const bool deletes = EqualsIgnoreCase(call.arg(1), "DEL");
+  if (!deletes && !EqualsIgnoreCase(call.arg(1), "READ")) {
+    return call.Error(fmt::format("ERR unknown subcommand '{}': send FT.CURSOR READ or DEL",
+                                  WithoutControls(Shown(call.arg(1)))));
+  }
+  call.scratch = call.arg(2);
+  StartAggregation(call,
+                   OnIndex(call, deletes ? SearchVerb::kDeleteCursor : SearchVerb::kReadCursor,
+                           {call.args().begin() + 3, call.args().end()}));
+}
+
+bool MayReadAllDocuments(const Call& call, const IndexDefinition& definition) {
+  return GlobsCoverPrefixes(ReadPatternsOf(call), definition.prefixes);
 }
 
 // Otherwise a user could drop the index of another, or fill the memory with copies of its keys.
@@ -95,6 +134,9 @@ constexpr std::string_view kForeignPrefixes =
 void FtCreate(Call& call) {
   const auto definition = ParseIndexDefinition(call.args().subspan(1));
   if (!definition) return call.Error(definition.error());
+  const ClusterState& state = call.server().node->state();
+  if (!(*definition)->newer.empty() && !state.Has(Feature::kFullSearch))
+    return call.Error(NeedsFeature((*definition)->newer, Feature::kFullSearch, state.level));
   call.scratch = call.arg(1);
   if (!MayReadAllDocuments(call, **definition)) return call.Error(kForeignPrefixes);
   call.Start(OnIndex(call, SearchVerb::kCreate, {(*definition)->stored}), ReplyIndexChanged);
@@ -103,10 +145,41 @@ void FtCreate(Call& call) {
 void DropIndexIfAllowed(Call& call, Answer& answer) {
   const SearchFindings* const found = ExpectFindings(call, answer);
   if (found == nullptr) return;
+  if (found->definition) call.scratch = found->definition->name;  // it may have been an alias
   if (std::ranges::count(found->names, call.scratch) == 0) return call.Error(kUnknownIndex);
   if (found->definition && !MayReadAllDocuments(call, *found->definition))
     return call.Error(kForeignPrefixes);
   call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
+}
+
+// A change of an alias needs the rights for the index that it leaves, and for its new one.
+struct AliasChange : CallState {
+  SearchOperation operation;
+  std::vector<std::string> unchecked;  // names
+};
+
+void ChangeAliasIfAllowed(Call& call) {
+  auto& state = call.StateAs<AliasChange>();
+  if (state.unchecked.empty()) return call.Start(std::move(state.operation), ReplyIndexChanged);
+  call.scratch = std::move(state.unchecked.back());
+  state.unchecked.pop_back();
+  call.Start(OnIndex(call, SearchVerb::kList), [](Call& asked, Answer& answer) {
+    const SearchFindings* const found = ExpectFindings(asked, answer);
+    if (found == nullptr) return;
+    if (found->definition && !MayReadAllDocuments(asked, *found->definition))
+      return asked.Error(kForeignPrefixes);
+    ChangeAliasIfAllowed(asked);
+  });
+}
+
+template <SearchVerb kVerb>
+void FtAlias(Call& call) {
+  call.scratch = call.arg(1);
+  auto state = std::make_unique<AliasChange>();
+  state->operation = OnIndex(call, kVerb, {call.args().begin() + 2, call.args().end()});
+  state->unchecked = {call.args().begin() + 1, call.args().end()};
+  call.state = std::move(state);
+  ChangeAliasIfAllowed(call);
 }
 
 void FtInfo(Call& call) {
@@ -134,10 +207,10 @@ struct DocumentDeletion : CallState {
 };
 
 // The answer rests on the prefixes alone, so it tells nothing about any key.
-bool MayDeleteDocuments(const User& user, const IndexDefinition& definition) {
-  return std::ranges::all_of(definition.prefixes, [&user](const std::string& prefix) {
-    return std::ranges::any_of(user.selectors(), [&prefix](const Selector& selector) {
-      return selector.AllowsWritesUnder(*FindCommand("del"), prefix);
+bool MayDeleteDocuments(const User& user, uint32_t db, const IndexDefinition& definition) {
+  return std::ranges::all_of(definition.prefixes, [&](const std::string& prefix) {
+    return std::ranges::any_of(user.selectors(), [&](const Selector& selector) {
+      return selector.AllowsWritesUnder(*FindCommand("del"), db, prefix);
     });
   });
 }
@@ -152,10 +225,11 @@ void FindDocumentsToDelete(Call& call);
 void DeleteFoundDocuments(Call& call, Answer& answer) {
   SearchFindings* const found = ExpectFindings(call, answer);
   if (found == nullptr) return;
-  if (!MayDeleteDocuments(*call.session().user, *found->definition)) {
+  if (!MayDeleteDocuments(*call.session().user, call.db(), *found->definition)) {
     return call.Error(
         "NOPERM DD needs the right to DEL every key with the index's prefixes: drop it without DD");
   }
+  call.scratch = found->definition->name;  // an alias might move to another index
   if (found->hits.empty()) return DropEmptiedIndex(call);
   auto& state = call.StateAs<DocumentDeletion>();
   if (state.deleted == 0) {
@@ -202,10 +276,27 @@ constexpr uint32_t kOnIndexes = kAllKeys | kNoScript | kNoMulti | kFromLevel3;
 constexpr CommandRow kSearchCommands[] = {
     {"ft._list", 1, kReadonly | kOnIndexes, kNoKeys, FtList, "8.0.0",
      "Lists the search indexes of the database.", "", "not in scripts or MULTI"},
+    {"ft.aggregate", -3, kReadonly | kOnIndexes | kFromLevel4, kNoKeys, FtAggregate, "8.0.0",
+     "Groups, computes and sorts the documents that match a query.",
+     "index:string query [step ...]",
+     "a subset of the reducers and functions; reads each match by quorum; not in scripts or MULTI"},
+    {"ft.aliasadd", 3, kWrite | kOnIndexes | kFromLevel4, kNoKeys, FtAlias<SearchVerb::kAddAlias>,
+     "8.0.0", "Gives a search index another name.", "alias:string index:string",
+     "not in scripts or MULTI"},
+    {"ft.aliasdel", 2, kWrite | kOnIndexes | kFromLevel4, kNoKeys,
+     FtAlias<SearchVerb::kDeleteAlias>, "8.0.0", "Removes an alias of a search index.",
+     "alias:string", "not in scripts or MULTI"},
+    {"ft.aliasupdate", 3, kWrite | kOnIndexes | kFromLevel4, kNoKeys,
+     FtAlias<SearchVerb::kUpdateAlias>, "8.0.0", "Adds an alias, or moves it to another index.",
+     "alias:string index:string", "not in scripts or MULTI"},
     {"ft.create", -4, kValueWrite | kOnIndexes, kNoKeys, FtCreate, "8.0.0",
      "Creates a search index over hashes or JSON documents.",
      "index:string [option ...] SCHEMA field ...",
      "a subset of the options; works in every database; not in scripts or MULTI"},
+    {"ft.cursor", -4, kReadonly | kOnIndexes | kFromLevel4, kNoKeys, FtCursor, "8.0.0",
+     "Reads the next rows of an aggregation, or ends it.",
+     "action:(READ | DEL) index:string cursor:integer [COUNT rows:integer]",
+     "works through any node, and only for the user who has opened it; not in scripts or MULTI"},
     {"ft.dropindex", -2, kWrite | kDangerous | kOnIndexes, kNoKeys, FtDropIndex, "8.0.0",
      "Removes a search index, and with DD its documents.", "index:string [DD]",
      "DD is not atomic, and needs the right to DEL; not in scripts or MULTI"},
@@ -214,7 +305,10 @@ constexpr CommandRow kSearchCommands[] = {
      "the sizes of RediSearch's own structures are 0; not in scripts or MULTI"},
     {"ft.search", -3, kReadonly | kOnIndexes, kNoKeys, FtSearch, "8.0.0",
      "Finds the documents that match a query.", "index:string query [option ...]",
-     "ranks no text; searches vectors exactly; not in scripts or MULTI"},
+     "ranks only by BM25; searches vectors exactly; not in scripts or MULTI"},
+    {"ft.tagvals", 3, kReadonly | kDangerous | kOnIndexes | kFromLevel4, kNoKeys, FtTagVals,
+     "8.0.0", "Lists the tags that a field has in any document.", "index:string field:string",
+     "reads each document by quorum; not in scripts or MULTI"},
 };
 
 }  // namespace

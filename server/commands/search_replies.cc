@@ -62,6 +62,9 @@ std::vector<std::string_view> FlagsOfIndexField(const IndexField& field) {
       {"SORTABLE", &IndexField::sortable},
       {"UNF", &IndexField::unnormalized},
       {"NOSTEM", &IndexField::no_stem},
+      {"WITHSUFFIXTRIE", &IndexField::asks_for_suffix_trie},
+      {"INDEXEMPTY", &IndexField::indexes_empty},
+      {"INDEXMISSING", &IndexField::indexes_missing},
       {"NOINDEX", &IndexField::no_index}};
   std::vector<std::string_view> flags;
   for (const auto& [name, is_set] : kFieldFlags) {
@@ -82,7 +85,7 @@ void WriteIndexField(ReplyWriter reply, const IndexField& field) {
   } else if (field.type == FieldType::kVector) {
     // redisvl compares the algorithm with that of its schema.
     pairs.Add("algorithm").Bulk(field.asks_for_hnsw ? "HNSW" : "FLAT");
-    pairs.Add("data_type").Bulk("FLOAT32");
+    pairs.Add("data_type").Bulk(NameOf(field.vector_type));
     pairs.AddCount("dim", field.dimensions);
     pairs.Add("distance_metric").Bulk(NameOf(field.metric));
     pairs.Add("search").Bulk("EXACT");
@@ -97,7 +100,7 @@ void WriteIndexScope(ReplyWriter reply, const IndexDefinition& definition) {
   PairList pairs(reply.version());
   pairs.Add("key_type").Bulk(definition.on_json ? "JSON" : "HASH");
   pairs.AddTexts("prefixes", definition.prefixes);
-  pairs.Add("default_language").Bulk("english");
+  pairs.Add("default_language").Bulk(definition.language_name);
   pairs.AddNumber("default_score", definition.score);
   pairs.WriteTo(reply);
 }
@@ -122,11 +125,13 @@ void WriteZeroCounts(ReplyWriter reply, std::initializer_list<std::string_view> 
 
 void WriteSearchHits(ReplyWriter reply, const SearchFindings& found) {
   const auto total = static_cast<int64_t>(found.total);
+  const size_t parts = (found.no_content ? 1 : 2) + (found.with_scores ? 1 : 0);
   if (reply.version() == Resp::k2) {
-    reply.Array(1 + found.hits.size() * (found.no_content ? 1 : 2));
+    reply.Array(1 + found.hits.size() * parts);
     reply.Integer(total);
     for (const SearchFindings::Hit& hit : found.hits) {
       reply.Bulk(hit.key);
+      if (found.with_scores) reply.Double(fmt::format("{}", hit.score));
       if (!found.no_content) WriteHitContents(reply, hit);
     }
     return;
@@ -140,8 +145,9 @@ void WriteSearchHits(ReplyWriter reply, const SearchFindings& found) {
   named("format").Simple("STRING");
   named("results").Array(found.hits.size());
   for (const SearchFindings::Hit& hit : found.hits) {
-    reply.Map(found.no_content ? 2 : 3);
+    reply.Map(1 + parts);
     named("id").Bulk(hit.key);
+    if (found.with_scores) named("score").Double(fmt::format("{}", hit.score));
     if (!found.no_content) WriteHitContents(named("extra_attributes"), hit);
     named("values").Array(0);
   }

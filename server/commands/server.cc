@@ -71,7 +71,8 @@ void EndFlushOfIndexes(Call& call, Answer& answer) {
   const auto* const search = std::get_if<SearchAnswer>(&answer.result);
   if ((search == nullptr || !search->findings->error.empty()) && KnowsFlushedIndex(call)) {
     ++call.server().save.flushes;
-    return call.Error("ERR the keys are flushed, but their search indexes may remain: try again");
+    return call.Error(
+        "NOQUORUM the keys are flushed, but their search indexes may remain: try again");
   }
   answer.result = Done{};
   EndFlush(call, answer);
@@ -103,13 +104,20 @@ struct InfoState : CallState {
 
 void ReplyInfo(Call& call) { call.Reply().Verbatim("txt", call.scratch); }
 
+RecentKeyspace& RecentKeyspaceOf(Call& call) {
+  return call.server().recent_keyspaces[call.session().lists_ring ? 1 : 0];
+}
+
 void ReplyInfoWithCounts(Call& call) {
   const std::vector<uint32_t>& databases = call.StateAs<InfoState>().databases;
+  const size_t begin = call.scratch.size();
   for (size_t i = 0; i < databases.size(); ++i) {
     const auto* count = std::get_if<CountAnswer>(&call.answers()[i].result);
     if (count != nullptr)
       AppendKeyspace(databases[i], {count->keys, count->expiring}, &call.scratch);
   }
+  RecentKeyspaceOf(call).Keep(std::string_view(call.scratch).substr(begin),
+                              call.server().now.mono_us);
   ReplyInfo(call);
 }
 
@@ -135,6 +143,13 @@ void InfoCommand(Call& call) {
   }
   if (!server.node->serves()) return call.Reply().Verbatim("txt", InfoText(server, sections));
   if (!BeginInfoText(server, sections, &call.scratch)) return ReplyInfo(call);
+  const bool may_repeat = !call.session().unsynced.TakeHasWritten() && sections.empty() &&
+                          server.node->state().members.size() > 1;
+  if (const std::string* const lines =
+          may_repeat ? RecentKeyspaceOf(call).TryRepeat(server.now.mono_us) : nullptr) {
+    call.scratch += *lines;
+    return ReplyInfo(call);
+  }
   call.Start(
       CountOperation{.whole = call.session().lists_ring, .for_info = true, .lists_databases = true},
       CountDatabasesInUse);

@@ -1,7 +1,8 @@
-// SLOWLOG: the last commands that took long.
+// SLOWLOG and COMMANDLOG: the last commands that took long, or had a large request or reply.
 #include "server/commands/slowlog.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "base/text.h"
@@ -13,23 +14,23 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kShownByDefault = 10;
+constexpr size_t kShownByDefault = 10;
+
+// After an error reply, returns nothing.
+std::optional<size_t> ReadLogCount(Call& call) {
+  const auto count = ParseInteger(call.arg(2));
+  if (count && *count >= -1) return *count < 0 ? SIZE_MAX : static_cast<size_t>(*count);
+  call.Error("ERR count should be greater than or equal to -1");
+  return std::nullopt;
+}
 
 void SlowlogGet(Call& call) {
-  int64_t count = kShownByDefault;
   if (call.arg_count() > 3) {
     return call.Error(
         "ERR unknown subcommand or wrong number of arguments for 'get'. Try SLOWLOG HELP.");
   }
-  if (call.arg_count() == 3) {
-    const auto number = ParseInteger(call.arg(2));
-    if (!number || *number < -1) {
-      return call.Error("ERR count should be greater than or equal to -1");
-    }
-    count = *number;
-  }
-  const size_t most = count < 0 ? SIZE_MAX : static_cast<size_t>(count);
-  WriteSlowLog(call.server().stats.slow_log, most, call.Reply());
+  const auto most = call.arg_count() == 3 ? ReadLogCount(call) : kShownByDefault;
+  if (most) WriteSlowLog(call.server().stats.slow_log, *most, call.Reply());
 }
 
 void SlowlogLen(Call& call) {
@@ -38,6 +39,35 @@ void SlowlogLen(Call& call) {
 
 void SlowlogReset(Call& call) {
   call.server().stats.slow_log.Clear();
+  call.Reply().Ok();
+}
+
+// The log that the last argument names. After an error reply, returns nullptr.
+SlowLog* ReadLogType(Call& call) {
+  const std::string_view type = call.args().back();
+  CommandStats& stats = call.server().stats;
+  if (EqualsIgnoreCase(type, "slow")) return &stats.slow_log;
+  if (EqualsIgnoreCase(type, "large-request")) return &stats.large_requests;
+  if (EqualsIgnoreCase(type, "large-reply")) return &stats.large_replies;
+  call.Error("ERR type should be one of the following: slow, large-request, large-reply");
+  return nullptr;
+}
+
+void CommandlogGet(Call& call) {
+  const auto most = ReadLogCount(call);
+  if (!most) return;
+  if (const SlowLog* const log = ReadLogType(call)) WriteSlowLog(*log, *most, call.Reply());
+}
+
+void CommandlogLen(Call& call) {
+  if (const SlowLog* const log = ReadLogType(call))
+    call.Reply().Integer(std::ssize(log->commands()));
+}
+
+void CommandlogReset(Call& call) {
+  SlowLog* const log = ReadLogType(call);
+  if (log == nullptr) return;
+  log->Clear();
   call.Reply().Ok();
 }
 
@@ -55,7 +85,19 @@ constexpr CommandRow kSlowlogTable[] = {
     {"slowlog|reset", 2, kSlowlogFlags, kNoKeys, SlowlogReset, "2.2.12", "Empties the slow log."},
 };
 
+constexpr CommandRow kCommandlogTable[] = {
+    {"commandlog|get", 4, kSlowlogFlags, kNoKeys, CommandlogGet, "8.1.0",
+     "The newest entries of a log: id, time, microseconds or bytes, words, client, client's name.",
+     "count type:(SLOW | LARGE-REQUEST | LARGE-REPLY)", kSlowlogDifference},
+    {"commandlog|len", 3, kSlowlogFlags, kNoKeys, CommandlogLen, "8.1.0",
+     "How many commands a log holds.", "type:(SLOW | LARGE-REQUEST | LARGE-REPLY)"},
+    {"commandlog|reset", 3, kSlowlogFlags, kNoKeys, CommandlogReset, "8.1.0", "Empties a log.",
+     "type:(SLOW | LARGE-REQUEST | LARGE-REPLY)"},
+};
+
 constexpr CommandRow kSlowlogCommands[] = {
+    {"commandlog", -2, 0, kNoKeys, nullptr, "8.1.0",
+     "Shows slow commands, large requests and large replies.", "", "", kCommandlogTable},
     {"slowlog", -2, 0, kNoKeys, nullptr, "2.2.12", "Shows slow commands.", "", "", kSlowlogTable},
 };
 
@@ -70,7 +112,7 @@ void WriteSlowLog(const SlowLog& log, size_t most, ReplyWriter reply) {
     reply.Array(6);
     reply.Integer(command.id);
     reply.Integer(command.wall_s);
-    reply.Integer(command.duration_us);
+    reply.Integer(command.amount);
     std::vector<std::string> words = UnpackWords(command.words);
     HideSecrets(*command.row, words);
     reply.Array(words.size());

@@ -19,7 +19,8 @@ std::string_view StrictStateName(StrictStatus::State state) {
 }
 
 void ChangeStrict(Call& call) {
-  const bool moves = call.arg_count() == 4 && EqualsIgnoreCase(call.arg(2), "HOME");
+  const bool moves = call.arg_count() == 4 && (EqualsIgnoreCase(call.arg(2), "LEADER") ||
+                                               EqualsIgnoreCase(call.arg(2), "HOME"));
   const bool forces = call.arg_count() == 4 && EqualsIgnoreCase(call.arg(3), "FORCE");
   if (call.arg_count() != 3 && !forces && !moves) return call.Error("ERR syntax error");
   const bool on = moves || EqualsIgnoreCase(call.arg(2), "ON");
@@ -38,7 +39,7 @@ void ChangeStrict(Call& call) {
   call.Start(StrictOperation{db, on, forces, home}, ReplyDecided);
 }
 
-// DYN.STRICT [db ON | OFF [FORCE] | db HOME node]
+// DYN.STRICT [db ON | OFF [FORCE] | db LEADER | HOME node]
 void DynStrictCommand(Call& call) {
   if (!RingKnown(call)) return;
   if (call.arg_count() > 1) return ChangeStrict(call);
@@ -49,7 +50,7 @@ void DynStrictCommand(Call& call) {
 constexpr CommandRow kStrictCommands[] = {
     {"dyn.strict", -1, kAdmin | kNoScript | kStale | kBarrier, kNoKeys, DynStrictCommand, "7.0.0",
      "Lists the strict databases, switches one on or off, or moves its home.",
-     "[db mode:(ON | OFF | HOME node-id) [FORCE]]"},
+     "[db mode:(ON | OFF | HOME node-id | LEADER node-id) [FORCE]]"},
 };
 
 }  // namespace

@@ -4,12 +4,14 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/text.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
 #include "commands/scripting/key_listing.h"
 #include "commands/scripting/script_engine.h"
+#include "commands/siblings/sibling_host.h"
 #include "io/log/log.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
@@ -84,7 +86,9 @@ const std::string* TextIn(const QueuedCommand& queued) {
 
 bool IsFcall(const QueuedCommand& queued) { return queued.command->name.starts_with("fcall"); }
 
-bool IsProgram(const QueuedCommand& queued) { return queued.command->action.program != nullptr; }
+bool IsProgram(const QueuedCommand& queued) {
+  return queued.command->action.program != nullptr || queued.is_dyn_program;
+}
 
 bool WritesOutsideHome(const QueuedCommand& queued) {
   return !IsProgram(queued) && !queued.in_script && (queued.command->flags & kWrite) != 0;
@@ -117,6 +121,31 @@ void ChooseCommandsForScripts(Call& call) {
       });
   if (!stays_at_home) return;
   for (QueuedCommand& queued : transaction.queue) queued.in_script = FitsScript(queued);
+}
+
+// Below level 4, no home knows DYN.GET, DYN.PUT or DYN.DEL. Returns the highest quorums that they
+// and the connection ask for.
+DynOptions ChooseDynPrograms(Call& call) {
+  Session& session = call.session();
+  DynOptions quorums{call.r(), call.w(), session.sites};
+  const Node& node = *call.server().node;
+  if (!node.serves() || !node.state().Has(Feature::kSiblings)) return quorums;
+  const auto raise = [](uint8_t wanted, uint8_t of_ring, uint8_t* quorum) {
+    if (wanted > (*quorum != 0 ? *quorum : of_ring)) *quorum = wanted;
+  };
+  for (QueuedCommand& queued : session.transaction.queue) {
+    const std::string_view name = queued.command->name;
+    queued.is_dyn_program = name.starts_with("dyn.") && FindDynProgram(name) != nullptr;
+    if (!queued.is_dyn_program) continue;
+    const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
+    const DynOptions own =
+        ParseDynOptions(name, words, node.siblings()->limits(), call.now().wall_ms)
+            .value_or(DynOptions());
+    raise(own.r, node.state().settings.r, &quorums.r);
+    raise(own.w, node.state().settings.w, &quorums.w);
+    raise(own.sites, 1, &quorums.sites);
+  }
+  return quorums;
 }
 
 // FLUSHDB, MIGRATE and the like write, and cannot run at a home. No program may overtake them.
@@ -209,6 +238,7 @@ void RunRest(Call& call, Answer& answer) {
 }
 
 void RunTransaction(Call& call, bool knows_scripts) {
+  const DynOptions quorums = ChooseDynPrograms(call);
   ChooseCommandsForScripts(call);
   if (MustRunOneByOne(call.session().transaction)) return RunScattered(call);
   const ProgramCall program = ProgramOf(call, knows_scripts);
@@ -221,7 +251,8 @@ void RunTransaction(Call& call, bool knows_scripts) {
   if (ShareSlot(call.server(), program)) {
     std::string bytes;
     EncodeCall(program, &bytes);
-    return call.Start(ProgramOperation{*std::move(first), std::move(bytes), call.r(), call.w()},
+    call.set_sites(quorums.sites);
+    return call.Start(ProgramOperation{*std::move(first), std::move(bytes), quorums.r, quorums.w},
                       RunRest);
   }
   RunScattered(call);
@@ -231,32 +262,39 @@ void LearnScripts(Call& call) {
   ScriptEngine& engine = *call.server().node->scripts();
   bool answered = true;
   for (const Answer& answer : call.answers()) {
-    answered = answered && (std::holds_alternative<PutAnswer>(answer.result) ||
-                            std::holds_alternative<ReadAnswer>(answer.result));
-    const Sibling* const text = FoundText(call, answer);
-    const auto script = text != nullptr ? engine.Load(text->bytes) : nullptr;
-    if (script && *script != nullptr) NoteStored(call, **script);
+    const std::optional<ScriptPlace> place = TakePlace(call, answer);
+    answered = answered && place;
+    const std::optional<std::string_view> text = FoundText(call, answer);
+    const auto script = text ? engine.Load(*text) : nullptr;
+    if (!place || !script || *script == nullptr) continue;
+    NoteStored(call, **script, *place);
+    engine.Pin(**script);
   }
   for (const QueuedCommand& queued : call.session().transaction.queue) {
     const std::string* const text = answered ? TextIn(queued) : nullptr;
     const auto script = text != nullptr ? engine.Load(*text) : nullptr;
-    if (script && *script != nullptr) NoteStored(call, **script);
+    if (script && *script != nullptr) NoteStored(call, **script, ScriptPlace::kEvaluated);
   }
   RunTransaction(call, answered);
 }
 
 // Before scripts run, the ring must store the texts of EVAL. This node must also fetch the scripts
-// that EVALSHA names. Returns false if there is nothing to store or fetch.
+// that EVALSHA names. A SCRIPT LOAD runs later, so its text counts as an EVAL's until then. Returns
+// false if there is nothing to store or fetch.
 bool ExchangeScripts(Call& call) {
+  ScriptEngine& engine = *call.server().node->scripts();
   bool exchanges = false;
   for (const QueuedCommand& queued : call.session().transaction.queue) {
-    if (IsEvalSha(queued) && ScriptOf(call, queued) == nullptr) {
-      call.Join(SearchFor(call, queued.words[1]), LearnScripts);
+    if (const Script* const known = ScriptOf(call, queued)) {
+      engine.Pin(*known);
+    } else if (IsEvalSha(queued)) {
+      JoinSearches(call, queued.words[1], LearnScripts);
       exchanges = true;
     } else if (const std::string* const text = TextIn(queued)) {
-      const auto script = call.server().node->scripts()->Load(*text);
-      if (!script || IsStored(call, **script)) continue;
-      call.Join(StoreOf(call, **script), LearnScripts);
+      const auto script = engine.Load(*text);
+      auto write = script ? StoreOf(call, **script, ScriptPlace::kEvaluated) : std::nullopt;
+      if (!write) continue;
+      call.Join(*std::move(write), LearnScripts);
       exchanges = true;
     }
   }
@@ -302,9 +340,7 @@ void ExecCommand(Call& call) {
     return call.Error("EXECABORT Transaction discarded because of previous errors.");
   }
   if (!call.session().user->has_all_rights()) {
-    for (const QueuedCommand& queued : transaction.queue) {
-      const std::string line = call.server().denials.DenyQueued(call.session(), queued);
-      if (line.empty()) continue;
+    if (const std::string line = call.server().denials.DenyQueued(call.session()); !line.empty()) {
       transaction = {};
       return call.Error(line);
     }
@@ -347,7 +383,10 @@ void NoteWatched(Call& call) {
       transaction.missing_since_us = call.now().mono_us;
     }
     // If a key is watched twice, the first version stays.
-    transaction.watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)), version);
+    const size_t bytes = keys[i].bytes.size() + Transaction::kWatchBytes;
+    if (transaction.watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)), version)
+            .second)
+      transaction.watched_bytes += bytes;
   }
   call.Reply().Ok();
 }
@@ -356,6 +395,11 @@ void WatchCommand(Call& call) {
   if (call.session().transaction.open) {
     return call.Error("ERR WATCH inside MULTI is not allowed");
   }
+  size_t bytes = call.session().transaction.watched_bytes;
+  for (const std::string_view key : call.args().subspan(1))
+    bytes += key.size() + Transaction::kWatchBytes;
+  if (bytes > call.server().options.budgets().Transaction())
+    return call.Error(call.server().options.TransactionTooLargeError());
   auto state = std::make_unique<WatchState>();
   for (size_t index = 1; index < call.arg_count(); ++index) {
     state->keys.push_back(call.KeyAt(index));
@@ -367,6 +411,7 @@ void WatchCommand(Call& call) {
 
 void UnwatchCommand(Call& call) {
   call.session().transaction.watched.clear();
+  call.session().transaction.watched_bytes = 0;
   call.session().transaction.missing_since_us.reset();
   call.Reply().Ok();
 }

@@ -33,6 +33,7 @@ void ComparePassword(Call& call) {
   if (auto user = server.users.Find(check.user); user != nullptr && user->Accepts(check.hash)) {
     session.user = std::move(user);
     session.authenticated = true;
+    session.unconfirmed_names.clear();
     if (!server.users.are_settled()) session.unconfirmed_password = check.hash;
     return check.then(call);
   }
@@ -43,6 +44,11 @@ void ComparePassword(Call& call) {
 }
 
 }  // namespace
+
+void CheckCertificate(Server* server, Session* session, std::string_view names) {
+  if (names.empty() || server->users.LogInByCertificate(session, names)) return;
+  server->denials.LogUnknownCertificate(*session, names.substr(names.rfind('\n') + 1));
+}
 
 void CheckPassword(Call& call, std::string_view user, std::string_view password) {
   PasswordCheck& check = call.StateAs<PasswordCheck>();

@@ -19,6 +19,10 @@ struct PasswordCheck : CallState {
   int64_t until_us = 0;  // the deadline for the check
 };
 
+// After a TLS handshake: logs the client in as the user that its certificate names. Without such a
+// user, the client stays as it is. `names` are those of TlsSession::PeerNames.
+void CheckCertificate(Server* server, Session* session, std::string_view names);
+
 // Runs the call's PasswordCheck. If the password is wrong, replies with an error.
 void CheckPassword(Call& call, std::string_view user, std::string_view password);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/sort.h"
 #include "io/log/log.h"
 #include "io/network/hosts.h"
 
@@ -359,7 +360,7 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
     BackOff(&route);
     lost.push_back(node);
   }
-  std::sort(lost.begin(), lost.end());
+  Sort(&lost);
   if (closing_) return;
   for (const NodeId node : lost) events_.link_lost(node);
 }

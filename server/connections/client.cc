@@ -6,6 +6,7 @@
 #include "io/network/listener.h"
 #include "io/network/socket_buffers.h"
 #include "io/network/stream.h"
+#include "server/connections/authentication.h"
 
 namespace cartwheel {
 namespace {
@@ -44,7 +45,10 @@ int Client::Accept(uv_stream_t* listener) {
   own.connected_at_us = own.last_command_at_us = server_->now.mono_us;
   own.sentinel = port_ == ClientPort::kSentinel;
   own.tls = port_ == ClientPort::kTls || (own.sentinel && server_->options.port == 0);
-  return stream_->Accept(listener, own.tls ? TlsSession::Accept(server_->tls.clients) : nullptr);
+  if (!own.tls) return stream_->Accept(listener, nullptr);
+  std::unique_ptr<TlsSession> tls = TlsSession::Accept(server_->tls.clients);
+  tls->set_name_field(server_->options.tls.auth_clients_user);
+  return stream_->Accept(listener, std::move(tls));
 }
 
 void Client::Start(uint64_t id) {
@@ -83,7 +87,11 @@ void Client::Refuse(std::string_view line) {
 }
 
 void Client::OnSecured() {
-  if (refusal_.empty()) return;
+  if (refusal_.empty()) {
+    CheckCertificate(server_, &session(), stream_->PeerNames());
+    NoteStranger();
+    return FollowWindows();
+  }
   if (!stream_->busy()) stream_->TryWrite(std::string(refusal_) + "\r\n");
   Close();
 }
@@ -127,6 +135,7 @@ void Client::ReturnUnusedAllowance() {
 
 // A buffer may wait for the next large command only if neither keys nor clients lack its memory.
 void Client::ReleaseSpareInput() {
+  if (allowance_.IsCrowded() && !allowance_.borrows()) return pipeline_.ReleaseInput();
   if (session().input_allocated_bytes <= 2 * allowance_.bytes()) return;
   if (allowance_.bytes() < InputBudget::kMostBytes || server_->options.BoundsProcess()) {
     pipeline_.ReleaseInput();
@@ -147,6 +156,19 @@ void Client::StartReading() {
 void Client::StopReading() {
   if (reading_) stream_->StopReading();
   reading_ = false;
+}
+
+void Client::OnSocketFull() {
+  session().kept_bytes = stream_->kept_bytes();
+  CountUnread();
+}
+
+// The output of subscribers and monitors has bounds of its own.
+void Client::CountUnread() {
+  const Session& own = session();
+  size_t bytes = pipeline_.output_bytes() + own.kept_bytes;
+  if (bytes != 0 && (closing() || own.Subscriptions() > 0 || own.monitor)) bytes = 0;
+  unread_bytes_ = server_->reads.CountUnread(unread_bytes_, bytes);
 }
 
 void Client::OnWritten(int error) {
@@ -171,6 +193,7 @@ void Client::OnRead(std::string_view bytes) {
     return Close();
   }
   server_->counters.input_bytes += bytes.size();
+  session().received_bytes += bytes.size();
   spools_ ? spool_.Commit(bytes.size()) : pipeline_.Commit(bytes.size());
   read_bytes_ += bytes.size();
   if (read_bytes_ >= InputBudget::kOwnBytes) {
@@ -187,7 +210,15 @@ void Client::Grant(size_t commands) {
   read_bytes_ = 0;
 }
 
+void Client::ProcessWithoutSocket() {
+  if (CanFeed()) pipeline_.Commit(spool_.MoveTo(pipeline_.Prepare(turn_bytes_)));
+  pipeline_.Process();
+  if (const size_t bytes = pipeline_.Writable(UINT64_MAX).size()) pipeline_.Consume(bytes);
+  if (CanFeed()) events_->woken(this);
+}
+
 void Client::Process() {
+  if (running_out_ && leaves_) return ProcessWithoutSocket();
   pipeline_.Process();
   ReleaseSpareInput();
   if (running_out_) return;
@@ -207,8 +238,8 @@ void Client::FeedFromSpool() {
 
 // Also decides where that input goes.
 bool Client::WantsSocketInput() {
-  spools_ = stream_->busy() && pipeline_.AwaitsReader();
-  if (spools_) return spool_.size() < server_->options.MostSpooledBytes();
+  spools_ = leaves_ || (stream_->busy() && pipeline_.AwaitsReader());
+  if (spools_) return leaves_ || !IsSpoolFull();
   return spool_.empty() && PipelineTakesInput();
 }
 
@@ -219,8 +250,11 @@ void Client::FollowInputWish() {
 }
 
 int64_t Client::StuckForUs() {
-  const uint64_t taken = written_bytes_ - stream_->UnsentBytes();
-  const bool is_full = spools_ && spool_.size() >= server_->options.MostSpooledBytes();
+  const bool is_full = (spools_ && !leaves_ && IsSpoolFull()) ||
+                       (unread_bytes_ != 0 && stream_->busy() && server_->reads.WaitsForReaders());
+  // The kernel takes more only when a third of its buffer is free, which may be megabytes.
+  const uint64_t taken =
+      session().sent_bytes - stream_->UnsentBytes() - (is_full ? UntakenSocketBytes(fd()) : 0);
   if (std::exchange(taken_bytes_, taken) != taken || !is_full) taken_at_us_ = server_->now.mono_us;
   return server_->now.mono_us - taken_at_us_;
 }
@@ -229,8 +263,24 @@ int64_t Client::StuckForUs() {
 void Client::NoteGone() {
   if (closing()) return;
   gone_ = true;
+  pipeline_.NoteGone();
   pipeline_.pops().DoubtClient();
   events_->woken(this);
+}
+
+bool Client::HasLeftCommands() const {
+  return !closing() && !leaves_ && !reading_ && !stream_->busy() &&
+         (!Quiet() || reading == Reading::kWaits) && (end_of_input_ || HasHungUp(fd()));
+}
+
+void Client::Leave() {
+  leaves_ = true;
+  reading = Reading::kLittle;
+  NoteGone();
+}
+
+bool Client::HasLeftUnseen() const {
+  return !reading_ && !end_of_input_ && !leaves_ && pipeline_.HeldUp() && HasHungUp(fd());
 }
 
 // A command with a large value is coming: the rest of it waits for memory.
@@ -254,7 +304,12 @@ bool Client::Flush(uint64_t stored) {
     CloseOnceSent();
     return true;
   }
-  const bool is_done = stream_->busy() || Write(stored);
+  if (leaves_ && end_of_input_) {
+    Close();
+    return true;
+  }
+  const bool is_done = stream_->busy() || Write(leaves_ ? UINT64_MAX : stored);
+  if (allowance_.IsCrowded()) pipeline_.ReleaseOutput();
   if (CanFeed()) events_->woken(this);
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
     CloseOnceSent();
@@ -278,7 +333,7 @@ bool Client::Write(uint64_t stored) {
   const ssize_t written = gone_ ? 0 : stream_->TryWrite(ready);
   if (written < 0) NoteGone();
   if (!gone_) server_->counters.output_bytes += ready.size();
-  written_bytes_ += ready.size();
+  session().sent_bytes += ready.size();
   const auto count = static_cast<size_t>(written);
   if (gone_ || count == ready.size()) {
     pipeline_.Consume(ready.size());
@@ -315,6 +370,8 @@ void Client::Close() {
   pipeline_.pops().DoubtClient();
   reading_ = false;
   stream_->Close();
+  if (!leaves_ || spool_.empty()) spool_.Clear();
+  CountUnread();
   pipeline_.AbandonWait();  // the socket closes only later
 }
 

@@ -54,11 +54,21 @@ class Client final : ByteStream::Owner {
   bool closing() const { return stream_->closing(); }
   // Whether its TLS handshake is under way.
   bool securing() const { return stream_->securing(); }
-  // An EXEC is still running. Keep calling Process, even if the socket is gone.
-  bool Replaying() const { return pipeline_.Replaying(); }
+  // Whether it has hung up, and only waits for its commands. This asks the kernel.
+  bool HasLeftCommands() const;
+  // Reads the rest of its input, closes the socket, and runs the commands without replies.
+  void Leave();
+  // Whether it waits for keys or a pause, and has hung up behind input that nobody reads.
+  bool HasLeftUnseen() const;
+  // An EXEC is still running, or commands after Leave. Keep calling Process, even without a socket.
+  bool RunsOn() const {
+    if (pipeline_.Replaying()) return true;
+    return leaves_ && !pipeline_.closing() && !pipeline_.HeldUp() &&
+           !(spool_.empty() && pipeline_.Idle());
+  }
   void RunOut() {
     running_out_ = true;
-    pipeline_.RunOut();
+    if (!leaves_) pipeline_.RunOut();
   }
   bool running_out() const { return running_out_; }
 
@@ -83,8 +93,14 @@ class Client final : ByteStream::Owner {
   // small.
   void NoteStranger();
   int64_t StrangerForUs() const;
-  // For how long the spool has been full while the client has read nothing. Call it now and then.
+  // For how long the client has read nothing, while the spools were full or large reads waited for
+  // its replies to leave. Call it now and then.
   int64_t StuckForUs();
+  // Tells the ReadBudget of its unread replies.
+  void CountUnread();
+  void ReleaseStalledReads() { pipeline_.ReleaseStalledReads(); }
+  // Whether it has stopped reading into the spool, and may go on now.
+  bool MaySpoolAgain() const { return spools_ && !reading_ && !end_of_input_ && !IsSpoolFull(); }
   // Frees the buffers of an idle connection.
   void ReleaseMemory() { pipeline_.ReleaseInput(); }
   // Gives back what the client has borrowed from the budget, if unused since the last call.
@@ -113,17 +129,19 @@ class Client final : ByteStream::Owner {
   bool flush_due = false;     //
   uint64_t turn = 0;          // the last turn in which it got a share
   size_t counted_bytes = 0;   // in the CallBudget
+  size_t leaver_bytes = 0;    // in Leavers
   int64_t soft_since_us = 0;  // when it passed the soft output limit; 0: it is below
 
  private:
   std::span<char> Room() override;
   void OnRead(std::string_view bytes) override;
   void OnReadEnd(int error) override;
-  void OnSocketFull() override { session().kept_bytes = stream_->kept_bytes(); }
+  void OnSocketFull() override;
   void OnWritten(int error) override;
   void OnClosed() override;
   void OnSecured() override;
 
+  void ProcessWithoutSocket();
   size_t FreeTurnBytes();
   void FollowWindows();
   void ReleaseSpareInput();
@@ -133,6 +151,7 @@ class Client final : ByteStream::Owner {
     return pipeline_.WantsInput() && !warm_up_.busy() && reading != Reading::kWaits;
   }
   bool CanFeed() const { return !spool_.empty() && PipelineTakesInput(); }
+  bool IsSpoolFull() const { return spool_.IsFull(server_->options.MostSpooledBytes()); }
   bool WantsSocketInput();
   void FollowInputWish();
   void FeedFromSpool();
@@ -159,11 +178,12 @@ class Client final : ByteStream::Owner {
   int64_t stranger_since_us_ = 0;  // since when it must authenticate; 0: it need not
   bool end_of_input_ = false;
   bool gone_ = false;  // no reply can reach it
+  bool leaves_ = false;
   bool running_out_ = false;
   bool spools_ = false;  // the socket's next bytes go to the spool
-  InputSpool spool_;
-  uint64_t written_bytes_ = 0;  // handed to the stream
-  uint64_t taken_bytes_ = 0;    // by the socket, when StuckForUs last looked
+  InputSpool spool_{&server_->spooled_bytes};
+  size_t unread_bytes_ = 0;   // in the ReadBudget
+  uint64_t taken_bytes_ = 0;  // by the socket, when StuckForUs last looked
   int64_t taken_at_us_ = 0;
   Pipeline pipeline_;
   WarmUp warm_up_;

@@ -27,6 +27,8 @@ constexpr size_t kLargestShare = 256;
 constexpr int64_t kStoodStillUs = kSecondUs / 2;
 
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached";
+constexpr std::string_view kNoMemoryForClient =
+    "-ERR max number of clients reached: `maxmemory` or the container has no room for more";
 constexpr std::string_view kProtected =
     "-DENIED Cartwheel is in protected mode: it has no password, so only clients on this machine "
     "are served. Set `requirepass`, or `protected-mode no` if everybody who can reach this port "
@@ -103,8 +105,9 @@ bool Clients::Admit(Client* client, ClientPort port) {
     return false;
   }
   const Options& options = server_->options;
-  if (served_ >= options.maxclients && !CloseOldestStranger()) {
-    client->Refuse(kTooManyClients);
+  const uint64_t most = std::min<uint64_t>(options.maxclients, options.budgets().Connections());
+  if (served_ >= most && !ReleaseLeavers() && !CloseOldestStranger()) {
+    client->Refuse(served_ >= options.maxclients ? kTooManyClients : kNoMemoryForClient);
     return false;
   }
   if (options.protected_mode && !server_->users.AskForPassword() &&
@@ -113,6 +116,21 @@ bool Clients::Admit(Client* client, ClientPort port) {
     return false;
   }
   return true;
+}
+
+// Returns whether that has freed a place.
+bool Clients::ReleaseLeavers() {
+  if (server_->now.mono_us < leavers_us_) return false;
+  const size_t before = served_;
+  for (const auto& client : clients_) {
+    const uint64_t id = client->session().id;
+    if (id == 0 || client->session().is_loader || !leavers_.TryAdd(client.get())) continue;
+    large_inputs_.Forget(client.get());
+    if (server_->sessions.Remove(id)) --served_;
+  }
+  // A search costs up to a system call for each client.
+  if (served_ == before) leavers_us_ = server_->now.mono_us + 2 * static_cast<int64_t>(served_);
+  return served_ < before;
 }
 
 // Makes room for a client with the password, however many strangers are connected.
@@ -145,13 +163,14 @@ void Clients::Wake(Client* client) {
 void Clients::Closed(Client* client) {
   evicted_.erase(client->session().id);
   if (server_->sessions.Remove(client->session().id)) --served_;
-  if (!client->Replaying()) return Forget(client);
+  if (!client->RunsOn()) return Forget(client);
   client->RunOut();
   Wake(client);
 }
 
 void Clients::Forget(Client* client) {
   large_inputs_.Forget(client);
+  leavers_.Forget(client);
   call_budget_.Recount(client->counted_bytes, 0);
   std::erase(woken_, client);
   std::erase(starved_, client);
@@ -169,6 +188,7 @@ void Clients::BeginTurn() {
   if (gap_us > kStoodStillUs) {
     for (const auto& client : clients_) client->Forgive(gap_us);
   }
+  server_->reads.BeginTurn();
   for (Client* const client : std::exchange(spent_, {})) {
     client->spent = false;
     Wake(client);
@@ -228,11 +248,11 @@ bool Clients::ProcessWoken() {
     client->Process();
     const size_t call_bytes = client->LikelyCallBytes();
     call_budget_.Recount(std::exchange(client->counted_bytes, call_bytes), call_bytes);
-    if (client->running_out() && !client->Replaying()) {
+    if (client->running_out() && !client->RunsOn()) {
       run_out_.push_back(client);
       continue;
     }
-    if (!client->closing()) large_inputs_.Note(client);
+    if (!client->closing() && client->leaver_bytes == 0) large_inputs_.Note(client);
     if (client->Starved() && !std::exchange(client->starved, true)) starved_.push_back(client);
     const bool is_spent = client->Spent() && client->turn == turn_;
     if (is_spent && !std::exchange(client->spent, true)) spent_.push_back(client);
@@ -245,15 +265,13 @@ bool Clients::ProcessWoken() {
 void Clients::Flush(uint64_t stored) {
   working_.swap(flush_due_);
   for (Client* const client : working_) {
-    if (OverLimit(client)) {
-      client->Close();
-    } else if (!client->Flush(stored)) {
-      flush_due_.push_back(client);  // the rest waits for the engine
-      continue;
-    }
-    client->flush_due = false;
+    if (!client->closing() && OverLimit(client)) client->Close();
+    client->flush_due = !client->Flush(stored);
+    if (client->flush_due) flush_due_.push_back(client);  // the rest waits for the engine
+    client->CountUnread();
   }
   working_.clear();
+  server_->reads.WakeNext();
   if (threads_) threads_->Post(server_->now.mono_us);
 }
 
@@ -278,24 +296,39 @@ bool Clients::OverLimit(Client* client) {
 }
 
 void Clients::EvictLargest() {
+  if (server_->now.mono_us < evict_us_) return;
   // A lower bound would close the client that wants to raise it.
   constexpr uint64_t kLeastBytes = 128 << 10;
-  const uint64_t most = server_->options.MostClientBytes();
-  if (most == 0 || server_->now.mono_us < evict_us_) return;
-  // A microsecond for each client: adding up then takes a small share of the time.
-  evict_us_ = server_->now.mono_us + static_cast<int64_t>(served_);
+  const MemoryBudgets budgets = server_->options.budgets();
+  const uint64_t of_all = server_->options.MostClientBytes();
+  const uint64_t most = of_all != 0 ? std::max(of_all, kLeastBytes) : budgets.OtherClients();
+  if (most == 0) return;
+  // A microsecond for each client: adding up then takes a small share of the time. Every cache has
+  // the looser bound, which needs fewer looks.
+  evict_us_ = server_->now.mono_us + static_cast<int64_t>(served_) * (of_all != 0 ? 1 : 32);
   const auto evictable = [](const auto& entry) {
     return entry.second->no_evict ? 0 : entry.second->BufferBytes();
   };
   uint64_t bytes = server_->ClientBytes();
-  while (bytes > std::max(most, kLeastBytes)) {
+  if (bytes <= most || past_bound_us_ == 0)
+    past_bound_us_ = bytes > most ? server_->now.mono_us : 0;
+  // One large message fills the buffers of all its subscribers, although they read at once.
+  const bool spares_listeners =
+      of_all == 0 && server_->now.mono_us < past_bound_us_ + 2 * kSecondUs;
+  while (bytes > most) {
     const auto largest = *std::ranges::max_element(server_->sessions, {}, evictable);
-    if (evictable(largest) == 0 || !CloseNow(largest.first)) break;
-    bytes -= evictable(largest);
+    const uint64_t own = evictable(largest);
+    const bool is_spared = of_all == 0 && bytes - own <= most;
+    if (own == 0 || is_spared || (spares_listeners && OnlyListens(*largest.second))) break;
+    if (!CloseNow(largest.first)) break;
+    bytes -= own;
     evicted_.insert(largest.first);
     ++server_->counters.evicted_clients;
-    LogEvent(LogLevel::kWarning, "client {} closed: {} bytes of buffers, past maxmemory-clients",
-             largest.second->address, evictable(largest));
+    LogEvent(LogLevel::kWarning, "client {} closed: {} bytes of buffers, past {}",
+             largest.second->address, own,
+             of_all == 0                   ? "the clients' share of maxmemory"
+             : of_all == budgets.Clients() ? "the clients' share of the container"
+                                           : "maxmemory-clients");
   }
 }
 
@@ -306,6 +339,7 @@ void Clients::Sweep() {
   const std::string wrong_passwords = server_->passwords.TakeReport();
   if (!wrong_passwords.empty()) LogText(LogLevel::kWarning, wrong_passwords);
   for (const auto& client : clients_) {
+    client->ReleaseStalledReads();
     if (client->closing() || client->session().is_loader) continue;
     client->NoteStranger();
     if (input_budget_.IsShort()) client->ReturnUnusedAllowance();
@@ -317,15 +351,15 @@ void Clients::Sweep() {
     if (client->securing() && now - client->session().connected_at_us >= kHandshakeUs) {
       LogTlsFailure(client.get(), "its TLS handshake does not end");
       client->Close();
-    } else if (timed_out || stranger || OverLimit(client.get())) {
+    } else if (timed_out || stranger || client->HasLeftUnseen() || OverLimit(client.get())) {
       client->Close();
     } else if (client->StuckForUs() >= kMostStuckUs) {
       LogEvent(LogLevel::kWarning,
-               "client {} closed: {} bytes of its commands wait, and it reads no reply: send "
-               "shorter pipelines, or read while sending",
-               client->session().address, client->session().input_bytes);
+               "client {} closed: {} bytes of its commands wait, and it reads no reply, although "
+               "it has {} bytes of them: send shorter pipelines, or read while sending",
+               client->session().address, client->session().input_bytes, client->output_bytes());
       client->Close();
-    } else if (client->HasUnconfirmedPops()) {
+    } else if (client->HasUnconfirmedPops() || client->MaySpoolAgain()) {
       Wake(client.get());
     } else if (idle > kReleaseAfterUs && client->Quiet()) {
       client->ReleaseMemory();

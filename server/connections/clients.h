@@ -16,6 +16,7 @@
 #include "server/connections/client.h"
 #include "server/connections/input_budget.h"
 #include "server/connections/large_inputs.h"
+#include "server/connections/leavers.h"
 #include "server/execution/server.h"
 
 namespace cartwheel {
@@ -42,8 +43,8 @@ class Clients {
   size_t PassingBytes() const { return threads_ ? threads_->PassingBytes() : 0; }
   // Whether ProcessWoken or Flush has something to do.
   bool HasWork() const { return !woken_.empty() || (threads_ && threads_->has_outgoing()); }
-  // Whether some client waits only for its next share.
-  bool AnySpent() const { return !spent_.empty(); }
+  // Whether some client waits only for the next turn.
+  bool AnySpent() const { return !spent_.empty() || server_->reads.WantsNextTurn(); }
 
   // For CLIENT KILL. Returns false if there is no such client.
   bool CloseNow(uint64_t id);
@@ -70,6 +71,7 @@ class Clients {
   bool Serve(Client* client, ClientPort port);
   bool Admit(Client* client, ClientPort port);
   void LogTlsFailure(Client* client, std::string_view reason);
+  bool ReleaseLeavers();
   bool CloseOldestStranger();
   void Wake(Client* client);
   void WakeStarved();
@@ -86,17 +88,20 @@ class Clients {
   InputBudget input_budget_{&server_->options};
   CallBudget call_budget_{&server_->options};
   LargeInputs large_inputs_{server_};
+  Leavers leavers_{server_};
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<Client*> woken_;
   std::vector<Client*> spent_;    // have spent their share, and wait for the next turn
   std::vector<Client*> starved_;  // wait for room in the core, in order of arrival
   std::vector<Client*> flush_due_;
-  std::vector<Client*> run_out_;  // gone, and done with their EXEC
+  std::vector<Client*> run_out_;  // gone, and done with their commands
   std::vector<Client*> working_;  // the list that is being processed
   uint64_t turn_ = 0;
   int64_t turn_us_ = 0;                           // when the turn began
   size_t share_ = 0;                              // commands for each client
   int64_t evict_us_ = 0;                          // when the buffers are added up next
+  int64_t past_bound_us_ = 0;                     // since when their sum is too large; 0: it is not
+  int64_t leavers_us_ = 0;                        // when the next search for leavers may begin
   std::map<std::string, int64_t> tls_logged_us_;  // by reason
   std::set<uint64_t> evicted_;                    // ids, until their sockets have closed
   uint64_t next_id_ = 1;

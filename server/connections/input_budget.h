@@ -20,13 +20,20 @@ class InputBudget {
   // The bytes that one client may read ahead. The budget must outlive it.
   class Allowance {
    public:
-    explicit Allowance(InputBudget* budget) : budget_(*budget) {}
-    ~Allowance() { GiveBack(); }
+    explicit Allowance(InputBudget* budget) : budget_(*budget) { ++budget_.clients_; }
+    ~Allowance() {
+      GiveBack();
+      --budget_.clients_;
+    }
     Allowance(const Allowance&) = delete;
     Allowance& operator=(const Allowance&) = delete;
 
     size_t bytes() const { return kOwnBytes + borrowed_bytes_; }
     bool borrows() const { return borrows_; }
+    // Whether there are too many clients for each to keep its empty buffers.
+    bool IsCrowded() const {
+      return budget_.clients_ > kFewClients && budget_.clients_ * kOwnBytes > budget_.TotalBytes();
+    }
     // Borrows an equal share, as far as the others have left it free. So bytes() may also fall.
     void Renew();
     void GiveBack();
@@ -44,12 +51,14 @@ class InputBudget {
 
  private:
   static constexpr size_t kMostBorrowedBytes = kMostBytes - kOwnBytes;
+  static constexpr size_t kFewClients = 64;
 
   size_t TotalBytes() const;
 
   const Options& options_;
   size_t lent_bytes_ = 0;
   size_t borrowers_ = 0;
+  size_t clients_ = 0;
 };
 
 }  // namespace cartwheel

@@ -15,7 +15,7 @@ int64_t SendingUs(size_t bytes) { return 50'000 + static_cast<int64_t>(bytes / 5
 }  // namespace
 
 void LargeInputs::Note(Client* client) {
-  if (!server_->options.BoundsProcess() || client->reading == Client::Reading::kWaits) return;
+  if (!server_->options.BoundsWrites() || client->reading == Client::Reading::kWaits) return;
   const bool is_large = client->awaited_bytes() >= kLargeBytes;
   if (!is_large && client->reading != Client::Reading::kAdmitted) return;
   const auto own = std::ranges::find(admitted_, client, &Admission::client);

@@ -11,6 +11,7 @@
 #include "server/counters/coarse_times.h"
 #include "server/counters/latency_events.h"
 #include "server/counters/latency_histogram.h"
+#include "server/counters/load.h"
 #include "server/counters/slow_log.h"
 #include "server/table/command_table.h"
 
@@ -26,13 +27,21 @@ struct CommandCounters {
 };
 
 struct CommandStats {
-  // At most this many kinds of error are counted, because clients may choose their names.
+  // Clients may choose the names of errors. Past this many, NoteError adds only a few more codes.
   static constexpr size_t kMostErrorKinds = 128;
 
   std::vector<CommandCounters> commands{CommandCount()};  // by Command::id
   std::map<std::string, uint64_t, std::less<>> errors;    // by code, "ERR"
   SlowLog slow_log;
+  SlowLog large_requests;
+  SlowLog large_replies;
   LatencyEvents latency;
+  std::vector<Load> slots;              // empty unless CLUSTER SLOT-STATS counts
+  uint64_t net_bytes_before_reset = 0;  // HOTKEYS goes on counting after CONFIG RESETSTAT
+
+  // FollowStatsSettings derives these two, so that a command needs only one comparison.
+  bool counts_keys = false;
+  uint64_t notable_reply_bytes = 0;  // 0 while every command is of interest
 };
 
 }  // namespace cartwheel

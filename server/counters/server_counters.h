@@ -30,6 +30,8 @@ struct ServerCounters {
   uint64_t denied_commands = 0;
   uint64_t denied_keys = 0;
   uint64_t denied_channels = 0;
+  uint64_t denied_databases = 0;
+  uint64_t denied_certificates = 0;
 };
 
 }  // namespace cartwheel

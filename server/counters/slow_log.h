@@ -1,4 +1,5 @@
-// SlowLog: the last commands that took longer than slowlog-log-slower-than, for SLOWLOG.
+// SlowLog: the last commands that have reached a limit. COMMANDLOG has three such logs: of slow
+// commands, which SLOWLOG shows too, of large requests, and of large replies.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +14,7 @@ namespace cartwheel {
 struct SlowCommand {
   int64_t id = 0;  // keeps growing after RESET
   int64_t wall_s = 0;
-  int64_t duration_us = 0;
+  int64_t amount = 0;  // microseconds or bytes
   const CommandRow* row = nullptr;
   std::string words;    // packed (server/counters/shown_words.h), with their secrets
   std::string address;  // of the client

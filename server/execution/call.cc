@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "commands/program_call.h"
 #include "io/time/clocks.h"
-#include "server/counters/shown_words.h"
 #include "server/execution/call_stats.h"
 #include "server/execution/command.h"
 #include "server/execution/cross_slot.h"
@@ -80,13 +79,17 @@ void Call::BeginGroup() {
 }
 
 // A read loads this node's copy at once, long before its answer counts. So after some large values,
-// further operations wait for all answers.
+// further operations wait for all answers. A bound tells how large a peer's copy may be, too.
 void Call::SubmitNext() {
-  constexpr size_t kMostLoadedAhead = 128 << 20;
+  if (to_submit_.empty()) return;
+  const size_t most_bytes = server_->reads.MostReservedBytes();
+  const size_t most =
+      bounded_.is_on ? std::clamp<size_t>(most_bytes / bounded_.bound.bytes(), 1, kMostUnderWay)
+                     : kMostUnderWay;
   while (!to_submit_.empty()) {
     const size_t under_way = outstanding_ - to_submit_.size();
     if (under_way == 0) loaded_bytes_ = 0;
-    if (under_way >= kMostUnderWay || loaded_bytes_ > kMostLoadedAhead) return;
+    if (under_way >= most || loaded_bytes_ > most_bytes) return;
     AnyOperation next = std::move(to_submit_.front());
     to_submit_.pop_front();
     const uint64_t before = Server::EverAllocatedBytes();
@@ -111,7 +114,7 @@ void Call::KeepJoined(Answer&& answer) {
     }
     const Object& object = read->object;
     joined_bytes_ += IsChunked(object) ? object.siblings.front().size() : ByteSize(object);
-    if (joined_bytes_ > kMostJoinedBytes) return RefuseJoined();
+    if (joined_bytes_ > kMostMovedBytes) return RefuseJoined();
   }
   const size_t index = answer.id;
   answers_[index] = std::move(answer);
@@ -128,7 +131,12 @@ void Call::RefuseJoined() {
 }
 
 void Call::Submit(AnyOperation&& operation) {
+  if (bounded_.is_on || place_.run != nullptr) ApplyBound(&operation);
   if (no_touch_ && command_->name != "touch") CountAsNoUse(*server_->node, &operation);
+  // A call that outlives its client has no session any more.
+  if (auto* const program = std::get_if<ProgramOperation>(&operation);
+      program != nullptr && owner_ != nullptr && session_ != nullptr)
+    program->connection = static_cast<uint32_t>(session_->id);
   server_->calls.NoteStarted();
   if (KeyspaceEventsWanted(*server_)) {
     events_.resize(next_index_);
@@ -150,10 +158,18 @@ void Call::Deliver(Answer&& answer) {
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
     read_bytes_ = std::max(read_bytes_, ByteSize(read->object));
   }
+  if (bounded_.is_on && owner_ == nullptr) {
+    outstanding_ -= to_submit_.size();
+    to_submit_.clear();
+  }
   SubmitNext();             // even if the client is gone: an MSET must not stay half done
   if (owner_ == nullptr) {  // nobody waits for the reply any more
     if (state != nullptr && state->OutlivesClient()) then_[answer.id](*this, answer);
     if (outstanding_ == 0) server_->calls.Return(this);
+    return;
+  }
+  if (bounded_.is_on && Drops(answer)) {
+    if (outstanding_ == 0) End();
     return;
   }
   if (answer.sloppy && (command_->flags & kReadonly) == 0) session_->unsynced.NoteSloppy();
@@ -166,7 +182,7 @@ void Call::Deliver(Answer&& answer) {
     then(*this, answer);
   }
   if (outstanding_ == 0) {
-    owner_->Finish(this);
+    End();
   } else {
     owner_->Progress(reply_);
   }
@@ -211,28 +227,32 @@ void Call::Later(int64_t delay_us, Joined then, bool works) {
       return;
     }
     then(*this);
-    if (outstanding_ == 0) owner_->Finish(this);
+    if (outstanding_ == 0) End();
   });
 }
 
-void Call::KeepForSlowLog(std::span<const std::string_view> words) {
-  if (server_->options.slowlog_slower_than_us >= 0) PackWords(words, &shown_words_);
+void Call::KeepForStats(std::span<const std::string_view> words) {
+  kept_words_.Keep(*server_, *command_, words);
 }
 
-void Call::NoteDuration(int64_t now_us, std::span<const std::string_view> words) {
-  Finished finished{.command = command_,
-                    .session = session_,
-                    .duration_us = now_us - begun_us_,
-                    .failed = failed_,
-                    .words = {}};
-  if (IsSlow(*server_, finished.duration_us)) {
-    if (!words.empty()) PackWords(words, &shown_words_);
-    finished.words = shown_words_;
-  }
-  NoteFinished(server_, finished);
+int64_t Call::NoteDuration(int64_t now_us, std::span<const std::string_view> words,
+                           uint64_t reply_bytes) {
+  const int64_t duration_us = now_us - begun_us_;
+  NoteFinished(server_,
+               {.command = command_,
+                .session = session_,
+                .db = db_,
+                .duration_us = duration_us,
+                .request_bytes = words.empty() ? kept_words_.request_bytes : RequestBytes(words),
+                .reply_bytes = reply_bytes,
+                .words = words,
+                .kept = &kept_words_},
+               failed_);
+  return duration_us;
 }
 
 void Call::Error(std::string_view line) {
+  if ((bounded_.is_on || place_.run != nullptr) && TakesRefusal(line)) return;
   failed_ = true;
   if (place_.run == nullptr) NoteError(server_, line);  // a run counts its replies itself
   Reply().Error(line);
@@ -326,6 +346,7 @@ void Call::Reset() {
   heads_only_ = false;
   joined_bytes_ = 0;
   read_bytes_ = 0;
+  if (bounded_.is_on) bounded_ = {};
   joined_ = nullptr;
   answers_.clear();
   if (answers_.capacity() > kKeptAnswers) answers_.shrink_to_fit();
@@ -333,7 +354,7 @@ void Call::Reset() {
   failed_ = false;
   replayed_ = false;
   blocked_ = false;
-  shown_words_.clear();
+  kept_words_.Clear();
   reply_.Reset();
   place_.Reset();
 }

@@ -25,6 +25,7 @@
 #include "protocol/reply_writer.h"
 #include "server/execution/call_owner.h"
 #include "server/execution/call_reply.h"
+#include "server/execution/call_stats.h"
 #include "server/execution/keyspace_events.h"
 #include "server/execution/queue_place.h"
 #include "server/execution/server.h"
@@ -49,6 +50,18 @@ using Joined = void (*)(Call& call);
 // the node of a refusal, for DYN.HEALTH.
 std::string FailureText(const Server& server, uint32_t db, const Answer& answer);
 
+// Whether the command may run a second time, because it only reads keys.
+inline bool MayBeRepeated(const CommandRow& row) {
+  return (row.flags & (kReadonly | kBlocking | kRunsScript | kBarrier)) == kReadonly &&
+         row.keys[0].first != 0;
+}
+
+// The size that the answer names if it is a refusal (commands/reply_bound.h), or else 0.
+inline uint64_t RefusedBytes(const Answer& answer) {
+  const auto* const program = std::get_if<ProgramAnswer>(&answer.result);
+  return program != nullptr ? RefusedBytes(program->outcome.reply) : 0;
+}
+
 // A call is finished when its handler or a continuation returns, and no operation is outstanding.
 // By then the handler must have written the whole reply. The connection's later replies wait for
 // it. Answers arrive after the handler has returned, in any order.
@@ -62,6 +75,9 @@ class Call {
   }
   size_t arg_count() const { return args_.size(); }
   const Command& command() const { return *command_; }
+  bool HasCommandWith(CommandFlag flag) const {
+    return command_ != nullptr && (command_->flags & flag) != 0;
+  }
   uint32_t db() const { return db_; }  // the one selected when the call began
   Key KeyAt(size_t index) const { return Key{db_, std::string(arg(index))}; }
   // An argument that becomes a value. A large one shares the connection's buffer.
@@ -81,7 +97,7 @@ class Call {
   }
   bool imports() const { return !session_->import.empty(); }
   // The quorums that DYN.QUORUM set for this connection. 0 means the default.
-  uint8_t r() const { return session_->r; }
+  uint8_t r() const { return bounded_.words.empty() ? session_->r : bounded_.r; }
   uint8_t w() const { return session_->w; }
   // The call's next writes are answered when so many sites have them.
   void set_sites(uint8_t sites) { sites_ = sites; }
@@ -89,7 +105,7 @@ class Call {
   // --- operations of the core ---
   void Start(AnyOperation&& operation, Continuation then);
   // Keeps the answer in answers()[index]. Runs `done` once, when no operation is outstanding. Do
-  // not mix Join with Start. At most kMostUnderWay operations run at a time, and kMostJoinedBytes
+  // not mix Join with Start. At most kMostUnderWay operations run at a time, and kMostMovedBytes
   // limits the total size of their values.
   void Join(AnyOperation operation, Joined done);
   // As Join, for reads whose values are not needed.
@@ -192,6 +208,13 @@ class Call {
     in_handler_ = false;
     args_ = {};
   }
+  // For a continuation whose command has done nothing: runs the handler once more.
+  void RunAgain(std::span<const std::string_view> words) {
+    place_.at_home = false;
+    args_ = words;
+    command_->handler(*this);
+    args_ = {};
+  }
   // Runs the continuation of an operation. After the last answer, the call may be back in the pool.
   void Deliver(Answer&& answer);
   // Its only operation, `id`, waits for keys. The client counts as blocked until the answer.
@@ -199,10 +222,11 @@ class Call {
   bool blocked() const { return blocked_; }
   // The client is gone. The call returns to the pool after its last answer.
   void Abandon();
-  // The call outlives its words, so it keeps what SLOWLOG may show of them.
-  void KeepForSlowLog(std::span<const std::string_view> words);
-  // Counts the finished call. `words` is empty if KeepForSlowLog has them.
-  void NoteDuration(int64_t now_us, std::span<const std::string_view> words);
+  // The call outlives its words, so it keeps what the statistics need of them.
+  void KeepForStats(std::span<const std::string_view> words);
+  // Counts the finished call, and returns its duration. `words` is empty after KeepForStats.
+  int64_t NoteDuration(int64_t now_us, std::span<const std::string_view> words,
+                       uint64_t reply_bytes);
   // For the call that holds the place of a run: the keys that the run has read.
   void set_tracked(std::unique_ptr<TrackedCall> tracked) { tracked_ = std::move(tracked); }
   // The reply is in the client's output, so invalidations of the keys that it read may follow.
@@ -211,14 +235,41 @@ class Call {
   }
   void Reset();
 
+  // --- large reads (server/execution/call_repeats.cc) ---
+  // Before Run, for a command that MayBeRepeated: each of its operations gets this bound.
+  void Bound(ReplyBound bound) {
+    bounded_.is_on = true;
+    bounded_.bound = bound;
+  }
+  bool is_bounded() const { return bounded_.is_on; }
+  // A bounded call that waits needs its words for a second run.
+  void KeepForRepeat(std::span<const std::string_view> words);
+  bool is_deferred() const { return bounded_.must_repeat && outstanding_ == 0; }
+  // Each of these takes a deferred call, and may finish it.
+  void Repeat(ReplyBound bound);
+  void Refuse(std::string_view line);
+
   CallReply& reply_buffer() { return reply_; }
   QueuePlace& place() { return place_; }
   size_t read_bytes() const { return read_bytes_; }
 
  private:
   static constexpr size_t kMostUnderWay = 128;
-  static constexpr size_t kMostJoinedBytes = size_t{1} << 30;
 
+  struct Bounded {
+    bool is_on = false;
+    bool must_repeat = false;  // its answers are dropped
+    ReplyBound bound;
+    uint8_t r = 0;
+    uint64_t bytes = 0;    // of the values that its operations have read, or were refused
+    uint64_t largest = 0;  // of those that were refused or dropped
+    std::string words;
+  };
+
+  void ApplyBound(AnyOperation* operation);
+  bool Drops(const Answer& answer);
+  bool TakesRefusal(std::string_view line);
+  void End();
   void KeepJoined(Answer&& answer);
   void RefuseJoined();
   void BeginGroup();
@@ -249,6 +300,8 @@ class Call {
   size_t loaded_bytes_ = 0;  // for large values, since no operation was under way
   size_t read_bytes_ = 0;    // of the largest object that was read
 
+  Bounded bounded_;
+
   bool in_handler_ = false;
   bool failed_ = false;
   bool replayed_ = false;
@@ -257,7 +310,7 @@ class Call {
   bool blocked_ = false;
   int64_t blocked_from_us_ = 0;
   int64_t begun_us_ = 0;
-  std::string shown_words_;  // packed, for the slow log
+  KeptWords kept_words_;
   CallReply reply_;
   QueuePlace place_;
 };

@@ -68,7 +68,7 @@ void OnCopyDeleted(Call& call, Answer& answer) {
   if (call.is_abandoned()) return;
   if (++call.counter == kMostMoveTries)
     return call.Error(
-        "ERR other clients change the key all the time, so it is not moved: try again");
+        "BUSY other clients change the key all the time, so it is not moved: try again");
   auto& state = call.StateAs<TransferState>();
   const Joined begin_again = state.begin_again;
   call.state = std::exchange(state.earlier, nullptr);

@@ -4,7 +4,8 @@
 #include <string>
 #include <variant>
 
-#include "cluster/context/audience.h"
+#include "cluster/pubsub/event_messages.h"
+#include "cluster/pubsub/ring_subscriptions.h"
 #include "commands/notification.h"
 #include "server/execution/programs.h"
 #include "server/execution/server.h"
@@ -48,7 +49,7 @@ bool KeyspaceEventsWanted(const Server& server) {
   constexpr uint32_t kChannels = kNotifyKeyspace | kNotifyKeyevent;
   const uint32_t wanted = server.options.notifications;
   return (wanted & kChannels) != 0 &&
-         (wanted & ~(kChannels | kNotifyExpired | kNotifyEvicted)) != 0;
+         (wanted & ~(kChannels | kNotifyExpired | kNotifyEvicted | kNotifyConflict)) != 0;
 }
 
 ExpectedEvent EventOf(const Command& command, const AnyOperation& operation) {

@@ -1,7 +1,7 @@
 // Keyspace events: changes made through this node. Its subscribers get them on
 // __keyspace@<db>__:<key> and __keyevent@<db>__:<event>, as notify-keyspace-events asks
 // (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/). So do the subscribers of
-// standalone peers. The core announces "expired" (cluster/context/expired_events.h).
+// standalone peers. The core announces "expired" (cluster/pubsub/expired_events.h).
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,6 @@
 namespace cartwheel {
 
 struct Server;
-
-using AnyOperation = decltype(ClientOp::operation);
 
 // The event to publish if an operation of a direct path changes something.
 struct ExpectedEvent {

@@ -1,6 +1,6 @@
 #include "server/execution/last_backup.h"
 
-#include "cluster/context/tool_watch.h"
+#include "cluster/shared/tool_watch.h"
 
 namespace cartwheel {
 

@@ -10,6 +10,7 @@
 #include "commands/notification.h"
 #include "io/time/clocks.h"
 #include "server/execution/call_stats.h"
+#include "server/execution/key_load.h"
 #include "server/execution/keyspace_events.h"
 #include "server/options/secrets.h"
 #include "server/users/acl_denials.h"
@@ -142,7 +143,14 @@ void FinishTransaction(Server* server, const Session& session, const CommandRun&
                        std::string* replies) {
   const size_t count = command.queued + 1U;
   const bool has_run = !result.ends.empty() || !result.text.starts_with('-');
-  NoteReplied(server, session, RowOfMulti(), WordsOfMulti(run, command), {}, 0);
+  const auto note = [&](const Command& row, const auto& words_of, std::string_view reply,
+                        int64_t duration_us) {
+    CountReplied(server, row, reply, duration_us);
+    if (IsNotable(*server, duration_us, reply.size()))
+      NoteNotable(server, session, command.db, row, words_of(), duration_us, reply.size());
+  };
+  note(
+      RowOfMulti(), [&] { return WordsOfMulti(run, command); }, "+OK\r\n", 0);
   replies->append("+OK\r\n");
   size_t index = 0;
   size_t begin = 0;
@@ -153,13 +161,16 @@ void FinishTransaction(Server* server, const Session& session, const CommandRun&
     const size_t end = result.ends.size() == count
                            ? std::clamp<size_t>(result.ends[index++], begin, result.text.size())
                            : 0;
-    NoteReplied(server, session, AsCommand(row), words, result.text.substr(begin, end - begin), 0);
+    note(
+        AsCommand(row), [words] { return words; }, result.text.substr(begin, end - begin), 0);
     begin = end;
   });
   if (has_run) ReplyWriter(replies, command.resp).Array(count);
   replies->append(result.text);
-  NoteReplied(server, session, RowOfExec(), WordsOfExec(run, command),
-              has_run ? std::string_view() : result.text, result.duration_us);
+  note(
+      RowOfExec(), [&] { return WordsOfExec(run, command); },
+      has_run ? std::string_view() : result.text, result.duration_us);
+  if (CountsKeys(*server)) ShareExecTime(server, run, command, result.duration_us);
 }
 
 }  // namespace cartwheel

@@ -18,6 +18,7 @@
 #include "io/log/log.h"
 #include "server/execution/key_by_key.h"
 #include "server/execution/key_transfer.h"
+#include "server/execution/new_layout.h"
 #include "server/execution/observers.h"
 #include "storage/collection/roots.h"
 
@@ -60,34 +61,19 @@ bool WaitsAfterWriting(Call& call, const ProgramOutcome& outcome) {
   return true;
 }
 
-void ReplyFromHome(Call& call, Answer& answer);
-
-// A change of layout has parted or joined the keys of a blocked pop. Returns whether it waits anew.
-bool WaitsInNewLayout(Call& call) {
-  if (call.scratch.empty() || (call.command().flags & kBlocking) == 0 ||
-      !call.server().node->state().layouts.changed.contains(call.db()))
-    return false;
-  ProgramCall program;
-  CHECK(DecodeCall(call.scratch, &program));
-  if (NeedsOneSlot(call.command(), program.commands[0].words)) return false;
-  if (ShareSlot(call.server(), program)) {
-    Key any;
-    program.ForEachKey([&any](const KeyName& key) { any = key.Copy(); });
-    StartAtHome(call, any, call.scratch);
-  } else {
-    StartKeyByKey(call, call.scratch, ReplyFromHome);
-  }
-  return true;
+bool IsBlockingPop(const Call& call) {
+  constexpr uint32_t kFlags = kBlocking | kWrite;
+  return (call.command().flags & kFlags) == kFlags && !call.in_transaction();
 }
 
 void ReplyFromHome(Call& call, Answer& answer) {
   if (std::holds_alternative<Scattered>(answer.result)) {
     if (call.state != nullptr) return ReadKeys(call);
-    if (WaitsInNewLayout(call)) return;
+    if (RunsInNewLayout(call)) return;
   }
   auto* const program = call.Expect<ProgramAnswer>(answer);
   if (program == nullptr) return;
-  if (!call.scratch.empty()) {
+  if (!call.scratch.empty() && IsBlockingPop(call)) {
     if (WaitsAfterWriting(call, program->outcome)) return;
     call.owner().NotePop(call.scratch, program->outcome.reply);
   }
@@ -346,18 +332,19 @@ void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, A
   AwaitSlices(call);
 }
 
-// The command's words are gone by now, so the keys get numbers as their names.
-void RunOnObjects(Call& call, std::vector<Object> objects) {
-  std::vector<std::string> names;
+// Without names the keys get numbers, in a database that has no resolvers.
+void RunOnObjects(Call& call, std::vector<Object> objects, std::vector<std::string> names) {
+  const uint32_t db = names.empty() ? UINT32_MAX : call.db();
+  const View view = call.server().node->ViewOf(call.db(), call.now());
   Workspace workspace;
-  for (Object& object : objects) {
-    names.push_back(std::to_string(names.size()));
-    workspace.Add({call.db(), names.back()}, call.server().node->ViewOf(call.db(), call.now()),
-                  std::move(object));
+  for (size_t i = 0; i < objects.size(); ++i) {
+    if (i == names.size()) names.push_back(std::to_string(i));
+    if (workspace.FindAdded({db, names[i]}) != nullptr) continue;
+    workspace.Add({db, names[i]}, view, std::move(objects[i]));
   }
   ProgramCall program;
   program.resp = call.Reply().version();
-  program.commands.push_back({call.db(), &call.command(), {call.command().name}});
+  program.commands.push_back({db, &call.command(), {call.command().name}});
   for (const std::string& name : names) program.commands.back().words.push_back(name);
   std::string bytes;
   EncodeCall(program, &bytes);
@@ -401,16 +388,20 @@ void RunProgram(Call& call) {
   }
   // While it runs, the program may name keys of other slots.
   if ((command.flags & kAllKeys) != 0 && !one_slot) call.state = MakeState(bytes);
+  if (keys > 1 && MayMeetNewLayout(call, program)) call.scratch = bytes;
   StartAtHome(call, *first, std::move(bytes));
 }
 
-void RunPlainWriteAtHome(Call& call) {
+void RunAtHome(Call& call, uint8_t r, uint8_t w) {
   std::string bytes;
   EncodeCall(ProgramOfCommand(call), &bytes);
+  call.Start(ProgramOperation{call.KeyAt(1), std::move(bytes), r, w}, ReplyFromHome);
+}
+
+uint8_t ReadQuorumWithin(const Call& call, uint8_t w) {
   const ClusterSettings& ring = call.server().node->state().settings;
-  const uint8_t w = call.w() != 0 ? call.w() : ring.w;
-  const uint8_t r = w < (call.r() != 0 ? call.r() : ring.r) ? w : call.r();
-  call.Start(ProgramOperation{call.KeyAt(1), std::move(bytes), r, call.w()}, ReplyFromHome);
+  if (w == 0) w = ring.w;
+  return w < (call.r() != 0 ? call.r() : ring.r) ? w : call.r();
 }
 
 void WrapInScript(const Server& server, ProgramCall::Command* command) {
@@ -436,6 +427,13 @@ uint64_t AwaitRead(Call& call, std::span<const std::string_view> words, bool wan
   program.commands.push_back({call.db(), &call.command(), {words.begin(), words.end()}});
   EncodeCall(program, &call.scratch);
   return call.Await(RunOnOneKey);
+}
+
+uint64_t AwaitScattered(Call& call, std::span<const std::string_view> words) {
+  ProgramCall program;
+  program.commands.push_back({call.db(), &call.command(), {words.begin(), words.end()}});
+  EncodeCall(program, &call.scratch);
+  return call.Await(ReplyFromHome);
 }
 
 bool ShareSlot(const Server& server, const ProgramCall& program) {
@@ -473,6 +471,7 @@ ProgramSettings SettingsOf(const Server& server) {
   ProgramSettings settings = server.options.ForPrograms();
   settings.scripts = server.node->scripts();
   settings.pages = server.node->pages();
+  settings.siblings = server.node->siblings();
   if (server.node->serves()) settings.level = server.node->state().level;
   return settings;
 }

@@ -16,8 +16,14 @@ namespace cartwheel {
 
 // The handler of every command that has a program.
 void RunProgram(Call& call);
+// Runs the program of the command's name at the home of its one key.
+void RunAtHome(Call& call, uint8_t r, uint8_t w);
+// The R for a write that must need no more than `w` nodes. 0 is the ring's quorum, in both places.
+uint8_t ReadQuorumWithin(const Call& call, uint8_t w);
 // For a write of one key that reads nothing. So it needs no more than W nodes, whatever R is.
-void RunPlainWriteAtHome(Call& call);
+inline void RunPlainWriteAtHome(Call& call) {
+  RunAtHome(call, ReadQuorumWithin(call, call.w()), call.w());
+}
 
 // The program has run. If the workspace misses keys, the program has done nothing.
 using AfterRun = void (*)(Call& call, Workspace* workspace, ProgramOutcome* outcome);
@@ -30,7 +36,8 @@ struct LocalRunState : CallState {
 void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, AfterRun then);
 
 // Runs the program of a command whose words are only keys. The command has read their objects.
-void RunOnObjects(Call& call, std::vector<Object> objects);
+// Its words are gone by now. `names` may be empty, unless a key has a resolver.
+void RunOnObjects(Call& call, std::vector<Object> objects, std::vector<std::string> names);
 
 // A home lists and counts keys only for scripts. Turns such a command into a script of one line.
 void WrapInScript(const Server& server, ProgramCall::Command* command);
@@ -51,6 +58,8 @@ KeyNeed NeedOf(const Command& command);
 // The read of the command's one key has begun without this call. Lets the call await its
 // ReadAnswer, and returns the id that the answer must carry.
 uint64_t AwaitRead(Call& call, std::span<const std::string_view> words, bool wants_events);
+// The same for a command of a run that has got the answer Scattered. The call runs it again.
+uint64_t AwaitScattered(Call& call, std::span<const std::string_view> words);
 
 // Whether the call's database is strict, or switches. All its commands then run at the home.
 bool IsInStrictDatabase(const Call& call);

@@ -39,12 +39,16 @@ struct QueuePlace {
   // The run whose place the call holds, until that has finished. Or the run of the call's command:
   // such a call stands in no queue.
   RunInFlight* run = nullptr;
+  uint64_t number = 0;  // rises along the queue
   uint32_t commands = 1;
   uint32_t reads = 1;  // of those, if it has reserved_bytes
   bool finished = false;
-  bool ends_array = false;    // it is the last command of its EXEC
-  bool waits = false;         // it holds up other calls on its keys
-  bool at_home = false;       // it must run at its home, which keeps the order of the slot
+  bool ends_array = false;  // it is the last command of its EXEC
+  bool waits = false;       // it holds up other calls on its keys
+  bool at_home = false;     // it must run at its home, which keeps the order of the slot
+  bool binds =
+      false;  // it may be repeated, and no other command of its strict database may pass it
+  size_t budget_bytes = 0;    // of the ReadBudget
   size_t held_bytes = 0;      // of its words and its buffered reply
   size_t reserved_bytes = 0;  // for the reply to a read that is in flight
   ClaimCounts claims;
@@ -57,8 +61,8 @@ struct QueuePlace {
     next = nullptr;
     run = nullptr;
     commands = reads = 1;
-    finished = ends_array = waits = at_home = false;
-    held_bytes = reserved_bytes = 0;
+    finished = ends_array = waits = at_home = binds = false;
+    budget_bytes = held_bytes = reserved_bytes = 0;
     claims = {};
     key_hashes.clear();
     slots.clear();

@@ -1,9 +1,14 @@
 #include "server/execution/ring_scripts.h"
 
+#include <algorithm>
+#include <deque>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/text.h"
+#include "commands/node_programs.h"
+#include "commands/programs.h"
 #include "io/time/clocks.h"
 #include "server/execution/programs.h"
 #include "server/execution/server.h"
@@ -19,6 +24,29 @@ StoredScripts& Stored(Server* server) {
 
 StoredScripts& Stored(Call& call) { return Stored(&call.server()); }
 
+// No SHA1 has capitals.
+constexpr std::string_view kEvaluatedKey = "EVAL";
+
+bool DropsEvaluated(const Call& call) {
+  const Node& node = *call.server().node;
+  return node.serves() && node.state().Has(Feature::kEvalScripts);
+}
+
+ProgramOperation OnEvaluated(Call& call, const ProgramCall& program) {
+  std::string bytes;
+  EncodeCall(program, &bytes);
+  return {Key{kScriptsDb, std::string(kEvaluatedKey)}, std::move(bytes), call.r(), call.w()};
+}
+
+ProgramOperation WriteAmongEvaluated(Call& call, const Script& script, uint64_t most_bytes) {
+  const std::string bound = std::to_string(most_bytes);
+  ProgramCall program;
+  program.commands.push_back({kScriptsDb,
+                              &kKeepScript,
+                              {kKeepScript.name, kEvaluatedKey, script.sha, script.text, bound}});
+  return OnEvaluated(call, program);
+}
+
 // `swept_before` is the last flush that this function has seen. After a flush, it notes the scripts
 // that are not stored. It frees them one interval later. By then, any write of a script has
 // finished.
@@ -30,7 +58,7 @@ void FreeFlushedScripts(Server* server, uint64_t swept_before, const std::set<st
   if (flushed_before != swept_before || !noted.empty()) {
     server->stored_scripts.NoteFlush(flushed_before);
     server->node->scripts()->DropScripts([&](const Script& script) {
-      if (server->stored_scripts.Contains(script.sha)) return false;
+      if (server->stored_scripts.PlaceOf(script.sha)) return false;
       const bool is_noted = noted.contains(script.sha);
       if (is_noted && !server->node->scripts()->IsPinned(script)) return true;
       if (is_noted || flushed_before != swept_before) unstored.insert(script.sha);
@@ -58,10 +86,62 @@ void StartFreeingScripts(Server* server) {
   FreeIdleLibraries(server);
 }
 
-bool IsStored(Call& call, const Script& script) { return Stored(call).IsInRing(script.sha); }
-void NoteStored(Call& call, const Script& script) { Stored(call).Add(script.sha, true); }
-bool IsLoaded(Call& call, const Script& script) { return Stored(call).Contains(script.sha); }
-void NoteKeptHere(Call& call, const Script& script) { Stored(call).Add(script.sha, false); }
+void BoundScripts(Server* server) {
+  ScriptEngine& engine = *server->node->scripts();
+  const MemoryBudgets budgets = server->options.budgets();
+  engine.set_most_script_bytes(budgets.CompiledScripts());
+  engine.memory()->is_lowered = budgets.Lua() < LuaMemory::kMostBytes;
+  engine.memory()->most_bytes = std::min<uint64_t>(budgets.Lua(), LuaMemory::kMostBytes);
+}
+
+std::optional<AnyOperation> StoreOf(Call& call, const Script& script, ScriptPlace wanted) {
+  constexpr size_t kRecordBytes = 200;
+  if (Stored(call).PlaceOf(script.sha) >= wanted) return std::nullopt;
+  if (wanted == ScriptPlace::kEvaluated) {
+    const uint64_t most_bytes = call.server().options.budgets().EvaluatedScripts();
+    if (DropsEvaluated(call)) return WriteAmongEvaluated(call, script, most_bytes);
+    // Earlier releases find a script only under its SHA1, where it stays. So past the bound, the
+    // ring takes no more, as if it had dropped them at once.
+    if (!Stored(call).Spend(script.text.size() + kRecordBytes, most_bytes)) {
+      NoteStored(call, script, wanted);
+      return std::nullopt;
+    }
+  }
+  return PutOperation{
+      Key{kScriptsDb, script.sha}, std::nullopt, Kind::kValue, script.text, 0, call.w()};
+}
+
+std::optional<ScriptPlace> TakePlace(Call& call, const Answer& answer) {
+  if (std::holds_alternative<PutAnswer>(answer.result) ||
+      std::holds_alternative<ReadAnswer>(answer.result))
+    return ScriptPlace::kLoaded;
+  const auto* const program = std::get_if<ProgramAnswer>(&answer.result);
+  if (program == nullptr || program->outcome.reply.starts_with('-')) return std::nullopt;
+  if (const std::string_view reply = program->outcome.reply; reply.starts_with('+')) {
+    for (const std::string_view sha : WordsIn(reply.substr(1), ' '))
+      Stored(call).NoteDroppedByRing(sha);
+  }
+  return ScriptPlace::kEvaluated;
+}
+
+bool HasRoomToLoad(const Server& server) {
+  return server.options.maxmemory_policy.evicts == Evicts::kNothing ||
+         server.engine->stats().reserved_bytes < server.options.budgets().LoadedScripts();
+}
+
+void NoteStored(Call& call, const Script& script, ScriptPlace place) {
+  Stored(call).Prune([&](const std::string& sha) { return ScriptsOf(call).HasScript(sha); });
+  Stored(call).Add(script.sha, place);
+}
+
+bool IsLoaded(Call& call, const Script& script) {
+  return Stored(call).PlaceOf(script.sha).has_value();
+}
+
+bool IsEvaluatedHere(Call& call, std::string_view sha) {
+  const std::string name = LowerCase(sha);
+  return Stored(call).PlaceOf(name) == ScriptPlace::kEvaluated && ScriptsOf(call).HasScript(name);
+}
 
 double UsedLease(const Server& server, uint32_t db, std::string_view function) {
   if (server.functions.LibraryOf(function) == nullptr) return 1;
@@ -87,25 +167,49 @@ std::optional<ReadyScript> FindReadyScript(Server* server, uint32_t db, const Co
   }
   const bool is_named = command.name.starts_with("evalsha");
   const Script* const script = is_named ? engine->Find(word) : engine->Load(word).value_or(nullptr);
-  if (script == nullptr ||
-      !(is_named ? Stored(server).Contains(script->sha) : Stored(server).IsInRing(script->sha)))
-    return std::nullopt;
+  const ScriptPlace least = is_named ? ScriptPlace::kHere : ScriptPlace::kEvaluated;
+  if (script == nullptr || Stored(server).PlaceOf(script->sha) < least) return std::nullopt;
   if (is_named) engine->Pin(*script);
   return ReadyScript{script->text.size(), script->only_reads};
-}
-
-PutOperation StoreOf(Call& call, const Script& script) {
-  return {Key{kScriptsDb, script.sha}, std::nullopt, Kind::kValue, script.text, 0, call.w()};
 }
 
 ReadOperation SearchFor(Call& call, std::string_view sha) {
   return {Key{kScriptsDb, LowerCase(sha)}, call.r(), false};
 }
 
-const Sibling* FoundText(Call& call, const Answer& answer) {
-  const auto* const read = std::get_if<ReadAnswer>(&answer.result);
-  if (read == nullptr) return nullptr;
-  return read->object.Newest(call.server().node->ViewOf(kScriptsDb, call.now()));
+std::optional<ProgramOperation> SearchAmongEvaluated(Call& call, std::string_view command,
+                                                     std::span<const std::string_view> shas) {
+  if (!DropsEvaluated(call)) return std::nullopt;
+  std::deque<std::string> names;
+  ProgramCall program;
+  program.transaction = shas.size() > 1;
+  for (const std::string_view sha : shas) {
+    names.push_back(LowerCase(sha));
+    program.commands.push_back(
+        {kScriptsDb, FindProgram(command), {command, kEvaluatedKey, names.back()}});
+  }
+  return OnEvaluated(call, program);
+}
+
+void JoinSearches(Call& call, std::string_view sha, Joined done) {
+  call.Join(SearchFor(call, sha), done);
+  if (auto search = SearchAmongEvaluated(call, "hget", {&sha, 1}))
+    call.Join(*std::move(search), done);
+}
+
+std::optional<std::string_view> FoundText(Call& call, const Answer& answer) {
+  if (const auto* const read = std::get_if<ReadAnswer>(&answer.result)) {
+    const View view = call.server().node->ViewOf(kScriptsDb, call.now());
+    const Sibling* const newest = read->object.Newest(view);
+    if (newest == nullptr) return std::nullopt;
+    return std::string_view(newest->bytes);
+  }
+  const auto* const program = std::get_if<ProgramAnswer>(&answer.result);
+  if (program == nullptr) return std::nullopt;
+  const std::string_view bulk = program->outcome.reply;
+  const size_t begin = bulk.find('\n') + 1;
+  if (!bulk.starts_with('$') || bulk.size() < begin + 2) return std::nullopt;
+  return bulk.substr(begin, bulk.size() - begin - 2);
 }
 
 bool OnlyReads(const Server& server, const Command& command, std::string_view name) {

@@ -1,26 +1,35 @@
-// The ring stores every script that a client has sent, under its SHA1 in a database of its own. So
-// EVALSHA works through any node, even one that was away.
+// The ring stores the scripts that clients have sent, in a database of its own. So EVALSHA works
+// through any node, even one that was away. A script of SCRIPT LOAD is a key, under its SHA1. Those
+// that only EVAL has brought share one hash, which drops the oldest (docs/internals/memory.md).
 #pragma once
 
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "commands/scripting/script_engine.h"
 #include "server/execution/command.h"
+#include "server/scripts/stored_scripts.h"
 
 namespace cartwheel {
 
 inline ScriptEngine& ScriptsOf(Call& call) { return *call.server().node->scripts(); }
 
-// Whether this node knows that the ring has the script.
-bool IsStored(Call& call, const Script& script);
-void NoteStored(Call& call, const Script& script);
-PutOperation StoreOf(Call& call, const Script& script);
-// If the ring is too full to store a script, the node that got it keeps it. It counts as loaded.
-void NoteKeptHere(Call& call, const Script& script);
+// Returns the write that brings the script to its place, or nothing if it needs none. `wanted` is
+// kLoaded for SCRIPT LOAD, and kEvaluated for EVAL.
+std::optional<AnyOperation> StoreOf(Call& call, const Script& script, ScriptPlace wanted);
+// Returns the place of the script that this write has stored, or that this search has found.
+// Nothing if it has failed. Also notes the scripts that the write has dropped from the ring.
+std::optional<ScriptPlace> TakePlace(Call& call, const Answer& answer);
+// False if a cache would evict too many keys for further scripts of SCRIPT LOAD.
+bool HasRoomToLoad(const Server& server);
+void NoteStored(Call& call, const Script& script, ScriptPlace place);
+// Whether this node may run the script by its SHA1.
 bool IsLoaded(Call& call, const Script& script);
+// Whether this node has the script, and EVAL would not store it. The ring may have dropped it.
+bool IsEvaluatedHere(Call& call, std::string_view sha);
 
 // A script or function that can run without a read or a write of the ring's scripts.
 struct ReadyScript {
@@ -36,13 +45,21 @@ double UsedLease(const Server& server, uint32_t db, std::string_view function);
 inline constexpr double kLeaseRenewedAt = 0.8;
 
 ReadOperation SearchFor(Call& call, std::string_view sha);
-// The text that a search has found; nullptr if there is none.
-const Sibling* FoundText(Call& call, const Answer& answer);
+// Runs `command`, HGET or HEXISTS, for each of these among the scripts of EVAL. Nothing if the
+// ring's level keeps all scripts under their SHA1.
+std::optional<ProgramOperation> SearchAmongEvaluated(Call& call, std::string_view command,
+                                                     std::span<const std::string_view> shas);
+// Joins the searches for the script's text in all its places.
+void JoinSearches(Call& call, std::string_view sha, Joined done);
+// The text that a search has found.
+std::optional<std::string_view> FoundText(Call& call, const Answer& answer);
 
 // Whether the named script or function declares that it only reads. False if this node does not
 // know it yet.
 bool OnlyReads(const Server& server, const Command& command, std::string_view name);
 
+// Gives the node's engine its budgets of memory. Call it again when the options change.
+void BoundScripts(Server* server);
 // Starts the timers that free flushed scripts and idle libraries. A node that only runs them for
 // other nodes sees no command that would do so.
 void StartFreeingScripts(Server* server);

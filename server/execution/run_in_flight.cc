@@ -15,7 +15,6 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kArrayOfOne = "*1\r\n";
-constexpr std::string_view kTooLarge = "-ERR the values of this command are too large together\r\n";
 
 template <typename Buffer>
 void ClearAndTrim(size_t kept_bytes, Buffer* buffer) {
@@ -52,6 +51,7 @@ void RunInFlight::Begin(Call* place, const ClientRun& run, const RunPlan::Settin
   run_.r = session.r;
   run_.w = session.w;
   run_.sites = session.sites;
+  run_.connection = static_cast<uint32_t>(session.id);
   run_.layout_epoch = server_->node->whole_state().layouts.epoch;
   plan_.Make(setting, &run_);
   server_->calls.NoteStarted(plan_.size());
@@ -80,7 +80,6 @@ void RunInFlight::CopyWords(const ClientRun& run) {
 }
 
 // Each key becomes an MGET of its own. Unlike GET, that takes a collection for nil.
-// MGetBound knows the parts by their shared name.
 void RunInFlight::AddSpread(const CommandRun::Command& whole) {
   spreads_.push_back({whole, items_.size(), whole.keys.count});
   const std::string_view name = run_.words[whole.first_word];
@@ -99,9 +98,51 @@ void RunInFlight::AddSpread(const CommandRun::Command& whole) {
 
 void RunInFlight::SendWave() {
   CHECK(open_ == 0);
-  const SentRun wave = plan_.NextWave(id_);
-  open_ = wave.commands.size();
-  server_->send_run(wave);
+  const Layouts& layouts = server_->node->whole_state().layouts;
+  const bool has_slots =
+      layouts.epoch == run_.layout_epoch && layouts.closed != run_.commands[0].db;
+  wave_ = has_slots ? plan_.NextWave(id_) : plan_.NextPartOfWave(id_);
+  open_ = wave_.commands.size();
+  server_->send_run(wave_);
+}
+
+// --- large reads ---
+
+// Returns false if the step's answer counts.
+bool RunInFlight::Defers(uint64_t id, uint64_t refused_bytes) {
+  if (place_ == nullptr || !SentAs(id).Bound()) return false;
+  const auto step = static_cast<uint16_t>(RunPool::StepOf(id));
+  if (refused_bytes == 0 && !place_->owner().FollowsDeferred(place_, step)) return false;
+  const size_t index = plan_[step].command;
+  const size_t spread = items_[index].spread;
+  const CommandRun::Command& command = run_.commands[index];
+  ++deferred_;
+  server_->calls.NoteAnswered();
+  place_->owner().Defer(
+      {.call = place_,
+       .step = step,
+       .command = static_cast<uint16_t>(spread != 0 ? spreads_[spread - 1].first : index),
+       .is_joined = command.row->name == "mget" || command.Has(CommandRun::kTransaction),
+       .bytes = refused_bytes,
+       .largest = refused_bytes});
+  return true;
+}
+
+void RunInFlight::Repeat(size_t step, ReplyBound bound) {
+  --deferred_;
+  server_->calls.NoteStarted();
+  items_[plan_[step].command].is_repeated = true;
+  CommandRun::Command command = SentAs(id_ + step);
+  command.bound = items_[plan_[step].command].bound = bound;
+  server_->send_run({id_ + step, &run_, {&command, 1}});
+}
+
+void RunInFlight::Refuse(size_t step, std::string_view line) {
+  --deferred_;
+  server_->calls.NoteStarted();
+  std::string text;
+  ReplyWriter(&text, Resp::k2).Error(line);
+  Take({{.id = id_ + step}, text, MonotonicUs(), plan_[step].is_spare});
 }
 
 // --- answers ---
@@ -113,6 +154,7 @@ void RunInFlight::Deliver(const Replies::Reply& reply, std::string_view text, in
 }
 
 void RunInFlight::Deliver(Answer&& answer) {
+  if (server_->reads.deferred != 0 && Defers(answer.id, RefusedBytes(answer))) return;
   if (std::holds_alternative<ReadAnswer>(answer.result)) return DeliverRead(std::move(answer));
   const RunPlan::Step step = plan_[RunPool::StepOf(answer.id)];
   const CommandRun::Command& command = run_.commands[step.command];
@@ -134,6 +176,12 @@ void RunInFlight::Deliver(Answer&& answer) {
     const std::string_view count = reply.changed ? ":1\r\n" : ":0\r\n";
     return Take({reply, is_put ? "+OK\r\n" : count, MonotonicUs()});
   }
+  // A transaction or script would no longer be atomic.
+  if (std::holds_alternative<Scattered>(answer.result) && place_ != nullptr && !step.is_spare &&
+      command.keys.count > 1 && !command.Has(CommandRun::kTransaction) && !command.RunsScript()) {
+    answer.id = AwaitScattered(*BeginCall(answer, command), run_.WordsOf(command));
+    return server_->calls.Deliver(std::move(answer));
+  }
   NoteCrossSlot(server_, command.db, answer);
   std::string line = FailureText(*server_, command.db, answer);
   if (command.Has(CommandRun::kTransaction) && line.starts_with("BUSY"))
@@ -149,19 +197,23 @@ void RunInFlight::DeliverRead(Answer&& answer) {
   const RunPlan::Step step = plan_[RunPool::StepOf(answer.id)];
   const CommandRun::Command& command = run_.commands[step.command];
   Object& object = std::get<ReadAnswer>(answer.result).object;
+  const Item& item = items_[step.command];
+  const ReplyBound bound = item.is_repeated ? item.bound : SentAs(answer.id).Bound();
   if (command.way == CommandRun::Way::kGet) {
     const Sibling* const newest = object.Newest(server_->node->ViewOf(command.db, server_->now));
     const size_t bytes = newest != nullptr ? newest->size() : 0;
-    const size_t number = items_[step.command].spread;
+    const size_t number = item.spread;
     if (number != 0) {
-      Spread& spread = spreads_[number - 1];
       // The spares of an MGET would hold its whole reply once more.
       if (step.is_spare && bytes >= Bytes::kLarge) return EndStep();
-      if (!step.is_spare) spread.read_bytes += bytes;
-      if (spread.is_too_large()) return Take({{.id = answer.id}, kTooLarge, MonotonicUs()});
+      // A fallback, or a peer below level 4, sends a value whatever its size.
+      if (bytes > bound.bytes() && Defers(answer.id, bytes)) return;
     }
+    const bool may_resolve =
+        object.siblings.size() > 1 && FindResolver(server_->node->state().resolvers,
+                                                   {command.db, run_.KeyOf(command)}) != nullptr;
     // Calls would copy all strings of an MGET side by side.
-    if (!object.elements &&
+    if (!object.elements && !may_resolve &&
         (newest != nullptr ? number != 0 || bytes <= CommandRun::kMostCommandBytes
                            : !command.Has(CommandRun::kWantsEvents))) {
       std::string text(command.row->name == "mget" ? kArrayOfOne : "");
@@ -173,14 +225,20 @@ void RunInFlight::DeliverRead(Answer&& answer) {
       return Take({reply, text, MonotonicUs()});
     }
   }
+  Call* const call = BeginCall(answer, command);
+  answer.id = AwaitRead(*call, run_.WordsOf(command),
+                        command.Has(CommandRun::kWantsEvents) && !step.is_spare);
+  if (bound) call->scratch = WithBound(call->scratch, bound);
+  server_->calls.Deliver(std::move(answer));
+}
+
+Call* RunInFlight::BeginCall(const Answer& answer, const CommandRun::Command& command) {
   Call* const call = server_->calls.Take();
   calls_.emplace_back(call, answer.id);
   call->BeginLike(*place_, &AsCommand(*command.row));
   call->place().run = this;
   call->counter = answer.sloppy ? 1 : 0;
-  answer.id = AwaitRead(*call, run_.WordsOf(command),
-                        command.Has(CommandRun::kWantsEvents) && !step.is_spare);
-  server_->calls.Deliver(std::move(answer));
+  return call;
 }
 
 void RunInFlight::TakeReplyOf(Call* call) {
@@ -206,6 +264,9 @@ void RunInFlight::PublishDirectWrite(const Answer& answer) const {
 
 void RunInFlight::Take(const Result& result) {
   const Replies::Reply& reply = result.reply;
+  if (server_->reads.deferred != 0 || result.text.starts_with(kRefusalMark)) [[unlikely]] {
+    if (Defers(reply.id, RefusedBytes(result.text))) return;
+  }
   const RunPlan::Step step = plan_[RunPool::StepOf(reply.id)];
   if (!step.is_spare) CountOutcome(server_, reply);
   if (place_ == nullptr) return EndStep();
@@ -258,8 +319,7 @@ RunInFlight::Text RunInFlight::Keep(std::string_view text) {
     FinishTransaction(server_, place_->session(), run_, command,
                       {result.text, result.ends, duration_us}, out);
   } else {
-    NoteReplied(server_, place_->session(), AsCommand(*command.row), run_.WordsOf(command),
-                result.text, duration_us);
+    NoteReplied(server_, place_->session(), run_, command, result.text, duration_us);
     out->append(result.text);
   }
   item.reply = {begin, out->size() - begin};
@@ -270,12 +330,8 @@ RunInFlight::Text RunInFlight::Keep(std::string_view text) {
 void RunInFlight::SetPart(size_t index, std::string_view text, int64_t duration_us) {
   Item& item = items_[index];
   Spread& spread = spreads_[item.spread - 1];
-  // The core may refuse a part before the others have their answers.
-  spread.bytes += text == kTooLarge ? kMostMovedBytes + 1 : text.size();
-  if (spread.is_too_large()) {
-    spread.large.clear();
-    text = kTooLarge;
-  } else if (text.size() >= CommandRun::kMostCommandBytes && text.starts_with(kArrayOfOne)) {
+  spread.bytes += text.size();
+  if (text.size() >= CommandRun::kMostCommandBytes && text.starts_with(kArrayOfOne)) {
     spread.large.resize(spread.whole.keys.count);
     spread.large[index - spread.first] = text.substr(kArrayOfOne.size());
     text = kArrayOfOne;
@@ -301,8 +357,15 @@ void RunInFlight::JoinSpread(Spread* spread, int64_t duration_us) {
     parts[0].spread = 0;
     spread->large.clear();
   }
-  NoteReplied(server_, place_->session(), AsCommand(*spread->whole.row),
-              run_.WordsOf(spread->whole), ViewOf(error), duration_us);
+  const Command& row = AsCommand(*spread->whole.row);
+  CountReplied(server_, row, ViewOf(error), duration_us);
+  const uint64_t bytes = failed != parts.end() ? error.bytes
+                                               : LengthLineBytes(parts.size()) + spread->bytes -
+                                                     parts.size() * kArrayOfOne.size();
+  if (IsNotable(*server_, duration_us, bytes)) {
+    NoteNotable(server_, place_->session(), spread->whole.db, row, run_.WordsOf(spread->whole),
+                duration_us, bytes);
+  }
 }
 
 void RunInFlight::UseSpares() {
@@ -320,6 +383,8 @@ void RunInFlight::UseSpares() {
     if (!failed_reads_.empty()) UseSpares();
     if (!plan_.HasNextWave()) return Finish();
     pool_->NoteDue(this);
+  } else if (open_ == deferred_ && place_ != nullptr) {
+    place_->owner().Wake();
   }
   if (has_waited_) {
     StopWaiting();
@@ -398,45 +463,13 @@ void RunInFlight::Abandon() {
   for (Spread& spread : spreads_) spread.large.clear();
   tracked_.clear();
   failed_reads_.clear();
+  size_t ended = std::exchange(deferred_, 0);
+  server_->calls.NoteStarted(ended);
   for (const auto& [call, id] : std::exchange(calls_, {})) {
     call->Abandon();
-    EndStep();
+    ++ended;
   }
-}
-
-RunInFlight* RunPool::Take() {
-  if (free_.empty()) {
-    const uint64_t id = (uint64_t{1} << kTagShift) + runs_.size() * kIdsOfRun;
-    return runs_.emplace_back(std::make_unique<RunInFlight>(this, id)).get();
-  }
-  RunInFlight* const run = free_.back();
-  free_.pop_back();
-  return run;
-}
-
-void RunPool::Deliver(const Replies& replies) {
-  const int64_t now_us = MonotonicUs();
-  std::string_view bytes = replies.bytes;
-  for (const Replies::Reply& reply : replies.list) {
-    RunOf(reply.id).Deliver(reply, bytes.substr(0, reply.bytes), now_us);
-    bytes.remove_prefix(reply.bytes);
-  }
-}
-
-void RunPool::SendDueWaves() {
-  for (RunInFlight* const run : due_) run->SendWave();
-  due_.clear();
-}
-
-// A run's commands have several homes, which answer in different turns. Writing each part to the
-// client would cost both sides a system call.
-void RunPool::Watch(Server* server, RunInFlight* run) {
-  constexpr int64_t kWaitUs = 10'000;
-  watched_.push_back(run);
-  if (watched_.size() > 1) return;
-  server->timers.Add(server->now.mono_us + kWaitUs, [this] {
-    for (RunInFlight* const watched : std::exchange(watched_, {})) watched->StopWaiting();
-  });
+  for (; ended > 0; --ended) EndStep();
 }
 
 }  // namespace cartwheel

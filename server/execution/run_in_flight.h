@@ -43,6 +43,11 @@ class RunInFlight {
   void TakeReplyOf(Call* call);
   // Some commands take long, so the replies before them no longer wait.
   void StopWaiting();
+  // Whether all open steps wait for their repeat.
+  bool is_deferred() const { return open_ == deferred_; }
+  // Each of these takes a deferred step. Refuse may finish the run.
+  void Repeat(size_t step, ReplyBound bound);
+  void Refuse(size_t step, std::string_view line);
   // The client is gone.
   void Abandon();
 
@@ -58,19 +63,18 @@ class RunInFlight {
     Text spare = {};          // empty unless its spare has succeeded
     bool may_pass = false;    // `reply` is what the client gets
     bool has_failed = false;  // the ring has, and not the command
-    uint16_t spread = 0;      // one more than its index in spreads_, or 0
+    bool is_repeated = false;
+    ReplyBound bound = {};  // of its repeat
+    uint16_t spread = 0;    // one more than its index in spreads_, or 0
   };
   // An MGET over several slots.
   struct Spread {
     CommandRun::Command whole;
     size_t first = 0;  // item
     size_t open = 0;
-    size_t bytes = 0;       // of its replies
-    size_t read_bytes = 0;  // of the strings that came as objects
+    size_t bytes = 0;  // of its replies
     // By key, or empty. Large elements wait apart, because `replies_` would grow by copying them.
     std::vector<std::string> large = {};
-
-    bool is_too_large() const { return std::max(bytes, read_bytes) > kMostMovedBytes; }
   };
   // What has become of a step.
   struct Result {
@@ -83,7 +87,11 @@ class RunInFlight {
 
   void CopyWords(const ClientRun& run);
   void AddSpread(const CommandRun::Command& whole);
+  const CommandRun::Command& SentAs(uint64_t id) const { return wave_.commands[id - wave_.id]; }
+  bool Defers(uint64_t id, uint64_t refused_bytes);
   void DeliverRead(Answer&& answer);
+  // The call makes the reply of the answer's step.
+  Call* BeginCall(const Answer& answer, const CommandRun::Command& command);
   void PublishDirectWrite(const Answer& answer) const;
   void Take(const Result& result);
   void SetReply(size_t index, const Result& result);
@@ -107,14 +115,16 @@ class RunInFlight {
   CommandRun run_;
   std::string bytes_;  // of its words
   RunPlan plan_;
+  SentRun wave_{0, nullptr, {}};  // the open one
   std::vector<Item> items_;
   std::vector<Spread> spreads_;
   std::vector<std::unique_ptr<TrackedCall>> tracked_;  // by item, if the client tracks
   std::vector<std::pair<Call*, uint64_t>> calls_;      // that make replies, with their steps' ids
   std::vector<size_t> failed_reads_;  // the items of this wave that may use their spares
   std::string replies_;
-  size_t open_ = 0;    // steps of this wave
-  size_t passed_ = 0;  // items whose replies are with `place_`
+  size_t open_ = 0;      // steps of this wave
+  size_t deferred_ = 0;  // of those
+  size_t passed_ = 0;    // items whose replies are with `place_`
   bool is_watched_ = false;
   bool has_waited_ = false;
 };

@@ -3,6 +3,7 @@
 // it. A process has one Server, and passes it by reference. The loop's thread only.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -21,10 +22,13 @@
 #include "io/time/timers.h"
 #include "server/counters/command_stats.h"
 #include "server/counters/rates.h"
+#include "server/counters/recent_keyspace.h"
 #include "server/counters/server_counters.h"
 #include "server/counters/usage_log.h"
 #include "server/execution/call_pool.h"
+#include "server/execution/read_budget.h"
 #include "server/execution/run_in_flight.h"
+#include "server/hotkeys/hot_keys.h"
 #include "server/memory/process_memory.h"
 #include "server/options/options.h"
 #include "server/pubsub/pubsub.h"
@@ -71,6 +75,7 @@ struct Pause {
 // While a checkpoint is late, commands that write wait (WriteHold in storage/engine_views.h).
 struct HeldWriters {
   bool are_held = false;
+  bool are_refused = false;  // instead, because too many have left (server/connections/leavers.h)
   std::set<Outlet*> waiting;
 };
 
@@ -121,12 +126,16 @@ struct Server {
   ServerCounters counters;
   std::set<uint32_t> cross_slot_dbs;  // server/execution/cross_slot.h
   CommandStats stats;
+  std::unique_ptr<HotKeys> hot_keys;  // from HOTKEYS START until RESET
   Rates rates;
   UsageLog usage;
+  std::array<RecentKeyspace, 2> recent_keyspaces;  // by Session::lists_ring
   LinkStats bus;
   SaveProgress save;
   Random random{0};  // for random choices (RANDOMKEY)
   CallPool calls;
+  ReadBudget reads{&options};
+  size_t spooled_bytes = 0;  // of all clients (server/connections/input_spool.h)
   PasswordGuard passwords;
   Sessions sessions;
   Users users{&options, &now, &sessions};

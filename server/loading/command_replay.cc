@@ -35,24 +35,23 @@ Result<void> CommandReplay::Run(StreamCommand command, const std::vector<std::st
   PlanCommand(std::move(command), keys, is_spread, &steps);
   for (const PlannedStep& step : steps) {
     held_ = held_.With(step.holds);
-    if (auto sent = Send(step.words, offset); !sent) return sent;
+    if (auto sent = Send(step.words, offset, step.effect); !sent) return sent;
     if (step.kind != PlannedStep::Kind::kMove) continue;
     const auto popped = Collect(0);
     if (!popped) return tl::unexpected(popped.error());
-    if (popped->type == Reply::Type::kNull) continue;
     if (auto sent = Send({step.push, step.keys[1].name, popped->text}, offset); !sent) return sent;
   }
   return {};
 }
 
-Result<void> CommandReplay::Send(const OwnedCommand& words, uint64_t offset) {
+Result<void> CommandReplay::Send(const OwnedCommand& words, uint64_t offset, EffectCheck effect) {
   if (sent_.size() >= kMostReplayedAtOnce || sent_bytes_ >= kMostReplayedBytes) {
     sent_bytes_ = 0;
     // The other half keeps the node busy while the next commands are read.
     if (auto taken = Collect(sent_.size() / 2); !taken) return tl::unexpected(taken.error());
   }
   client_->Send(words);
-  sent_.push_back({words[0], offset});
+  sent_.push_back({words[0], offset, effect});
   for (const std::string& word : words) sent_bytes_ += word.size();
   return {};
 }
@@ -62,8 +61,17 @@ Result<Reply> CommandReplay::Collect(size_t left) {
   for (; sent_.size() > left; sent_.pop_front()) {
     reply = client_->Receive();
     if (!reply) break;
+    const Sent& sent = sent_.front();
     if (const Reply* const refusal = RefusalIn(*reply)) {
-      return tl::unexpected(ReplayFailure(sent_.front().name, sent_.front().offset, refusal->text));
+      return tl::unexpected(ReplayFailure(sent.name, sent.offset, refusal->text));
+    }
+    const ReplayEffect effect = sent.effect.Judge(*reply);
+    if (effect == ReplayEffect::kLost) {
+      return tl::unexpected(ReplayFailure(sent.name, sent.offset,
+                                          "it has no effect here, so its write would be lost"));
+    }
+    if (effect == ReplayEffect::kIdle && first_idle_.empty()) {
+      first_idle_ = fmt::format("{}, which ends at offset {}", UpperCase(sent.name), sent.offset);
     }
   }
   return reply;

@@ -1,5 +1,6 @@
 // CommandReplay: runs the commands of an append-only file on this node, with held deadlines
-// (moving/replay_plan.h). No command may run twice, so any error ends the load. One thread.
+// (migration/replay_plan.h). No command may run twice, and there is no source to ask. So any error
+// ends the load, and so does a write that is lost. One thread.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +13,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "moving/replay_plan.h"
+#include "migration/replay_plan.h"
 #include "server/loading/own_client.h"
 #include "storage/together_set.h"
 
@@ -34,14 +35,17 @@ class CommandReplay {
   }
 
   HeldKinds held() const { return held_; }
+  // Names the first command that was ReplayEffect::kIdle. Empty if there was none.
+  const std::string& first_idle() const { return first_idle_; }
 
  private:
   struct Sent {
     std::string name;
     uint64_t offset;
+    EffectCheck effect;
   };
 
-  Result<void> Send(const OwnedCommand& words, uint64_t offset);
+  Result<void> Send(const OwnedCommand& words, uint64_t offset, EffectCheck effect = {});
   // Takes replies until only `left` are outstanding, and returns the last.
   Result<Reply> Collect(size_t left);
 
@@ -51,6 +55,7 @@ class CommandReplay {
   std::deque<Sent> sent_;
   size_t sent_bytes_ = 0;
   HeldKinds held_;
+  std::string first_idle_;
 };
 
 }  // namespace cartwheel

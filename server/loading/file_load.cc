@@ -13,10 +13,11 @@
 
 #include "base/hash.h"
 #include "io/files/input_file.h"
-#include "moving/key_walks.h"
-#include "moving/loader.h"
-#include "moving/rdb_contents.h"
-#include "moving/search_indexes.h"
+#include "io/time/clocks.h"
+#include "migration/key_walks.h"
+#include "migration/loader.h"
+#include "migration/rdb_contents.h"
+#include "migration/search_indexes.h"
 #include "server/loading/command_replay.h"
 #include "storage/key.h"
 
@@ -29,17 +30,10 @@ constexpr int64_t kMarkPeriodUs = 1'000'000;
 constexpr int64_t kFirstProgressUs = 1'000'000;
 constexpr int64_t kProgressPeriodUs = 5'000'000;
 
-template <typename Clock>
-int64_t NowUsOf() {
-  const auto now = Clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-}
-int64_t SteadyUs() { return NowUsOf<std::chrono::steady_clock>(); }
-
 bool BeginsWithRdb(const InputFile& file) {
   std::array<char, 5> first{};
   const std::string_view magic(first.data(), file.Bytes().read(0, first).value_or(0));
-  return magic == "REDIS" || magic == "VALKE";
+  return magic == "REDIS" || magic == "VALKE" || magic.starts_with(kCompressedRdbMagic);
 }
 
 class FileLoad {
@@ -56,7 +50,7 @@ class FileLoad {
     if (done && !job_.is_reload) done = LoadMark::Remove(job_.directory);
     if (!done) return done;
     job_.log(LogLevel::kNotice, fmt::format("loaded {} keys and {} commands in {} ms", keys_,
-                                            commands_, (SteadyUs() - start_us_) / 1000));
+                                            commands_, (MonotonicUs() - start_us_) / 1000));
     return {};
   }
 
@@ -181,22 +175,26 @@ class FileLoad {
     options.on_left_index = std::bind_front(&FileLoad::NameLeftIndex, this);
     Loader loader(part.file->Bytes(), options, from);
     const bool may_resume = job_.is_durable && &part == &parts_.front();
-    for (int64_t mark_us = SteadyUs() + kMarkPeriodUs; !loader.done();) {
-      const bool marks = may_resume && SteadyUs() >= mark_us;
+    for (int64_t mark_us = MonotonicUs() + kMarkPeriodUs; !loader.done();) {
+      const bool marks = may_resume && MonotonicUs() >= mark_us;
       auto done = Exchange(&loader, marks);
       if (done && marks) {
         done = Sync().and_then([&] { return Mark(loader.resume_place()); });
-        mark_us = SteadyUs() + kMarkPeriodUs;
+        mark_us = MonotonicUs() + kMarkPeriodUs;
       }
       if (done) done = NoteProgress("loading", part, loader.offset());
       if (!done) return done;
+    }
+    if (const LoadCounts& counts = loader.counts(); counts.resolvers_left > 0) {
+      job_.log(LogLevel::kWarning, fmt::format("left behind {} of the file's resolvers: {}",
+                                               counts.resolvers_left, counts.resolver_refusal));
     }
     return {};
   }
 
   // Sends what may be sent. Takes half of the replies, so that the node stays busy, or all.
   Result<void> Exchange(Loader* loader, bool takes_all) {
-    const int64_t now_ms = NowUsOf<std::chrono::system_clock>() / 1000;
+    const int64_t now_ms = WallUs() / 1000;
     for (;;) {
       const auto words = loader->Next(now_ms);
       if (!words) return tl::unexpected(words.error());
@@ -224,10 +222,16 @@ class FileLoad {
       return KeysOf(command).and_then(
           [&](const auto& keys) { return replay.Run(std::move(command), keys); });
     };
-    return ReadCommands("loading", part, run).and_then([&](uint64_t) {
+    auto done = ReadCommands("loading", part, run).and_then([&](uint64_t) {
       held_ = held_.With(replay.held());
       return replay.Finish();
     });
+    if (done && !replay.first_idle().empty()) {
+      job_.log(LogLevel::kWarning,
+               fmt::format("{}: {}, has found nothing to change. Servers also log such commands",
+                           part.file->path(), replay.first_idle()));
+    }
+    return done;
   }
 
   void NameLeftIndex(std::string_view name) const {
@@ -257,8 +261,8 @@ class FileLoad {
 
   Result<void> NoteProgress(std::string_view doing, const Part& part, uint64_t offset) {
     if (stops_) return Error(ErrorCode::kIo, "the node stops");
-    if (SteadyUs() < progress_us_) return {};
-    progress_us_ = SteadyUs() + kProgressPeriodUs;
+    if (MonotonicUs() < progress_us_) return {};
+    progress_us_ = MonotonicUs() + kProgressPeriodUs;
     const uint64_t size = std::max<uint64_t>(part.file->size(), 1);
     job_.log(LogLevel::kNotice, fmt::format("{} {}: {} % ({} of {} bytes)", doing,
                                             part.file->path(), 100 * offset / size, offset, size));
@@ -273,7 +277,7 @@ class FileLoad {
   uint64_t keys_ = 0;
   uint64_t commands_ = 0;
   HeldKinds held_;
-  int64_t start_us_ = SteadyUs();
+  int64_t start_us_ = MonotonicUs();
   int64_t progress_us_ = start_us_ + kFirstProgressUs;
 };
 

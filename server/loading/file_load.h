@@ -11,7 +11,7 @@
 
 #include "base/log_level.h"
 #include "base/status.h"
-#include "moving/command_stream.h"
+#include "migration/command_stream.h"
 #include "server/loading/load_mark.h"
 #include "storage/together_set.h"
 

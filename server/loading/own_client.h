@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "moving/command_stream.h"
+#include "migration/command_stream.h"
 #include "protocol/reply_parser.h"
 
 namespace cartwheel {

@@ -1,5 +1,7 @@
 #include "server/memory/memory_bound.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "io/time/clocks.h"
@@ -27,7 +29,7 @@ uint64_t Excess(uint64_t bytes, uint64_t over) { return bytes - std::min(bytes, 
 }  // namespace
 
 void MemoryBound::Configure(const Options& options, bool is_lifted) {
-  const uint64_t max_bytes = is_lifted ? 0 : options.maxmemory.bytes;
+  const uint64_t max_bytes = is_lifted ? 0 : options.budgets().Process();
   max_bytes_ = max_bytes;
   evicts_ = options.maxmemory_policy.evicts;
   wasted_bytes_ = 0;
@@ -76,6 +78,17 @@ bool MemoryBound::Hold(int64_t now_us, uint64_t passing_bytes, const std::functi
   is_lowered_ = false;
   engine_->set_max_bytes(room_);
   return true;
+}
+
+std::string AdviceOnTombstones(const DiskState& engine, const Options& options) {
+  constexpr uint64_t kLeastShare = 10;
+  const EngineStats stats = engine.stats();
+  if (stats.tombstones == 0 || stats.tombstones < stats.records / kLeastShare) return {};
+  return fmt::format(
+      "{} of this node's {} records are tombstones of deleted or expired keys. Each stays for "
+      "`tombstone-min-age` ({} s), and while a member is down: lower that option, or raise "
+      "`maxmemory`",
+      stats.tombstones, stats.records, options.tombstone_min_age_s);
 }
 
 }  // namespace cartwheel

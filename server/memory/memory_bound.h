@@ -1,10 +1,11 @@
-// MemoryBound: holds a process with the memory engine to `maxmemory`. The engine counts only its
-// records. This class measures all other memory, and gives the engine the rest. The loop's thread
-// only.
+// MemoryBound: holds a process with the memory engine to `maxmemory`, or to its container's limit.
+// The engine counts only its records. This class measures all other memory, and gives the engine
+// the rest. The loop's thread only.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <string>
 
 #include "server/options/options.h"
 #include "storage/memory/memory_engine.h"
@@ -36,5 +37,8 @@ class MemoryBound {
   int64_t look_us_ = 0;
   uint64_t look_bytes_ = 0;
 };
+
+// A line for the operator of a full node, if tombstones take much of its memory. Otherwise empty.
+std::string AdviceOnTombstones(const DiskState& engine, const Options& options);
 
 }  // namespace cartwheel

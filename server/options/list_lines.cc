@@ -15,6 +15,7 @@ namespace cartwheel {
 bool ListLines::TakesList(std::string_view name) {
   constexpr std::string_view kNames[] = {"bind",
                                          "cluster-secret",
+                                         "cluster-slot-stats-enabled",
                                          "http-hosts",
                                          "latency-tracking-info-percentiles",
                                          "notify-keyspace-events",

@@ -14,7 +14,7 @@ LiveOptions LiveOptionsOf(const Options& options) {
   live.upgrade_delay_ms = options.upgrade_delay_s * 1000;
   live.programs = options.ForPrograms();
   live.evicts = options.maxmemory_policy.evicts;
-  live.index_bytes = options.maxmemory.bytes / 2;
+  live.index_bytes = options.budgets().Indexes();
   return live;
 }
 
@@ -41,6 +41,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.settings.keys = {options.partitioner, options.together};
   node.settings.tokens = options.tokens;
   node.strict = options.strict;
+  node.read_lease_ms = options.ReadLeaseMs();
   node.partitions_given = options.Given("partitions");
   node.placement_given = options.Given("placement");
   node.partitioner_given = options.Given("partitioner");

@@ -19,31 +19,6 @@
 
 namespace cartwheel {
 
-std::optional<uint64_t> ParseBytes(std::string_view text) {
-  struct Unit {
-    std::string_view name;
-    uint64_t bytes;
-  };
-  static constexpr std::array<Unit, 8> kUnits = {{{"", 1},
-                                                  {"b", 1},
-                                                  {"k", 1000},
-                                                  {"kb", 1 << 10},
-                                                  {"m", 1'000'000},
-                                                  {"mb", 1 << 20},
-                                                  {"g", 1'000'000'000},
-                                                  {"gb", 1 << 30}}};
-  uint64_t number = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{}) return std::nullopt;
-  const std::string_view unit = text.substr(static_cast<size_t>(rest - text.data()));
-  for (const Unit& known : kUnits) {
-    if (!EqualsIgnoreCase(known.name, unit)) continue;
-    if (number > static_cast<uint64_t>(INT64_MAX) / known.bytes) return std::nullopt;
-    return number * known.bytes;
-  }
-  return std::nullopt;
-}
-
 namespace option {
 namespace {
 
@@ -88,6 +63,8 @@ constexpr Names<ClientCertificates, 3> kClientCertificates = {
     {{"no", ClientCertificates::kNo},
      {"yes", ClientCertificates::kYes},
      {"optional", ClientCertificates::kOptional}}};
+constexpr Names<NameField, 3> kNameFields = {
+    {{"CN", NameField::kCommonName}, {"URI", NameField::kUri}, {"off", NameField::kNone}}};
 constexpr Names<bool, 2> kDefaultChannels = {{{"allchannels", true}, {"resetchannels", false}}};
 
 constexpr Names<DebugCommand, 3> kDebugCommandNames = {
@@ -232,6 +209,12 @@ std::string ReadAuthClients(Options* options, Words words) {
 std::string PrintAuthClients(const Options& options) {
   return PrintName(kClientCertificates, options.tls.auth_clients);
 }
+std::string ReadAuthClientsUser(Options* options, Words words) {
+  return ReadName(kNameFields, words, &options->tls.auth_clients_user);
+}
+std::string PrintAuthClientsUser(const Options& options) {
+  return PrintName(kNameFields, options.tls.auth_clients_user);
+}
 
 std::string ReadServerCiphers(Options* options, Words words) {
   return ReadSwitch(words, &options->tls.prefer_server_ciphers);
@@ -321,6 +304,15 @@ std::string ReadPlacement(Options* options, Words words) {
 }
 std::string PrintPlacement(const Options& options) {
   return PrintName(kPlacements, options.placement);
+}
+
+std::string ReadReadLease(Options* options, Words words) {
+  if (words.size() != 1) return std::string(kWrongCount);
+  options->read_lease_ms = ParseReadLease(words[0]);
+  return options->read_lease_ms ? "" : fmt::format("argument {}", kReadLeaseRule);
+}
+std::string PrintReadLease(const Options& options) {
+  return options.ReadLeaseMs() == 0 ? "off" : std::to_string(options.ReadLeaseMs());
 }
 
 std::string ReadPartitions(Options* options, Words words) {

@@ -14,12 +14,14 @@
 
 #include "base/status.h"
 #include "cluster/api/effects.h"
+#include "cluster/api/read_lease.h"
 #include "cluster/api/types.h"
 #include "cluster/ring/node_options.h"
 #include "cluster/ring/placement.h"
 #include "commands/execution.h"
 #include "io/network/tls_contexts.h"
 #include "server/options/command_names.h"
+#include "server/options/memory_budgets.h"
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/memory/eviction_policy.h"
 #include "storage/position.h"
@@ -61,9 +63,6 @@ struct SavePoint {
   bool operator==(const SavePoint&) const = default;
 };
 
-// An empty node with the memory engine needs about this much.
-inline constexpr uint64_t kEmptyNodeBytes = 4'000'000;
-
 struct Options : PlainOptions {
   uint16_t port = 6379;                             // 0: no plain text
   uint16_t tls_port = 0;                            // 0: no TLS for clients
@@ -93,6 +92,7 @@ struct Options : PlainOptions {
   EngineKind engine = EngineKind::kLmdb;
   std::optional<bool> appendonly;  // nothing if no directive names it
   MemoryShare maxmemory;           // `bytes` is set even for a percentage
+  uint64_t container_bytes = 0;    // no directive: the cgroup's memory limit at the start, or 0
   EvictionPolicy maxmemory_policy;
   uint32_t maxmemory_samples = 5;
   uint32_t lfu_log_factor = 10;
@@ -108,6 +108,7 @@ struct Options : PlainOptions {
   uint8_t n = 3;
   uint8_t r = 2;
   uint8_t w = 2;
+  std::optional<uint8_t> read_lease_ms;  // 0: off; nothing: see ReadLeaseMs
   uint32_t partitions = 256;
   PlacementStrategy placement = PlacementStrategy::kEqual;
   uint32_t tokens = 64;
@@ -141,6 +142,11 @@ struct Options : PlainOptions {
   bool moved = false;
   int64_t slowlog_slower_than_us = 10'000;  // negative: no slow log
   uint64_t slowlog_max_entries = 128;
+  int64_t large_request_bytes = 1 << 20;  // negative: no log of them
+  uint64_t large_request_entries = 128;
+  int64_t large_reply_bytes = 1 << 20;  // likewise
+  uint64_t large_reply_entries = 128;
+  uint8_t slot_metrics = 0;          // server/options/slot_metrics.h
   int64_t latency_threshold_ms = 0;  // 0: no latency events
   bool latency_tracking = true;
   std::vector<double> latency_percentiles = {50, 99, 99.9};
@@ -163,6 +169,7 @@ struct Options : PlainOptions {
   double bf_error_rate = 0.01;
   uint64_t bf_initial_size = 100;
   uint32_t bf_expansion_factor = 2;
+  uint32_t search_default_dialect = 1;
   uint64_t hash_max_listpack_entries = 512;
   uint64_t hash_max_listpack_value = 64;
   uint64_t set_max_intset_entries = 512;
@@ -204,7 +211,7 @@ struct Options : PlainOptions {
   ProgramSettings ForPrograms() const {
     return {.max_value_bytes = proto_max_bulk_bytes,
             .max_key_bytes = object_max_bytes,
-            .max_write_bytes = MostWriteBytes(),
+            .max_write_bytes = BoundsProcess() ? MostWriteBytes() : UINT64_MAX,
             .hll_sparse_max_bytes = hll_sparse_max_bytes,
             .bf_error_rate = bf_error_rate,
             .bf_initial_size = bf_initial_size,
@@ -223,27 +230,38 @@ struct Options : PlainOptions {
             .in_memory = engine == EngineKind::kMemory,
             .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent};
   }
+  MemoryBudgets budgets() const {
+    return {engine == EngineKind::kMemory, maxmemory.bytes, container_bytes};
+  }
   // Whether `maxmemory` bounds the whole process. With lmdb it bounds only the engine's caches.
-  bool BoundsProcess() const { return maxmemory.bytes != 0 && engine == EngineKind::kMemory; }
-  // The bound for one command, key or transaction. A write holds a few copies for a moment.
-  // Evicting small keys frees no pages for these copies, so they must fit beside a full cache.
-  uint64_t MostWriteBytes() const {
-    if (!BoundsProcess()) return UINT64_MAX;
-    const uint64_t room = maxmemory.bytes - std::min(maxmemory.bytes, kEmptyNodeBytes);
-    return std::clamp<uint64_t>(room / 4, 1 << 20, maxmemory.bytes / 32 + (6 << 20));
+  bool BoundsProcess() const { return budgets().FollowsMaxMemory(); }
+  // The bound for one command or transaction. With BoundsProcess, it also holds for one key.
+  uint64_t MostWriteBytes() const { return budgets().Write(); }
+  bool BoundsWrites() const { return BoundsProcess() || container_bytes != 0; }
+  // The error for a command past that bound.
+  std::string_view TooLargeError() const {
+    return BoundsProcess() ? kPastMemoryShare
+                           : "OOM the command or transaction is too large for the memory limit of "
+                             "this node's container";
   }
-  // The bound for the subscriptions that a node holds: its own, and its copies of the peers'.
-  uint64_t MostSubscriptionBytes() const {
-    return BoundsProcess() ? std::max<uint64_t>(maxmemory.bytes / 2, 1 << 20) : uint64_t{2} << 30;
+  std::string TransactionTooLargeError() const {
+    return "OOM a client's queued commands and watched keys may take " +
+           std::to_string(budgets().Transaction()) + " bytes of this node";
   }
-  // The bound for the input that waits until its client reads.
-  uint64_t MostSpooledBytes() const {
-    constexpr uint64_t kMost = uint64_t{1} << 30;
-    return BoundsProcess() ? std::min(kMost, maxmemory.bytes / 4) : kMost;
+  uint64_t MostSubscriptionBytes() const { return budgets().Subscriptions(); }
+  uint64_t MostSpooledBytes() const { return budgets().Spooled(); }
+  uint8_t ReadLeaseMs() const {
+    return read_lease_ms.value_or(maxmemory_policy.evicts != Evicts::kNothing ? kCacheReadLeaseMs
+                                                                              : 0);
+  }
+  bool MayBoundClients() const {
+    return (maxmemory_clients.bytes | maxmemory.bytes | container_bytes) != 0;
   }
   // The bound for all clients' buffers together, or 0 for none.
   uint64_t MostClientBytes() const {
-    return maxmemory_clients.bytes + maxmemory.bytes / 100 * maxmemory_clients.percent;
+    const uint64_t chosen =
+        maxmemory_clients.bytes + maxmemory.bytes / 100 * maxmemory_clients.percent;
+    return chosen != 0 ? chosen : budgets().Clients();
   }
 };
 

@@ -59,8 +59,6 @@ constexpr ForeignDirective kForeignDirectives[] = {
      "`w` says how many nodes must store a write: set it to this number plus one, and remove the "
      "line",
      "0"},
-    {"tls-auth-clients-user", kRefuse,
-     "a certificate logs no user in here: let the clients send AUTH, and remove the line", "off"},
     {"socket-mark-id", kRefuse,
      "Cartwheel marks no sockets: filter by port or by user, and remove the line", "0"},
     {"rdma-port", kRefuse, "Cartwheel has no RDMA: use `port`, and remove the line", "0"},
@@ -83,8 +81,9 @@ constexpr ForeignDirective kForeignDirectives[] = {
 // The tuning of Redis's insides, in today's releases and in earlier ones.
 constexpr std::string_view kTuningPrefixes =
     "active-defrag- aof- array- auto-aof- cluster-announce-client- cluster-replica- cluster-slave- "
-    "cluster-slot- commandlog- lazyfree- list- oom-score-adj rdb rdma- repl- replica- search- "
-    "shutdown- slave- slot-migration- slowlog-entry- stream-idmp- syslog- tls-session- vm- vset-";
+    "cluster-slot- commandlog- hash-rdb-load- lazyfree- list- oom-score-adj rdb rdma- repl- "
+    "replica- search- shutdown- slave- slot-migration- slowlog-entry- stream-idmp- syslog- "
+    "tls-session- vm- vset-";
 constexpr std::string_view kTuningNames =
     "active-expire-effort activedefrag activerehashing always-show-logo aof_rewrite_cpulist "
     "bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist cluster-allow-pubsubshard-when-down "
@@ -95,13 +94,13 @@ constexpr std::string_view kTuningNames =
     "cluster-require-full-coverage crash-log-enabled crash-memcheck-enabled disable-thp "
     "dual-channel-replication-enabled dynamic-hz enable-module-command enable-protected-configs "
     "events-per-io-thread extended-redis-compatibility gopher-enabled hash-max-zipmap-entries "
-    "hash-max-zipmap-value hash-seed hz ignore-warnings import-mode io-threads-do-reads "
-    "jemalloc-bg-thread key-memory-histograms lazyexpire-nested-arbitrary-keys log-format "
-    "log-timestamp-format lookahead lua-replicate-commands max-new-connections-per-cycle "
-    "max-new-tls-connections-per-cycle maxmemory-eviction-tenacity min-replicas-max-lag "
-    "min-slaves-max-lag mptcp no-appendfsync-on-rewrite prefetch-batch-max-size "
-    "proc-title-template propagation-error-behavior sanitize-dump-payload server-cpulist "
-    "server_cpulist set-proc-title "
+    "hash-max-template-entries hash-max-zipmap-value hash-min-template-entries hash-seed hz "
+    "ignore-warnings import-mode io-threads-do-reads jemalloc-bg-thread key-memory-histograms "
+    "lazyexpire-nested-arbitrary-keys log-format log-timestamp-format lookahead "
+    "lua-replicate-commands max-new-connections-per-cycle max-new-tls-connections-per-cycle "
+    "maxmemory-eviction-tenacity min-replicas-max-lag min-slaves-max-lag mptcp "
+    "no-appendfsync-on-rewrite prefetch-batch-max-size proc-title-template "
+    "propagation-error-behavior sanitize-dump-payload server-cpulist server_cpulist set-proc-title "
     "stop-writes-on-bgsave-error stream-node-max-bytes";
 
 // The reader treats these itself.

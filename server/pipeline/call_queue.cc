@@ -9,8 +9,28 @@
 
 namespace cartwheel {
 
-CallQueue::CallQueue(Server* server, ClientOutput* output)
-    : pool_(&server->calls), output_(output), keys_(server) {}
+CallQueue::CallQueue(Server* server, Outlet* connection, ClientOutput* output)
+    : pool_(&server->calls), output_(output), keys_(server), deferred_(server, connection) {}
+
+bool CallQueue::CouldPassRepeat(const KeyOrder::Request& request) {
+  const bool uses_data =
+      (request.command.flags & (kWrite | kReadonly | kRunsScript | kMayReplicate)) != 0;
+  return request.counts_as_write || (uses_data && !MayBeRepeated(request.command));
+}
+
+// An open read may have an older answer than the repeat would get. So the repeat waits for it.
+bool CallQueue::RepeatReads(bool is_heard) {
+  for (Call* call = oldest_; call != nullptr; call = call->place().next) {
+    const QueuePlace& place = call->place();
+    if (place.finished || (place.run != nullptr ? place.run->is_deferred() : call->is_deferred()))
+      continue;
+    deferred_.StepAside();
+    return false;
+  }
+  if (is_heard) return deferred_.RepeatSome();
+  deferred_.RefuseAll();
+  return true;
+}
 
 CallQueue::Series CallQueue::SeriesOf(const Command& command) {
   if ((command.flags & kPubSub) == 0 || (command.flags & kBarrier) == 0) return Series::kNone;
@@ -33,12 +53,18 @@ void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words)
   place.waits = true;
   keys_.Claim({call->command(), call->db(), words}, &place);
   for (const std::string_view word : words) place.held_bytes += word.size();
-  if (!MayWrite(call->command())) place.reserved_bytes = expected_reply_;
+  const Command& command = call->command();
+  if (!MayWrite(command)) place.reserved_bytes = expected_reply_;
+  if ((command.flags & (kReadonly | kRunsScript)) != 0 && !call->is_bounded()) {
+    // The reply of KEYS grows with the database, so nothing begins behind it.
+    place.reserved_bytes =
+        command.name == "keys" ? kMostBytes : std::max(expected_reply_, kUnboundedReplyBytes);
+  }
   bytes_ += place.held_bytes + place.reserved_bytes;
   reserved_bytes_ += place.reserved_bytes;
 }
 
-void CallQueue::AppendRun(Call* call, RunInFlight* run, size_t reads) {
+void CallQueue::AppendRun(Call* call, RunInFlight* run, size_t reads, size_t unbounded_reads) {
   CHECK(unclaimed_ == nullptr);
   Append(call, false);
   QueuePlace& place = call->place();
@@ -46,7 +72,7 @@ void CallQueue::AppendRun(Call* call, RunInFlight* run, size_t reads) {
   place.commands = static_cast<uint32_t>(run->run().commands.size());
   place.reads = static_cast<uint32_t>(reads);
   place.held_bytes = run->word_bytes();
-  place.reserved_bytes = expected_reply_ * reads;
+  place.reserved_bytes = std::max(expected_reply_ * reads, kUnboundedReplyBytes * unbounded_reads);
   size_ += place.commands - 1;
   bytes_ += place.held_bytes + place.reserved_bytes;
   reserved_bytes_ += place.reserved_bytes;
@@ -80,7 +106,11 @@ void CallQueue::Finish(Call* call) {
   if (unclaimed_ == call) unclaimed_ = nullptr;
   if (place.waits) keys_.Release(place);
   if (barrier_ == call) barrier_ = nullptr;
-  if (place.reserved_bytes != 0) NoteReplySize(call);
+  if (place.binds) --binding_;
+  deferred_.Release(place);
+  // Under a lease no read waits, and the first guess would stay.
+  if (place.reserved_bytes != 0 || (ExpectsLargeReplies() && call->HasCommandWith(kReadonly)))
+    NoteReplySize(call);
   place.finished = true;
   if (call == oldest_) return Retire();
   place.held_bytes += call->reply_buffer().buffered_bytes();
@@ -90,11 +120,10 @@ void CallQueue::Finish(Call* call) {
 void CallQueue::NoteReplySize(Call* call) {
   reserved_bytes_ -= call->place().reserved_bytes;
   bytes_ -= std::exchange(call->place().reserved_bytes, 0);
-  const uint64_t reply =
-      call == oldest_ ? output_->position() - oldest_from_ : call->reply_buffer().buffered_bytes();
-  const uint64_t bytes = std::max<uint64_t>(reply / call->place().reads,
+  const uint64_t bytes = std::max<uint64_t>(ReplyBytes(call) / call->place().reads,
                                             call->read_bytes());  // GETBIT of a large value
   last_reply_ = bytes;
+  deferred_.NoteReply(bytes);
   expected_reply_ = std::max<size_t>({bytes, expected_reply_ - expected_reply_ / 8, 1});
 }
 
@@ -125,9 +154,11 @@ void CallQueue::Retire() {
 
 void CallQueue::Abandon() {
   barrier_ = unclaimed_ = nullptr;
+  binding_ = 0;
+  deferred_.Clear();
   while (oldest_ != nullptr) {
     Call* const call = std::exchange(oldest_, oldest_->place().next);
-    if (call->place().finished) {
+    if (call->place().finished || call->is_deferred()) {
       pool_->Return(call);
     } else if (call->place().run != nullptr) {
       call->place().run->Abandon();

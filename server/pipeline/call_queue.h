@@ -11,6 +11,7 @@
 #include "server/execution/call_pool.h"
 #include "server/execution/command.h"
 #include "server/pipeline/client_output.h"
+#include "server/pipeline/deferred_reads.h"
 #include "server/pipeline/key_order.h"
 
 namespace cartwheel {
@@ -22,8 +23,12 @@ class CallQueue {
   // The assumed size of a read's reply, until the first one is known.
   static constexpr size_t kFirstReplyBytes = 256 << 10;
 
-  // Both outlive this. The queue returns each call to the pool when its reply is in the output.
-  CallQueue(Server* server, ClientOutput* output);
+  // The same for a read without a ReplyBound, whatever the replies before it were.
+  static constexpr size_t kUnboundedReplyBytes = 128 << 10;
+
+  // All three outlive this. The queue returns each call to the pool when its reply is in the
+  // output.
+  CallQueue(Server* server, Outlet* connection, ClientOutput* output);
   CallQueue(const CallQueue&) = delete;
   CallQueue& operator=(const CallQueue&) = delete;
 
@@ -40,6 +45,7 @@ class CallQueue {
   const Call* barrier() const { return barrier_; }
   // Whether this command must wait for calls of the queue.
   KeyOrder::Verdict Judge(const KeyOrder::Request& request) {
+    if (binding_ > 0 && CouldPassRepeat(request)) return KeyOrder::Verdict::kWaits;
     if (unclaimed_ != nullptr) ClaimRun();
     if ((request.command.flags & kBarrier) == 0 || request.in_run) return keys_.Judge(request);
     return empty() || series_ != Series::kNone ? KeyOrder::Verdict::kBegins
@@ -54,6 +60,7 @@ class CallQueue {
   // Takes a call that has just begun. With `ends_array`, its reply is the last of an EXEC.
   void Append(Call* call, bool ends_array) {
     call->place().ends_array = ends_array;
+    call->place().number = ++last_number_;
     if (oldest_ == nullptr) {
       call->reply_buffer().WriteTo(output_->replies());
       oldest_ = call;
@@ -65,7 +72,17 @@ class CallQueue {
     ++size_;
   }
   // The same for the call that holds the place of a run. Its commands wait for their answers.
-  void AppendRun(Call* call, RunInFlight* run, size_t reads);
+  void AppendRun(Call* call, RunInFlight* run, size_t reads, size_t unbounded_reads);
+  // The call reads a strict database, and may be repeated. Only other such reads may pass it.
+  void Bind(Call* call) {
+    call->place().binds = true;
+    ++binding_;
+  }
+  DeferredReads& deferred() { return deferred_; }
+  const DeferredReads& deferred() const { return deferred_; }
+  // Repeats deferred reads, as far as the budget allows. `is_heard`: the client gets replies.
+  // Returns whether it has begun or ended any.
+  bool RepeatReads(bool is_heard);
   // How many reads may still begin, as far as their replies decide that.
   size_t RoomForReads() const;
   bool ExpectsLargeReplies() const { return expected_reply_ >= kFirstReplyBytes; }
@@ -74,6 +91,11 @@ class CallQueue {
   void SetBarrier(const Call* call) { barrier_ = call; }
   // The call's operations were not answered at once. It now holds up other commands on its keys.
   void NoteWaiting(Call* call, std::span<const std::string_view> words);
+  // The size of the call's reply so far.
+  uint64_t ReplyBytes(Call* call) const {
+    return call == oldest_ ? output_->position() - oldest_from_
+                           : call->reply_buffer().buffered_bytes();
+  }
   // The call's reply is complete. The caller must not use the call afterwards.
   void Finish(Call* call);
   // The client is gone. Unfinished calls return to the pool after their last answers.
@@ -84,6 +106,7 @@ class CallQueue {
   // A silent peer keeps the calls of a series in the core, where they take the room of others.
   static constexpr size_t kLongestSeries = 128;
 
+  static bool CouldPassRepeat(const KeyOrder::Request& request);
   static Series SeriesOf(const Command& command);
   bool JoinsSeries(const Command& command) const;
   void ClaimRun();
@@ -100,13 +123,15 @@ class CallQueue {
   Series series_ = Series::kNone;  // of the calls in flight
   size_t size_ = 0;
   size_t bytes_ = 0;
-  // The queue learns the size of a read's reply too late to limit it. So a read in flight counts as
-  // much as the largest recent reply.
+  uint64_t last_number_ = 0;
+  size_t binding_ = 0;  // calls with QueuePlace::binds
+  // A read in flight counts as much as the largest recent reply. So few reads are refused.
   size_t expected_reply_ = kFirstReplyBytes;
   size_t last_reply_ = 0;
   size_t reserved_bytes_ = 0;  // the part of bytes_ that is for expected replies
   uint64_t oldest_from_ = 0;   // the output's position where the oldest call's reply begins
   KeyOrder keys_;
+  DeferredReads deferred_;
 };
 
 }  // namespace cartwheel

@@ -15,6 +15,7 @@ namespace cartwheel {
 class ClientOutput {
  public:
   size_t bytes() const { return replies_.size() + pushes_.size(); }
+  size_t reply_bytes() const { return replies_.size(); }
 
   // --- replies ---
   // Append replies here.
@@ -52,6 +53,10 @@ class ClientOutput {
   void Consume(size_t bytes);
   // Instead of Consume, when all replies are writable: exchanges them for an empty string.
   void Swap(std::string* empty);
+  // Frees the buffer of the replies, if it is empty.
+  void Release() {
+    if (replies_.empty()) replies_.shrink_to_fit();
+  }
 
  private:
   // Up to `end`, output must wait for `after`.

@@ -53,24 +53,19 @@ std::optional<uint32_t> DbWrittenByExec(const Server& server, const Session& ses
 
 }  // namespace
 
-bool ImportGate::Passes(const Server& server, const Session& session, const Command& command,
-                        std::span<const std::string_view> words) {
-  const auto db = DbWrittenBy(server, session.db, command, words);
-  return !db || !LacksNoteOfWrite(server.node->state().imports, session.import, *db);
+std::optional<uint32_t> ImportGate::UnnotedDb(const Server& server, const Session& session,
+                                              const Command& command,
+                                              std::span<const std::string_view> words) {
+  const auto db = command.name == "exec" ? DbWrittenByExec(server, session)
+                                         : DbWrittenBy(server, session.db, command, words);
+  if (db && LacksNoteOfWrite(server.node->state().imports, session.import, *db)) return db;
+  return std::nullopt;
 }
 
-ImportGate::Verdict ImportGate::Judge(Server* server, const Session& session,
-                                      const Command& command,
-                                      std::span<const std::string_view> words,
-                                      const std::function<void()>& wake) {
-  const auto db = command.name == "exec" ? DbWrittenByExec(*server, session)
-                                         : DbWrittenBy(*server, session.db, command, words);
-  if (wait_ != nullptr && !wait_->is_answered) return Verdict::kWaits;
-  const std::shared_ptr<Wait> ended = std::exchange(wait_, nullptr);
-  if (!db || !LacksNoteOfWrite(server->node->state().imports, session.import, *db)) {
-    return Verdict::kPasses;
-  }
-  if (ended != nullptr && ended->has_failed) return Verdict::kRefused;
+bool ImportGate::Ask(Server* server, const Session& session, const Command& command,
+                     std::span<const std::string_view> words, const std::function<void()>& wake) {
+  if (wait_ != nullptr && wait_->has_failed) return false;
+  const uint32_t db = UnnotedDb(*server, session, command, words).value_or(kAllDbs);
   wait_ = std::make_shared<Wait>(Wait{.wake = wake});
   const uint64_t id = server->calls.Expect([held = std::weak_ptr(wait_)](Answer& answer) {
     const std::shared_ptr<Wait> wait = held.lock();
@@ -80,8 +75,8 @@ ImportGate::Verdict ImportGate::Judge(Server* server, const Session& session,
     wait->wake();
   });
   server->submit(
-      {id, ToolNote{.kind = ToolNote::Kind::kWritten, .name = session.import, .db = *db}});
-  return Verdict::kWaits;
+      {id, ToolNote{.kind = ToolNote::Kind::kWritten, .name = session.import, .db = db}});
+  return true;
 }
 
 }  // namespace cartwheel

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -16,21 +17,23 @@ namespace cartwheel {
 
 class ImportGate {
  public:
-  enum class Verdict : uint8_t { kPasses, kWaits, kRefused };
   static constexpr std::string_view kRefusal =
       "NOQUORUM an import fills this database, and only a majority of the members can note the "
       "first write of another client (nothing was written)";
 
-  // After kWaits, `wake` tells when to ask again, with the same command.
-  Verdict Judge(Server* server, const Session& session, const Command& command,
-                std::span<const std::string_view> words, const std::function<void()>& wake);
-
-  // Whether Judge would let the command pass at once.
-  static bool Passes(const Server& server, const Session& session, const Command& command,
-                     std::span<const std::string_view> words);
-
-  // Whether Judge must be asked even if the ring has no import any more.
-  bool waits() const { return wait_ != nullptr; }
+  // The database whose note the command needs first, if any. It may be kAllDbs.
+  static std::optional<uint32_t> UnnotedDb(const Server& server, const Session& session,
+                                           const Command& command,
+                                           std::span<const std::string_view> words);
+  // Asks the ring for that note. `wake` tells when to judge the command again. Returns false
+  // instead if the last try for this command has failed.
+  bool Ask(Server* server, const Session& session, const Command& command,
+           std::span<const std::string_view> words, const std::function<void()>& wake);
+  bool waits() const { return wait_ != nullptr && !wait_->is_answered; }
+  // The command has begun, or was refused.
+  void Forget() {
+    if (wait_ != nullptr) wait_.reset();
+  }
 
  private:
   struct Wait {

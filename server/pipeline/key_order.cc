@@ -100,8 +100,9 @@ bool KeyOrder::BeginsRun(const Request& request) const {
 
 KeyOrder::Verdict KeyOrder::JudgeWrite(const Request& request) {
   const Command& command = request.command;
-  // The claims of an earlier layout name other slots.
-  if (!slots_.empty() && layout_epoch_ != server_->node->state().layouts.epoch)
+  // The claims of an earlier layout name other slots, and those of a closed database soon may.
+  const Layouts& layouts = server_->node->state().layouts;
+  if (!slots_.empty() && (layout_epoch_ != layouts.epoch || layouts.closed == request.db))
     return Verdict::kWaits;
   if (MayUseAllKeys(command)) {
     const bool waits = all_.all() > 0 && (!RunsScript(command) || ScriptMustWait(request));

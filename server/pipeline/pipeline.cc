@@ -9,12 +9,14 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "commands/execution.h"
+#include "commands/key_options.h"
 #include "io/time/clocks.h"
 #include "server/execution/call_stats.h"
 #include "server/execution/flush_log.h"
+#include "server/execution/key_load.h"
 #include "server/execution/observers.h"
 #include "server/execution/programs.h"
-#include "server/pipeline/refusals.h"
+#include "server/pipeline/unknown_commands.h"
 #include "server/sentinel/sentinel_port.h"
 #include "server/users/acl_denials.h"
 
@@ -28,9 +30,10 @@ ParserLimits LimitsOf(const Server& server) {
   return limits;
 }
 
-std::string UnknownSubcommandText(const Command& container, std::string_view word) {
-  return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", Shown(word),
-                     UpperCase(container.name));
+// A line of MONITOR begins like `1700000000.000001 [3 127.0.0.1:50000]`.
+uint32_t DatabaseOfMonitorLine(std::string_view line) {
+  line.remove_prefix(line.find('[') + 1);
+  return static_cast<uint32_t>(ParseUnsigned(line.substr(0, line.find(' '))).value_or(UINT32_MAX));
 }
 
 }  // namespace
@@ -39,7 +42,7 @@ Pipeline::Pipeline(Server* server, std::function<void()> wake)
     : server_(server),
       wake_(std::move(wake)),
       parser_(LimitsOf(*server)),
-      calls_(server, &output_) {
+      calls_(server, this, &output_) {
   server->users.LogOut(&session_);
   session_.outlet = this;
 }
@@ -54,20 +57,6 @@ Pipeline::~Pipeline() {
   pops_.PutBack(server_);
 }
 
-// If a hard limit is set, a client that does not read is closed at that limit, as in Redis.
-size_t Pipeline::MostOutput() const {
-  const uint64_t hard_bytes = server_->options.output_limits.normal.hard_bytes;
-  return hard_bytes > 0 ? hard_bytes : kMaxOutputBytes;
-}
-
-bool Pipeline::Full() const {
-  if (server_->NeedsAuth(session_) &&
-      output_bytes() + session_.kept_bytes >= kMaxStrangerOutputBytes) {
-    return true;
-  }
-  return calls_.size() >= kMaxCalls || calls_.bytes() >= kMaxCallBytes || HasMostOutput();
-}
-
 void Pipeline::Process() {
   CHECK(!processing_);
   processing_ = true;
@@ -79,6 +68,7 @@ void Pipeline::Process() {
   parser_.set_authenticated(!server_->NeedsAuth(session_));
   stamp_us_ = MonotonicUs();
   stalled_ = true;
+  if (calls_.deferred().has_any()) RepeatReads();
   if (!exec_line_.empty()) ShowExec();
   while (MayBegin()) {
     if (!blocked_ && !NextCommand()) break;
@@ -87,6 +77,7 @@ void Pipeline::Process() {
     Dispatch();
     if (blocked_) break;
     cold_keys_.Forget();
+    import_gate_.Forget();
     if (replayed) replay_.pop_front();
     if (!exec_line_.empty()) ShowExec();
     --granted_;
@@ -123,7 +114,7 @@ bool Pipeline::NextCommand() {
       case RequestParser::Outcome::kTooLarge:
         session_.transaction.aborted = true;
         ReplyError(server_->options.MostWriteBytes() <= server_->options.proto_max_bulk_bytes
-                       ? std::string(kPastMemoryShare)
+                       ? std::string(server_->options.TooLargeError())
                        : "ERR " + parser_.error());
         break;
       case RequestParser::Outcome::kError:
@@ -160,31 +151,23 @@ void Pipeline::Dispatch() {
   if (command == nullptr || command->handler == nullptr || !ArityFits(*command, words_.size())) {
     return Refuse(words_);
   }
-  blocked_ = calls_.SeriesHoldsUp(*command);
+  blocked_ = calls_.SeriesHoldsUp(*command) || import_gate_.waits();
   if (blocked_) return;
-  // EXEC has checked its commands.
+  paused_ = false;
+  // EXEC has checked its commands. So a pause that begins within a transaction affects only other
+  // clients and later commands.
   if (!Replaying()) {
-    const bool is_free =
-        (server_->users.are_settled() || session_.is_loader) && session_.user->has_all_rights();
-    if (!is_free && !PassesUser(*command)) return;
-    const std::string line = session_.sentinel ? WhySentinelRefuses(*server_, session_, *command)
-                                               : WhyRefused(*server_, session_, *command, words_);
-    if (!line.empty()) return Reject(*command, line);
+    Admission admission(*server_, session_);
+    const Admission::Verdict admitted = admission.Judge(*command, words_);
+    if (admitted != Admission::Verdict::kRuns) return Obey(admitted, admission.error(), *command);
+    if (StartRun(*command, &admission)) return;
   }
-  if (session_.transaction.open && (command->flags & kEndsMulti) == 0) return Queue(*command);
-  const bool has_imports = !server_->node->state().imports.empty() || import_gate_.waits();
-  if (has_imports && !PassesImports(*command)) [[unlikely]]
-    return;
-  paused_ = IsPaused(*command);
-  if (paused_) Hold();
-  if (server_->writers.are_held && WaitsForCheckpoint(*command)) return;
-  if (!paused_ && StartRun(*command)) return;
   const bool is_followed = replay_.size() > 1 || !parser_.rest().empty();
   // With BCAST, NOLOOP cannot hide the writes of programs.
   const bool stays_direct = session_.tracking.mode.no_loop && session_.tracking.mode.broadcast;
   const KeyOrder::Verdict verdict =
       calls_.Judge({*command, session_.db, words_, is_followed, Replaying(), stays_direct});
-  blocked_ = paused_ || verdict == KeyOrder::Verdict::kWaits;
+  blocked_ = verdict == KeyOrder::Verdict::kWaits;
   const bool has_run = Replaying() && replay_.front().reply;
   blocked_ =
       blocked_ || (!has_run && cold_keys_.Holds(*command, session_.db, words_, parser_.rest()));
@@ -198,26 +181,23 @@ void Pipeline::Dispatch() {
   Reject(*command, "BUSY this node is overloaded, try again later");
 }
 
-// If the user's rights do not let the command go on, refuses it or leaves it for later.
-bool Pipeline::PassesUser(const Command& command) {
-  const Users& users = server_->users;
-  blocked_ = !users.are_settled() && users.HoldUp(command);
-  if (blocked_) return false;
-  if (server_->NeedsAuth(session_)) return true;  // WhyRefused has the error
-  const std::string line = !users.are_settled() && users.Refuse(command)
-                               ? users.WhyUnknown()
-                               : server_->denials.DenyCommand(session_, command, words_);
-  if (!line.empty()) Reject(command, line);
-  return line.empty();
-}
-
-// If the ring must first note the command's write, leaves it for later or refuses it.
-bool Pipeline::PassesImports(const Command& command) {
-  if (Replaying()) return true;
-  const ImportGate::Verdict verdict = import_gate_.Judge(server_, session_, command, words_, wake_);
-  blocked_ = verdict == ImportGate::Verdict::kWaits;
-  if (verdict == ImportGate::Verdict::kRefused) Reject(command, ImportGate::kRefusal);
-  return verdict == ImportGate::Verdict::kPasses;
+// Refuses or queues a command that may not run now, or leaves it for later.
+[[gnu::noinline]] void Pipeline::Obey(Admission::Verdict verdict, std::string_view error,
+                                      const Command& command) {
+  using enum Admission::Verdict;
+  switch (verdict) {
+    case kRuns: CHECK(false); return;
+    case kRefused: return Reject(command, error);
+    case kDenied: return Reject(command, server_->denials.DenyCommand(session_, command, words_));
+    case kQueued: return Queue(command);
+    case kWaitsForUsers: blocked_ = true; return;
+    case kNeedsImportNote:
+      blocked_ = import_gate_.Ask(server_, session_, command, words_, wake_);
+      if (!blocked_) Reject(command, ImportGate::kRefusal);
+      return;
+    case kPaused: return AwaitPause();
+    case kWaitsForCheckpoint: return AwaitCheckpoint(command);
+  }
 }
 
 // Commands on data wait while the core is at its limit of operations. Other commands always run.
@@ -266,25 +246,10 @@ void Pipeline::Reject(const Command& command, std::string_view line) {
   ReplyError(fmt::format("EXECABORT Transaction discarded because of: {}", line));
 }
 
-// True while CLIENT PAUSE holds the command up. The commands of a running EXEC are exempt. So a
-// pause that begins within a transaction affects only other clients and later commands.
-bool Pipeline::IsPaused(const Command& command) {
-  if (server_->pause.until_us == 0 || Replaying() || session_.sentinel) return false;
-  if (!PauseApplies(*server_, session_, command, words_)) return false;
+void Pipeline::AwaitPause() {
   server_->pause.waiting.insert(this);
-  return true;
-}
-
-bool Pipeline::WaitsForCheckpoint(const Command& command) {
-  if (Replaying() || !MayStore(*server_, session_, command, words_)) return false;
-  server_->writers.waiting.insert(this);
-  blocked_ = true;
+  blocked_ = paused_ = true;
   wants_room_ = false;
-  waits_since_us_ = 0;
-  return true;
-}
-
-void Pipeline::Hold() {
   if (!held_words_.empty() && words_.data() == held_words_.data()) return;
   held_.assign(words_.begin(), words_.end());
   held_words_.assign(held_.begin(), held_.end());
@@ -300,22 +265,32 @@ void Pipeline::Queue(const Command& command) {
   // EXEC holds twice as many copies as a single command does.
   if (transaction.bytes > server_->options.MostWriteBytes() / 2) {
     transaction.queue = {};
-    return Reject(command, kPastMemoryShare);
+    return Reject(command, server_->options.TooLargeError());
+  }
+  transaction.overhead_bytes += Transaction::OverheadOf(words_.size());
+  if (transaction.HeldBytes() > server_->options.budgets().Transaction()) {
+    transaction.queue = {};
+    return Reject(command, server_->options.TransactionTooLargeError());
   }
   transaction.queue.push_back({&command, {words_.begin(), words_.end()}});
+  if (command.name == "select") {
+    transaction.selected =
+        ParseDatabase(words_[1], server_->options.databases).value_or(session_.NextDb());
+  }
   Call* const call = Begin(nullptr);
   call->Reply().Simple("QUEUED");
   calls_.Finish(call);
 }
 
 // Returns false unless the command has begun as the first of a run.
-bool Pipeline::StartRun(const Command& command) {
-  if (!RunBuilder::MayBeFirst(command) || Replaying() || server_->calls.Full() ||
+bool Pipeline::StartRun(const Command& command, Admission* admission) {
+  if (!RunBuilder::MayBeFirst(command) || server_->calls.Full() ||
       cold_keys_.Holds(command, session_.db, words_, parser_.rest()))
     return false;
   const size_t most_commands = std::min(granted_, kMaxCalls - calls_.size());
   const size_t count =
-      runs_.Start({command, words_, most_commands, MostOutput() - output_bytes()}, &stamp_us_);
+      runs_.Start({command, words_, admission, most_commands, MostOutput() - output_.reply_bytes()},
+                  &stamp_us_);
   if (count == 0) return false;
   granted_ -= count - 1;
   wants_room_ = false;
@@ -337,7 +312,10 @@ void Pipeline::Execute(const Command& command, bool at_home) {
   NoteBegun(server_, &session_, command, words_);
   Call* const call = Begin(&command);
   call->place().at_home = at_home;
-  call->Run(words_, Replaying() ? ReplyInExec() : nullptr);
+  const std::string* const reply = Replaying() ? ReplyInExec() : nullptr;
+  if (reply == nullptr && MayBeRepeated(command)) Bound(command, call);
+  call->Run(words_, reply);
+  ++session_.commands;
   if (!server_->monitors.empty()) Show(command);
   if (session_.close_after_reply) closing_ = true;
   parser_.set_authenticated(!server_->NeedsAuth(session_));
@@ -348,7 +326,8 @@ void Pipeline::Execute(const Command& command, bool at_home) {
   server_->deliver();  // often the answer is there already
   if (executing_ != call) return;
   calls_.NoteWaiting(call, words_);
-  call->KeepForSlowLog(words_);
+  call->KeepForStats(words_);
+  call->KeepForRepeat(words_);
   executing_ = nullptr;
   stamp_us_ = MonotonicUs();
 }
@@ -357,7 +336,10 @@ void Pipeline::Finish(Call* call) {
   if (RunInFlight* const run = call->place().run) return run->TakeReplyOf(call);
   const int64_t now_us = MonotonicUs();
   const bool has_words = executing_ == call;
-  call->NoteDuration(now_us, has_words ? words_ : std::span<const std::string_view>());
+  const int64_t duration_us = call->NoteDuration(
+      now_us, has_words ? words_ : std::span<const std::string_view>(), calls_.ReplyBytes(call));
+  if (CountsKeys(*server_) && call->command().name == "exec")
+    ShareExecTime(server_, session_.db, replay_, duration_us);
   if (has_words) executing_ = nullptr;
   if (processing_) stamp_us_ = now_us;
   FinishRun(call);
@@ -434,6 +416,8 @@ void Pipeline::Push(std::span<const std::string_view> words) {
 }
 
 void Pipeline::PushLine(std::string_view line) {
+  const User& user = *session_.user;
+  if (user.has_database_rules() && !user.MayMonitor(DatabaseOfMonitorLine(line))) return;
   ReplyWriter(output_.pushes(), session_.resp).Simple(line);
   Pushed();
 }
@@ -467,6 +451,7 @@ void Pipeline::Swap(std::string* empty) {
 // Less output may let the next command begin.
 void Pipeline::Consumed() {
   session_.output_bytes = output_bytes();
+  if (calls_.deferred().has_any()) return wake_();
   if (stalled_ && !blocked_ && calls_.barrier() == nullptr && !Full()) wake_();
 }
 

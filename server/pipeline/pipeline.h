@@ -19,6 +19,7 @@
 
 #include "protocol/request_parser.h"
 #include "server/execution/command.h"
+#include "server/pipeline/admission.h"
 #include "server/pipeline/call_queue.h"
 #include "server/pipeline/client_output.h"
 #include "server/pipeline/cold_keys.h"
@@ -90,6 +91,9 @@ class Pipeline final : public CallOwner {
   // If the client leaves in the middle of an EXEC, RunOut runs the rest without replies.
   bool Replaying() const { return !replay_.empty(); }
   void RunOut();
+  // No reply can reach the client, so its large reads need not run.
+  void NoteGone() { is_gone_ = true; }
+  void ReleaseStalledReads() { calls_.deferred().ReleaseIfStalled(); }
   // For a connection that closes: if it waits for keys, no later push may serve it.
   void AbandonWait();
   // The destructor puts back the elements that are still unconfirmed.
@@ -124,6 +128,10 @@ class Pipeline final : public CallOwner {
     if (calls_.oldest() == call) output_.ReleasePushes();
   }
   void NotePop(std::string_view call, std::string_view reply) override { pops_.Note(call, reply); }
+  bool FollowsDeferred(Call* call, uint16_t step) const override {
+    return calls_.deferred().FollowsDeferred(call, step);
+  }
+  void Defer(const DeferredRead& read) override { calls_.deferred().Defer(read); }
   void RunQueued() override;
   void BreakOffExec() override { exec_broke_off_ = true; }
 
@@ -145,32 +153,36 @@ class Pipeline final : public CallOwner {
     if (!blocked_) parser_.Release();
     session_.input_allocated_bytes = parser_.allocated_bytes();
   }
+  void ReleaseOutput() { output_.Release(); }
 
  private:
   bool Full() const;
   size_t MostOutput() const;
-  bool HasMostOutput() const { return !unheard_ && output_bytes() >= MostOutput(); }
+  // Held pushes do not count: they leave only behind the commands that this would hold up.
+  bool HasMostOutput() const {
+    return output_.reply_bytes() != 0 && !unheard_ && output_.reply_bytes() >= MostOutput();
+  }
   // An EXEC that has begun is not left half done.
   bool GoesOn() const { return !closing_ || Replaying(); }
   bool MayBegin() const {
     return GoesOn() && granted_ > 0 && calls_.barrier() == nullptr && !Full();
   }
+  void RepeatReads();
   bool NextCommand();
   bool UseRealName();
   void Dispatch();
   void Refuse(std::span<const std::string_view> words);
   void Reject(const Command& command, std::string_view line);
   bool PassesSentinel(const Command* command);
-  bool PassesUser(const Command& command);
-  bool PassesImports(const Command& command);
-  bool IsPaused(const Command& command);
-  bool WaitsForCheckpoint(const Command& command);
+  void Obey(Admission::Verdict verdict, std::string_view error, const Command& command);
+  void AwaitPause();
+  void AwaitCheckpoint(const Command& command);
   bool HasRoom(const Command& command);
   void Queue(const Command& command);
-  void Hold();
-  bool StartRun(const Command& command);
+  bool StartRun(const Command& command, Admission* admission);
   const std::string* ReplyInExec();
   void Execute(const Command& command, bool at_home);
+  void Bound(const Command& command, Call* call);
   void Show(const Command& command);
   void ShowExec();
   Call* Begin(const Command* command);
@@ -202,7 +214,8 @@ class Pipeline final : public CallOwner {
   bool stalled_ = false;        // Process stopped before the input was used up
   bool exec_broke_off_ = false;
   bool closing_ = false;
-  bool unheard_ = false;  // its client is gone
+  bool unheard_ = false;  // its client is gone, and nobody takes its output
+  bool is_gone_ = false;
   bool processing_ = false;
   int64_t stamp_us_ = 0;       // when the command that begins now could begin
   Call* executing_ = nullptr;  // words_ are the words of this call
@@ -212,7 +225,7 @@ class Pipeline final : public CallOwner {
   UnconfirmedPops pops_;
   ColdKeys cold_keys_{server_, &wake_};
   ImportGate import_gate_;
-  RunStarter runs_{{server_, this, &session_, &parser_, &calls_, &output_}};
+  RunStarter runs_{{server_, this, &session_, &parser_, &calls_, &output_, &pops_}};
 };
 
 }  // namespace cartwheel

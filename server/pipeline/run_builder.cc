@@ -1,6 +1,7 @@
 #include "server/pipeline/run_builder.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -37,6 +38,12 @@ uint8_t FlagsOfCommands(const Server& server, const Session& session) {
          (session.import.empty() ? 0 : CommandRun::kImports);
 }
 
+// A reply that is made in place counts at once, so it needs no reservation.
+ReplyBound BoundOfReads(const ReadBudget& budget, RunPlace place) {
+  if (place != RunPlace::kHere || budget.SpareBytes() == 0) return ReadBudget::kSmall;
+  return ReplyBound::Above(budget.MostJoinedBytes() / 2);
+}
+
 }  // namespace
 
 RunBuilder::RunBuilder(Server* server, const Session* session, const RequestParser* parser,
@@ -47,9 +54,11 @@ RunBuilder::RunBuilder(Server* server, const Session* session, const RequestPars
       calls_(calls),
       place_(place),
       run_(server->run),
-      flags_(FlagsOfCommands(*server, *session)) {}
+      flags_(FlagsOfCommands(*server, *session)),
+      bound_(BoundOfReads(server->reads, place)) {}
 
-bool RunBuilder::Build(const Command& first, Words words, size_t most_commands) {
+bool RunBuilder::Build(const Command& first, Words words, Admission* admission,
+                       size_t most_commands) {
   const size_t most_bytes = MostBytes();
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size() + 1;
@@ -62,7 +71,9 @@ bool RunBuilder::Build(const Command& first, Words words, size_t most_commands) 
   last_ = &first;
   if (place_ != RunPlace::kHere) most_reads_ = std::max<size_t>(calls_->RoomForReads(), 1);
   if (run_.input.empty()) most_commands = 1;
-  if (!run_.input.empty()) admission_.emplace(*server_, *session_);
+  static_assert(CommandRun::kMostCommandBytes <= kMaxKeyBytes);
+  admission_ = admission;
+  admission_->ExpectShortWords();
   if (place_ != RunPlace::kHere) most_commands = std::min(most_commands, server_->calls.Room());
   size_t word_count = 0;
   for (const Command* next = &first; next != nullptr && Add(*next); next = SkimNext()) {
@@ -93,8 +104,8 @@ size_t RunBuilder::MostBytes() const {
   if (!names.empty() && names.RealName(words[0]).value_or("").data() != words[0].data())
     return nullptr;
   if (last_->container != nullptr || words[0] != run_.words[last_word_]) last_ = FindCommand(words);
-  if (last_ == nullptr || !ArityFits(*last_, words.size()) || !admission_ ||
-      !admission_->MayBeginNow(*last_, words))
+  if (last_ == nullptr || !ArityFits(*last_, words.size()) ||
+      admission_->Judge(*last_, words) != Admission::Verdict::kRuns)
     return nullptr;
   last_word_ = first_word;
   end_ += bytes;
@@ -108,11 +119,15 @@ size_t RunBuilder::MostBytes() const {
       return false;
     if (!Describe(command, &next) || (next.RunsScript() && !TakeScript(command, &next)))
       return false;
+  } else if (place_ == RunPlace::kHere && PopsOrWaits(command)) {
+    if (!Describe(command, &next)) return false;
+    has_pops_ = true;
   } else if (command.name != "multi" || !TakeTransaction(&next)) {
     return false;
   }
   if (session_->tracking.on && !SuitsTracking(next)) return false;
   if (place_ != RunPlace::kHere && !MayTravel(&next)) return false;
+  if (next.only_reads) next.bound = bound_;
   run_.commands.push_back(next);
   run_.ends.push_back(end_);
   return true;
@@ -207,8 +222,8 @@ bool RunBuilder::SuitsTracking(const CommandRun::Command& next) const {
         *next, [](const CommandRow& row, Words words) { return !OnlyReads(row, words, nullptr); });
   }
   const size_t parts = ClientRun::IsSpread(*next) ? next->keys.count : 1;
-  const bool may_read =
-      next->only_reads || next->RunsScript() || next->Has(CommandRun::kTransaction);
+  const bool may_read = next->only_reads || next->RunsScript() ||
+                        next->Has(CommandRun::kTransaction) || next->row->name == "getex";
   const size_t reads = may_read ? parts : 0;
   parts_ += parts;
   if (parts_ > ClientRun::kMostParts || reads_ + reads > most_reads_ ||
@@ -220,6 +235,7 @@ bool RunBuilder::SuitsTracking(const CommandRun::Command& next) const {
   const bool is_plain_write = next->way == RunWay::kPut || next->way == RunWay::kDelete;
   if ((is_plain_write || !calls_->empty()) && !MayFollowEarlierCalls(next)) return false;
   reads_ += reads;
+  bounded_reads_ += next->only_reads ? parts : 0;
   return true;
 }
 

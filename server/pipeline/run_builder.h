@@ -5,13 +5,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 #include "protocol/request_parser.h"
 #include "server/execution/client_run.h"
+#include "server/pipeline/admission.h"
 #include "server/pipeline/call_queue.h"
-#include "server/pipeline/refusals.h"
 
 namespace cartwheel {
 
@@ -20,7 +19,7 @@ class RunBuilder {
   using Words = CommandRun::Words;
 
   static bool MayBeFirst(const Command& command) {
-    return MayBeInRun(command) || command.name == "multi";
+    return MayBeInRun(command) || command.name == "multi" || PopsOrWaits(command);
   }
 
   // It fills Server::run.
@@ -28,9 +27,12 @@ class RunBuilder {
              RunPlace place);
 
   // Returns false if not even the first command can be in a run.
-  bool Build(const Command& first, Words words, size_t most_commands);
+  bool Build(const Command& first, Words words, Admission* admission, size_t most_commands);
   // The commands whose replies may be large.
   size_t reads() const { return reads_; }
+  // Those of them that only read, and so have a ReplyBound.
+  size_t bounded_reads() const { return bounded_reads_; }
+  bool has_pops() const { return has_pops_; }
 
  private:
   size_t MostBytes() const;
@@ -51,14 +53,17 @@ class RunBuilder {
   CallQueue* const calls_;
   const RunPlace place_;
   ClientRun& run_;
-  const uint8_t flags_;  // of all commands
-  std::optional<Admission> admission_;
+  const uint8_t flags_;     // of all commands
+  const ReplyBound bound_;  // of those that only read
+  Admission* admission_ = nullptr;
+  bool has_pops_ = false;
   // The command that was skimmed last. Its words are the last ones of the run.
   const Command* last_ = nullptr;
   size_t last_word_ = 0;  // the index of its first word
   size_t end_ = 0;        // in the input
   size_t parts_ = 0;      // ClientRun::kMostParts
   size_t reads_ = 0;
+  size_t bounded_reads_ = 0;
   size_t most_reads_ = 1;
   bool takes_writes_ = true;
 };

@@ -37,16 +37,26 @@ size_t RunStarter::Start(const First& first, int64_t* stamp_us) {
   if (!server_->run_here) return 0;
   const RunPlace place = server_->node->PlaceOfRuns(session_->db, session_->sites);
   if (place == RunPlace::kNowhere || (place == RunPlace::kHere && !parts_.calls->empty())) return 0;
+  if (place != RunPlace::kHere && PopsOrWaits(first.command)) return 0;
   RunBuilder builder(server_, session_, parts_.parser, parts_.calls, place);
-  if (!builder.Build(first.command, first.words, std::min(window_, first.most_commands))) return 0;
+  if (!builder.Build(first.command, first.words, first.admission,
+                     std::min(window_, first.most_commands)))
+    return 0;
+  // Only a call can put its elements back.
+  if (builder.has_pops() && parts_.pops->DoubtsClient()) {
+    window_ = 1;
+    return 0;
+  }
   const ClientRun& run = server_->run;
   const size_t count = place == RunPlace::kHere ? RunHere(first.most_bytes, stamp_us)
-                                                : Send(place, builder.reads(), stamp_us);
+                                                : Send(place, builder, stamp_us);
   window_ = count < run.commands.size() ? 1 : std::min(2 * window_, CommandRun::kMostCommands);
   if (count == 0) return 0;
   session_->skip_next_reply = false;
   NoteBegun(server_, session_, run, count);
-  parts_.parser->Skip(run.ends[count - 1], CountSent(run, count) - 1);
+  const size_t sent = CountSent(run, count);
+  session_->commands += sent;
+  parts_.parser->Skip(run.ends[count - 1], sent - 1);
   server_->deliver();
   // The core's `expired` comes before the events of the command that has met the key.
   if (!events_.empty()) PublishEvents(server_, session_, std::exchange(events_, {}));
@@ -60,8 +70,19 @@ size_t RunStarter::RunHere(size_t most_bytes, int64_t* stamp_us) {
       session_->reply_off || session_->skip_next_reply ? &unheard : parts_.output->replies();
   const size_t most_output = replies->size() + most_bytes;
   const bool is_observed = session_->tracking.on || !server_->monitors.empty();
+  bool is_refused = false;
+  bool has_room = true;
   const auto on_ran = [&](size_t index, ProgramOutcome* outcome) {
     const CommandRun::Command& command = run.commands[index];
+    // The command has left no trace, and takes the general path.
+    is_refused = outcome->reply.starts_with(kRefusalMark) ||
+                 (!outcome->changed && PopsOrWaits(*command.row));
+    if (is_refused) return false;
+    if (outcome->reply.size() > ReadBudget::kSmall.bytes()) {
+      server_->reads.Reserve(outcome->reply.size());
+      server_->reads.Release(outcome->reply.size());
+      has_room = server_->reads.SpareBytes() > 0;
+    }
     CountOutcome(server_, *outcome);
     server_->counters.changes += FurtherChanges(command, *outcome);
     const int64_t now_us = MonotonicUs();
@@ -71,18 +92,17 @@ size_t RunStarter::RunHere(size_t most_bytes, int64_t* stamp_us) {
                         {outcome->reply, outcome->ends, duration_us}, replies);
     } else {
       replies->append(outcome->reply);
-      NoteReplied(server_, *session_, AsCommand(*command.row), run.WordsOf(command), outcome->reply,
-                  duration_us);
+      NoteReplied(server_, *session_, run, command, outcome->reply, duration_us);
     }
     if (is_observed || !outcome->events.empty()) Observe(command, outcome);
     // A script's messages must not overtake those events.
     if (!events_.empty() && index + 1 < run.commands.size() && run.commands[index + 1].RunsScript())
       return false;
-    return replies->size() < most_output;
+    return has_room && replies->size() < most_output;
   };
   const Ran ran = server_->run_here(run, on_ran);
   parts_.output->HoldUntil(ran.after);
-  return ran.commands;
+  return ran.commands - (is_refused ? 1 : 0);
 }
 
 // Tracking hears of no change while a run runs here. So it may begin after the command.
@@ -96,14 +116,36 @@ void RunStarter::Observe(const CommandRun::Command& command, ProgramOutcome* out
   }
 }
 
-size_t RunStarter::Send(RunPlace place, size_t reads, int64_t* stamp_us) {
+// Settles the bounds of the run's commands. Returns how many of these reads keep one.
+size_t RunStarter::BoundReads(RunPlace place, size_t reads, Call* call) {
+  std::vector<CommandRun::Command>& commands = server_->run.commands;
+  const ClusterState& state = server_->node->state();
+  bool may_repeat = true;
+  if (place != RunPlace::kInBatches && state.strict.contains(session_->db)) {
+    // A strict database runs a pipeline in its order, so no read may come again behind a write.
+    may_repeat = ReplyBound::Travels(state.level) &&
+                 std::ranges::all_of(commands, &CommandRun::Command::only_reads);
+    if (may_repeat) parts_.calls->Bind(call);
+  }
+  const ReplyBound bound =
+      may_repeat ? parts_.calls->deferred().BoundFor(reads, &call->place()) : ReplyBound();
+  if (bound == ReadBudget::kSmall) return reads;
+  for (CommandRun::Command& command : commands) {
+    if (command.only_reads) command.bound = bound;
+  }
+  return may_repeat ? reads : 0;
+}
+
+size_t RunStarter::Send(RunPlace place, const RunBuilder& builder, int64_t* stamp_us) {
   const ClientRun& run = server_->run;
   Call* const call = server_->calls.Take();
   call->Begin(server_, parts_.owner, session_, &AsCommand(*run.commands[0].row), false, *stamp_us);
+  const size_t bounded =
+      builder.bounded_reads() == 0 ? 0 : BoundReads(place, builder.bounded_reads(), call);
   RunInFlight* const sent = server_->runs.Take();
   const bool is_followed = run.ends.back() < parts_.parser->rest().size();
   sent->Begin(call, run, {place, server_->node->state().level, is_followed}, *stamp_us);
-  parts_.calls->AppendRun(call, sent, reads);
+  parts_.calls->AppendRun(call, sent, builder.reads(), builder.reads() - bounded);
   for (size_t i = 0; i < run.commands.size() && !server_->monitors.empty(); ++i)
     ShowMonitors(*server_, *session_, run, run.commands[i]);
   sent->SendWave();

@@ -14,6 +14,7 @@
 #include "server/pipeline/call_queue.h"
 #include "server/pipeline/client_output.h"
 #include "server/pipeline/run_builder.h"
+#include "server/pipeline/unconfirmed_pops.h"
 
 namespace cartwheel {
 
@@ -26,10 +27,12 @@ class RunStarter {
     RequestParser* parser;
     CallQueue* calls;
     ClientOutput* output;
+    UnconfirmedPops* pops;
   };
   struct First {
     const Command& command;
     std::span<const std::string_view> words;
+    Admission* admission;  // it has admitted this command
     size_t most_commands;  // of the run
     size_t most_bytes;     // of its replies; the last one may pass this bound
   };
@@ -45,7 +48,8 @@ class RunStarter {
  private:
   size_t RunHere(size_t most_bytes, int64_t* stamp_us);
   void Observe(const CommandRun::Command& command, ProgramOutcome* outcome);
-  size_t Send(RunPlace place, size_t reads, int64_t* stamp_us);
+  size_t Send(RunPlace place, const RunBuilder& builder, int64_t* stamp_us);
+  size_t BoundReads(RunPlace place, size_t reads, Call* call);
 
   const Parts parts_;
   Server* const server_;

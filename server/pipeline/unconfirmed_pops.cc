@@ -8,9 +8,13 @@
 
 namespace cartwheel {
 
-void UnconfirmedPops::Note(std::string_view call, std::string_view reply) {
+bool UnconfirmedPops::DoubtsClient() {
   doubts_client_ = doubts_client_ || (has_hung_up_ && has_hung_up_());
-  if (!doubts_client_) return;
+  return doubts_client_;
+}
+
+void UnconfirmedPops::Note(std::string_view call, std::string_view reply) {
+  if (!DoubtsClient()) return;
   std::string put_back = CallThatPutsBack(call, reply);
   if (!put_back.empty()) put_backs_.push_back(std::move(put_back));
 }

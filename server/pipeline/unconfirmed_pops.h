@@ -19,6 +19,7 @@ class UnconfirmedPops {
   void DoubtClient() { doubts_client_ = true; }
   // For a connection whose end the loop may learn late. Each pop asks first.
   void DoubtClientIf(std::function<bool()> has_hung_up) { has_hung_up_ = std::move(has_hung_up); }
+  bool DoubtsClient();
   // A blocking call has this reply. It counts only while the client is in doubt.
   void Note(std::string_view call, std::string_view reply);
   bool empty() const { return put_backs_.empty(); }

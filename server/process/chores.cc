@@ -9,6 +9,7 @@
 #include "io/log/log.h"
 #include "server/execution/cross_slot.h"
 #include "server/execution/saves.h"
+#include "server/memory/memory_bound.h"
 #include "server/statistics/metric_table.h"
 #include "server/statistics/readings.h"
 
@@ -27,7 +28,7 @@ void Chores::Run() {
   WarnOfUnusedStrict();
   WarnOfUnusedTogether();
   TellCrossSlots(server_);
-  TellIndexTotals(server_);
+  TellTotals(server_);
   master_watch_.Look(server_);
   NoteUsage(server_);
   const int64_t now_us = server_->now.mono_us;
@@ -38,6 +39,7 @@ void Chores::Run() {
   server_->rates.Note(now_us, counters.commands_processed, counters.input_bytes,
                       counters.output_bytes);
   LogFaults();
+  crowding_watch_.Look(server_);
 }
 
 void Chores::LogFullness() {
@@ -46,6 +48,10 @@ void Chores::LogFullness() {
   full_ = full;
   LogText(LogLevel::kWarning, full ? "no room: new values are refused, deletions still work"
                                    : "there is room again: new values are accepted");
+  if (const std::string advice = full ? AdviceOnTombstones(*server_->engine, server_->options) : "";
+      !advice.empty()) {
+    LogText(LogLevel::kWarning, advice);
+  }
   if (!full || server_->node->counters().may_have_lost == 0) return;
   LogText(LogLevel::kWarning,
           "this node lacks room for the keys that it is fetching: give it more, and stop no other "

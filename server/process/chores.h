@@ -8,6 +8,7 @@
 #include "server/connections/bus.h"
 #include "server/connections/clients.h"
 #include "server/execution/server.h"
+#include "server/process/crowding_watch.h"
 #include "server/process/frame_sender.h"
 #include "server/sentinel/sentinel_master.h"
 #include "server/statistics/fault_log.h"
@@ -41,6 +42,7 @@ class Chores {
   bool is_unsaved_ring_ = false;
   uint64_t compared_ring_ = 0;     // the last ring that was compared with the option `strict`
   uint64_t compared_layouts_ = 0;  // the last Layouts::epoch that was compared with `together`
+  CrowdingWatch crowding_watch_;
   FaultLog fault_log_;
   MasterWatch master_watch_;
 };

@@ -17,6 +17,7 @@
 #include "io/log/log.h"
 #include "io/network/hosts.h"
 #include "io/process/file_limit.h"
+#include "io/process/machine_memory.h"
 #include "io/threads/io_threads.h"
 #include "server/connections/http_clients.h"
 #include "server/options/acl_file.h"
@@ -146,6 +147,7 @@ uint32_t RaiseFileLimitFor(const Options& options) {
 }
 
 void LowerOptionsToLimits(Options* options) {
+  options->container_bytes = ContainerMemoryBytes();
   FitThreads(options);
   const uint32_t served = RaiseFileLimitFor(*options);
   if (served < options->maxclients) {

@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/context/ring_users.h"
+#include "cluster/users/ring_users.h"
+#include "commands/scripting/script_engine.h"
 #include "io/log/log.h"
+#include "io/time/clocks.h"
 #include "server/execution/keyspace_events.h"
 #include "server/execution/saves.h"
 #include "server/process/open_engine.h"
@@ -40,8 +42,7 @@ int Driver::Run() {
 void Driver::RefreshTime() {
   timespec wall{};
   clock_gettime(CLOCK_REALTIME, &wall);
-  const Now own{static_cast<int64_t>(uv_hrtime() / 1000),
-                int64_t{wall.tv_sec} * 1000 + wall.tv_nsec / 1000000};
+  const Now own{MonotonicUs(), int64_t{wall.tv_sec} * 1000 + wall.tv_nsec / 1000000};
   server_.now = node_ == nullptr ? own : node_->Corrected(own);
   if (memory_engine_ != nullptr) memory_engine_->set_time(own.mono_us);
 }
@@ -116,9 +117,9 @@ void Driver::EndTurn() {
   wake_policy_.NoteTurn(server_.now.mono_us, cold_reads_->MayBeReading());
   // The core must notice a pause before any command runs, because the users may have changed.
   const int64_t long_ago_us = server_.now.mono_us - kLongTurnUs;
-  if (std::exchange(turn_us_, server_.now.mono_us) < long_ago_us &&
-      node_->NextDeadline() < long_ago_us) {
-    Step(Tick{});
+  if (std::exchange(turn_us_, server_.now.mono_us) < long_ago_us) {
+    deadline_timer_.CatchUp(server_.now.mono_us);
+    if (node_->NextDeadline() < long_ago_us) Step(Tick{});
   }
   if (const auto flags = std::exchange(effects_.event_flags, std::nullopt)) {
     server_.options.notifications = *flags;
@@ -153,11 +154,14 @@ void Driver::EndTurn() {
 }
 
 bool Driver::HoldMemory() {
-  clients_->EvictLargest();
+  if (server_.options.MayBoundClients()) clients_->EvictLargest();
   // A closed client's buffers are soon free. No key should be evicted because of them.
   if (clients_->Evicting()) return false;
-  return !memory_bound_ || memory_bound_->Hold(server_.now.mono_us, clients_->PassingBytes(),
-                                               [this] { node_->MakeRoom(server_.now, &effects_); });
+  if (!memory_bound_) return true;
+  // Lua has a budget of its own. Its garbage must not evict keys.
+  const uint64_t passing_bytes = clients_->PassingBytes() + node_->scripts()->memory()->bytes;
+  return memory_bound_->Hold(server_.now.mono_us, passing_bytes,
+                             [this] { node_->MakeRoom(server_.now, &effects_); });
 }
 
 // The contract of cluster/api/effects.h.

@@ -11,6 +11,7 @@
 #include "commands/scripting/script_engine.h"
 #include "io/log/log.h"
 #include "io/process/random_bytes.h"
+#include "server/execution/call_stats.h"
 #include "server/execution/ring_scripts.h"
 #include "server/memory/process_memory.h"
 #include "server/options/acl_file.h"
@@ -30,6 +31,7 @@ namespace cartwheel {
 Driver::Driver(CommandLine command_line, Service* service) : service_(*service) {
   server_.supervisor = service->supervisor();
   server_.options = std::move(command_line.options);
+  FollowStatsSettings(&server_);
   server_.config_file = std::move(command_line.config_file);
   server_.run_id = Hex(RandomBytes(20));
   server_.random = Random(RandomNumber());
@@ -203,6 +205,7 @@ void Driver::ConnectServer() {
   server_.pubsub.set_audience(node_->audience());
   server_.pubsub.set_most_bytes(server_.options.MostSubscriptionBytes());
   HostScripts(&server_);
+  BoundScripts(&server_);
   StartFreeingScripts(&server_);
   server_.engine = engine_.get();
   server_.submit = [this](ClientOp&& operation) {
@@ -419,7 +422,9 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
   ReconfigureEngine(engine_.get(), changed, node_->state().level);
   if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);
   server_.options = std::move(changed);
+  FollowStatsSettings(&server_);
   server_.pubsub.set_most_bytes(server_.options.MostSubscriptionBytes());
+  BoundScripts(&server_);
   certificates_.Use(*std::move(tls));
   node_->Reconfigure(server_.now, LiveOptionsOf(server_.options));
   SetLogLevel(server_.options.loglevel);

@@ -47,14 +47,22 @@ std::optional<HttpResponse> RefuseLogin(const BrowserLogin& login, std::string_v
   return HttpLine(403, "The user or the password is wrong.");
 }
 
-std::string TroubleCommands(const BrowserLogin& login) {
+std::string TroubleCommands(const BrowserLogin& login, bool wants_load) {
   using Words = std::vector<std::string_view>;
   std::string bytes;
-  for (const Words& words :
-       {Words{"HELLO", "3", "AUTH", login.user, login.password}, Words{"SLOWLOG", "GET", "128"},
-        Words{"CLIENT", "LIST"}, Words{"QUIT"}}) {
+  for (const Words& words : {Words{"HELLO", "3", "AUTH", login.user, login.password},
+                             Words{"SLOWLOG", "GET", "128"}, Words{"CLIENT", "LIST"}}) {
     WriteCommand(words, &bytes);
   }
+  if (wants_load) {
+    WriteCommand(Words{"INFO", "stats", "commandstats"}, &bytes);
+    WriteCommand(Words{"HOTKEYS", "GET"}, &bytes);
+    WriteCommand(
+        Words{"HOTKEYS", "START", "METRICS", "2", "CPU", "NET", "COUNT",
+              std::to_string(kConsoleHotKeys), "DURATION", std::to_string(kConsoleTrackingS)},
+        &bytes);
+  }
+  WriteCommand(Words{"QUIT"}, &bytes);
   return bytes;
 }
 
@@ -88,8 +96,9 @@ HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, 
   if (auto refusal = RefuseLogin(*login, request.peer, server)) return *std::move(refusal);
   const Member* const member = server->node->whole_state().Find(ParseNodeId(id));
   if (member == nullptr) return HttpLine(404, "It is no member of the ring.");
+  const bool wants_load = request.query == "load";
   if (server->node->state().Has(Feature::kTroubleByBus)) {
-    return trouble->Ask(member->id, login->user, request.peer);
+    return trouble->Ask(member->id, login->user, request.peer, wants_load);
   }
   const std::vector<std::string> ips = IsNumericHost(member->host)
                                            ? std::vector{member->host}
@@ -97,7 +106,7 @@ HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, 
   if (ips.empty()) return HttpLine(502, "Its name has no address yet. Try again.");
   Result<HttpDial> dial = DialOfMember(*member, ips.front(), *server);
   if (!dial) return HttpLine(502, dial.error().message);
-  dial->bytes = TroubleCommands(*login);
+  dial->bytes = TroubleCommands(*login, wants_load);
   return HttpRelay{-1, kRespType, *std::move(dial)};
 }
 

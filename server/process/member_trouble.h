@@ -14,7 +14,8 @@
 namespace cartwheel {
 
 // The header `Login` has the user and the password in Base64, with a colon between them. The relay
-// carries the replies to the login, SLOWLOG GET and CLIENT LIST. A refusal is one sentence.
+// carries the replies to the login, SLOWLOG GET and CLIENT LIST. With the query `load`, those to
+// INFO, HOTKEYS GET and HOTKEYS START follow. A refusal is one sentence.
 HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, Server* server,
                                Resolver* resolver, TroubleRequests* trouble);
 

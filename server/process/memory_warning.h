@@ -6,8 +6,8 @@
 
 namespace cartwheel {
 
-// Logs a warning if `maxmemory` or the caches of lmdb exceed the control group's limit, or the
-// machine's memory.
+// Logs the budgets under a control group's limit. Warns if `maxmemory` exceeds what that limit
+// leaves, or if it or the caches of lmdb exceed the machine's memory.
 void WarnOfMemoryLimit(const Options& options);
 
 }  // namespace cartwheel

@@ -61,7 +61,7 @@ Result<OpenedEngine> OpenDurable(const Options& options, DataDirectory* director
   lmdb.fsync = options.fsync;
   lmdb.compression = state && Compresses(options, state->level);
   lmdb.recover = options.recover;
-  lmdb.max_cache_bytes = options.maxmemory.bytes;
+  lmdb.max_cache_bytes = options.budgets().Caches();
   lmdb.machine_bytes = UsableMemoryBytes();
   lmdb.control_version = directory->control_version();
   lmdb.wake = std::move(wake);
@@ -110,7 +110,7 @@ Result<void> FollowControl(StorageEngine* engine, const DataDirectory& directory
 void ReconfigureEngine(StorageEngine* engine, const Options& options, uint32_t ring_level) {
   auto* durable = dynamic_cast<LmdbEngine*>(engine);
   if (durable == nullptr) return;
-  durable->BoundCaches(options.maxmemory.bytes);
+  durable->BoundCaches(options.budgets().Caches());
   durable->SetCompression(Compresses(options, ring_level));
 }
 
@@ -119,6 +119,7 @@ void LogMaxMemory(const Options& options) {
   const uint64_t bytes = options.maxmemory.bytes;
   if (bytes == 0) return;
   if (options.engine == EngineKind::kLmdb) {
+    if (options.budgets().Caches() < bytes) return;  // the container's limit decides
     LogEvent(LogLevel::kNotice, "maxmemory bounds the caches of lmdb to {}{}; no key is evicted",
              HumanBytes(std::max(bytes, kLeastCacheBytes)),
              bytes < kLeastCacheBytes ? ", the least that they need" : "");

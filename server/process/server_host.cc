@@ -14,9 +14,9 @@ namespace {
 
 // Whether the handler starts no operation, and needs no connection.
 bool AnswersAtOnce(const Command& command) {
-  constexpr std::string_view kFamilies[] = {"asking",    "cluster", "command", "lastsave",
-                                            "lolwut",    "memory",  "pubsub",  "readonly",
-                                            "readwrite", "slowlog"};
+  constexpr std::string_view kFamilies[] = {"asking",    "cluster", "command",   "lastsave",
+                                            "lolwut",    "memory",  "pubsub",    "readonly",
+                                            "readwrite", "slowlog", "commandlog"};
   constexpr std::string_view kWaiting[] = {"cluster|forget", "cluster|getkeysinslot",
                                            "cluster|meet"};
   if (command.short_name() == "help") return true;
@@ -47,11 +47,12 @@ class ServerHost final : public ScriptHost {
     return command != nullptr ? command->name : real;
   }
 
-  std::optional<ScriptDenial> Deny(std::string_view rights,
-                                   std::span<const std::string_view> words) override {
+  std::optional<ScriptDenial> Deny(std::string_view rights, std::span<const std::string_view> words,
+                                   uint32_t db) override {
     const Command* const command = FindCommand(words);
     CHECK(command != nullptr);
-    const std::optional<Denial> denial = server_->users.WithRights(rights).Check(*command, words);
+    const std::optional<Denial> denial =
+        server_->users.WithRights(rights).Check(*command, words, db);
     return denial ? std::optional(DenialInScript(*denial)) : std::nullopt;
   }
 

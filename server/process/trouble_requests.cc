@@ -8,9 +8,11 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/commands/hotkeys.h"
 #include "server/commands/slowlog.h"
 #include "server/http/console_guard.h"
 #include "server/session/client_info.h"
+#include "server/statistics/info.h"
 #include "server/table/command_table.h"
 
 namespace cartwheel {
@@ -26,6 +28,24 @@ bool AllowsOrRefuses(Server* server, const Session& session,
                                 : fmt::format("ERR unknown command '{}'", words[0]);
   if (!error.empty()) reply->Error(error);
   return error.empty();
+}
+
+void WriteLoadReplies(Server* server, const Session& session, ReplyWriter* reply) {
+  if (AllowsOrRefuses(server, session, {"info", "stats"}, reply)) {
+    constexpr std::array<std::string_view, 2> kSections = {"stats", "commandstats"};
+    reply->Verbatim("txt", InfoText(*server, kSections));
+  }
+  if (AllowsOrRefuses(server, session, {"hotkeys", "get"}, reply)) {
+    WriteHotKeysReport(*server, *session.user, *reply);
+  }
+  if (AllowsOrRefuses(server, session, {"hotkeys", "start"}, reply)) {
+    StartHotKeys(server, {.by_time = true,
+                          .by_bytes = true,
+                          .count = kConsoleHotKeys,
+                          .duration_s = kConsoleTrackingS,
+                          .slots = {}});
+    reply->Ok();
+  }
 }
 
 std::string TroubleReplies(const TroubleRequest& request, Server* server) {
@@ -54,15 +74,17 @@ std::string TroubleReplies(const TroubleRequest& request, Server* server) {
     }
     reply.Verbatim("txt", lines);
   }
+  if (request.wants_load) WriteLoadReplies(server, session, &reply);
   return replies;
 }
 
 }  // namespace
 
-HttpAnswer TroubleRequests::Ask(NodeId member, std::string_view user, std::string_view browser) {
+HttpAnswer TroubleRequests::Ask(NodeId member, std::string_view user, std::string_view browser,
+                                bool wants_load) {
   // A response to this node's previous run must match no request of this one.
   last_request_ = std::max(last_request_ + 1, static_cast<uint64_t>(server_->now.mono_us));
-  const TroubleRequest request{last_request_, user, browser};
+  const TroubleRequest request{last_request_, user, browser, wants_load};
   if (member == server_->node->id()) {
     return HttpResponse{200, TroubleReplies(request, server_), kRespType};
   }

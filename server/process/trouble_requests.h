@@ -1,8 +1,9 @@
-// TroubleRequests: asks other members over the bus for their slow logs and clients, and answers
-// such requests. A request names a user whose password the asking node has checked. The answering
-// node checks that user's rights. The loop's thread only.
+// TroubleRequests: asks other members over the bus for their slow logs, clients and load, and
+// answers such requests. A request names a user whose password the asking node has checked. The
+// answering node checks that user's rights. The loop's thread only.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -15,13 +16,18 @@
 
 namespace cartwheel {
 
+// The page Top starts a tracking of hot keys again and again. Each ends by itself, so a closed page
+// leaves nothing on.
+inline constexpr size_t kConsoleHotKeys = 64;
+inline constexpr int64_t kConsoleTrackingS = 10;
+
 class TroubleRequests {
  public:
   TroubleRequests(Server* server, Bus* bus) : server_(server), bus_(bus) {}
 
   // Needs Feature::kTroubleByBus. If the request or its response
   // is lost, the HTTP exchange ends at its own deadline.
-  HttpAnswer Ask(NodeId member, std::string_view user, std::string_view browser);
+  HttpAnswer Ask(NodeId member, std::string_view user, std::string_view browser, bool wants_load);
 
   // Returns false if the frame is for the core.
   bool Take(const FrameReceived& frame) {

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/context/audience.h"
+#include "cluster/pubsub/ring_subscriptions.h"
+#include "server/users/rules/acl_user.h"
 
 namespace cartwheel {
 namespace {
@@ -22,7 +23,8 @@ std::set<std::string, std::less<>>& NamesOf(Session* client, Subscription kind) 
   return client->subscriptions[static_cast<size_t>(kind)];
 }
 
-std::vector<const Audience::Counts*> PeersOf(const Audience* audience, Subscription kind) {
+std::vector<const RingSubscriptions::Counts*> PeersOf(const RingSubscriptions* audience,
+                                                      Subscription kind) {
   if (audience == nullptr) return {};
   return audience->CountsOfPeers(kind);
 }
@@ -43,9 +45,9 @@ bool RemoveListener(Session* client, std::string_view name, auto* table) {
   return true;
 }
 
-size_t ClientsAtPeers(const Audience* audience, Subscription kind, std::string_view name) {
+size_t ClientsAtPeers(const RingSubscriptions* audience, Subscription kind, std::string_view name) {
   size_t clients = 0;
-  for (const Audience::Counts* const counts : PeersOf(audience, kind)) {
+  for (const RingSubscriptions::Counts* const counts : PeersOf(audience, kind)) {
     clients += ClientsOf(*counts, name);
   }
   return clients;
@@ -63,12 +65,26 @@ size_t ClientsOfMatches(const Patterns& patterns, std::string_view channel, int6
   return clients;
 }
 
-size_t MatchesAtPeers(const Audience* audience, std::string_view channel, int64_t* steps) {
+size_t MatchesAtPeers(const RingSubscriptions* audience, std::string_view channel, int64_t* steps) {
   size_t clients = 0;
-  for (const Audience::Counts* const patterns : PeersOf(audience, Subscription::kPattern)) {
+  for (const RingSubscriptions::Counts* const patterns :
+       PeersOf(audience, Subscription::kPattern)) {
     clients += ClientsOfMatches(*patterns, channel, steps);
   }
   return clients;
+}
+
+// Only a keyspace event can be hidden from a subscriber.
+void PushToListeners(const std::set<Session*>& listeners, std::span<const std::string_view> words,
+                     std::string_view channel, bool is_pattern) {
+  const std::optional<uint32_t> db = DatabaseOfEvents(channel);
+  if (!db) [[likely]] {
+    for (Session* const client : listeners) client->outlet->Push(words);
+    return;
+  }
+  for (Session* const client : listeners) {
+    if (client->user->MayHearEvents(*db, words[1], is_pattern)) client->outlet->Push(words);
+  }
 }
 
 }  // namespace
@@ -179,7 +195,7 @@ void PubSub::TellChannel(bool sharded, Message* message) {
   if (found == named.end()) return;
   const std::string_view words[] = {sharded ? "smessage" : "message", message->channel,
                                     message->text};
-  for (Session* const client : found->second) client->outlet->Push(words);
+  PushToListeners(found->second, words, message->channel, false);
   message->receivers += std::ssize(found->second);
 }
 
@@ -202,7 +218,7 @@ void PubSub::TellPatterns(const std::shared_ptr<Message>& message) {
 
 void PubSub::TellPattern(const Listeners::value_type& pattern, const Message& message) {
   const std::string_view words[] = {"pmessage", pattern.first, message.channel, message.text};
-  for (Session* const client : pattern.second) client->outlet->Push(words);
+  PushToListeners(pattern.second, words, message.channel, true);
 }
 
 void PubSub::Defer(const std::string& pattern, const std::shared_ptr<Message>& message,
@@ -262,7 +278,7 @@ std::vector<std::string_view> PubSub::Names(Subscription kind,
     std::ranges::inplace_merge(names, names.begin() + before);
   };
   add(Of(kind));
-  for (const Audience::Counts* const counts : PeersOf(audience_, kind)) add(*counts);
+  for (const RingSubscriptions::Counts* const counts : PeersOf(audience_, kind)) add(*counts);
   names.erase(std::unique(names.begin(), names.end()), names.end());
   return names;
 }

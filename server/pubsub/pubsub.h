@@ -25,7 +25,7 @@
 
 namespace cartwheel {
 
-class Audience;
+class RingSubscriptions;
 
 inline constexpr Subscription kSubscriptionKinds[] = {Subscription::kChannel,
                                                       Subscription::kPattern, Subscription::kShard};
@@ -40,7 +40,7 @@ class PubSub {
  public:
   PubSub(const Now* now, Timers* timers) : now_(now), timers_(timers) {}
   // It hears of all subscriptions. If this node is standalone, counts and names include its peers'.
-  void set_audience(Audience* audience) { audience_ = audience; }
+  void set_audience(RingSubscriptions* audience) { audience_ = audience; }
 
   // Bounds the memory of the subscriptions, with the copies of the peers'. Set the audience first.
   void set_most_bytes(uint64_t most);
@@ -106,7 +106,7 @@ class PubSub {
   Listeners& Of(Subscription kind) { return names_[static_cast<size_t>(kind)]; }
   const Listeners& Of(Subscription kind) const { return names_[static_cast<size_t>(kind)]; }
 
-  Audience* audience_ = nullptr;
+  RingSubscriptions* audience_ = nullptr;
   const Now* now_;
   Timers* timers_;
   Listeners names_[3];

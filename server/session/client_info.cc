@@ -5,9 +5,7 @@
 #include "server/users/rules/acl_user.h"
 
 namespace cartwheel {
-namespace {
 
-// The connection's state, in Redis's flag letters.
 std::string FlagsOf(const Session& session) {
   std::string flags;
   if (session.monitor) flags += 'O';
@@ -25,7 +23,7 @@ std::string FlagsOf(const Session& session) {
   return flags.empty() ? "N" : flags;
 }
 
-}  // namespace
+std::string CapabilitiesOf(const Session& session) { return session.takes_redirects ? "r" : ""; }
 
 std::string DescribeClient(const Session& session, int64_t now_us) {
   const size_t free_bytes = session.input_allocated_bytes > session.input_bytes
@@ -37,7 +35,8 @@ std::string DescribeClient(const Session& session, int64_t now_us) {
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} "
-      "tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={} watch={}",
+      "tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={} watch={} "
+      "capa={} tot-net-in={} tot-net-out={} tot-cmds={}",
       session.id, session.address, session.local_address, session.fd, session.name,
       (now_us - session.connected_at_us) / 1'000'000,
       (now_us - session.last_command_at_us) / 1'000'000, FlagsOf(session), session.db,
@@ -47,7 +46,8 @@ std::string DescribeClient(const Session& session, int64_t now_us) {
       session.kept_bytes > 0 ? "rw" : "r",
       session.last_command.empty() ? "NULL" : session.last_command, session.user->name(),
       RedirectOf(session), session.resp == Resp::k3 ? 3 : 2, session.library_name,
-      session.library_version, transaction.watched.size());
+      session.library_version, transaction.watched.size(), CapabilitiesOf(session),
+      session.received_bytes, session.sent_bytes, session.commands);
 }
 
 int64_t RedirectOf(const Session& session) {

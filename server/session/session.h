@@ -30,6 +30,7 @@ struct Session {
   bool lists_ring = false;     // DYN.SCOPE RING
   bool no_evict = false;
   bool no_touch = false;
+  bool takes_redirects = false;  // CLIENT CAPA
   // The node's own client, which loads Redis's files. No guard and no limit of clients applies.
   bool is_loader = false;
   bool local = false;  // of a loopback address or a Unix socket
@@ -56,7 +57,11 @@ struct Session {
   std::shared_ptr<const User> user;  // follows the changes of that user
   // Set if it came in before the node knew the ring's users: the hash of its password, if any.
   std::optional<std::string> unconfirmed_password;
+  // Likewise the names in its certificate, until it sends AUTH or RESET.
+  std::string unconfirmed_names;
   Transaction transaction;
+  // The database in which the next command would run.
+  uint32_t NextDb() const { return transaction.selected.value_or(db); }
   TrackingState tracking;
   Outlet* outlet = nullptr;  // owns this session
   // By Subscription: channels, patterns, sharded channels (kept by server/pubsub/pubsub.h).
@@ -98,9 +103,13 @@ struct Session {
   size_t input_allocated_bytes = 0;  // the memory of the input buffer
   size_t output_bytes = 0;           // not yet written
   size_t kept_bytes = 0;             // also handed to the socket, but not yet taken by it
+  // Since it has connected.
+  uint64_t commands = 0;
+  uint64_t received_bytes = 0;
+  uint64_t sent_bytes = 0;
 
   size_t BufferBytes() const {
-    return input_allocated_bytes + output_bytes + kept_bytes + transaction.bytes +
+    return input_allocated_bytes + output_bytes + kept_bytes + transaction.MemoryBytes() +
            subscription_bytes;
   }
 };

@@ -21,6 +21,7 @@ void UnsyncedWrites::Note(const KeyPlacement& placement, const CommandRow& comma
                           std::span<const std::string_view> words, uint8_t w) {
   // DYN.PUT and DYN.DEL may bring a W of their own.
   least_w_ = std::min<uint8_t>(least_w_, command.name.starts_with("dyn.") ? 1 : w);
+  has_written_ = true;
   bool names_keys = false;
   ForEachKey(command, words, [&](size_t index) {
     names_keys = true;
@@ -40,12 +41,14 @@ void UnsyncedWrites::Note(const KeyPlacement& placement, const CommandRow& comma
 void UnsyncedWrites::NoteKey(const KeyName& key, uint16_t slot, uint8_t w) {
   if (keys_.size() + key.bytes.size() > kMostKeyBytes) return NoteSlot(slot, w);
   least_w_ = std::min(least_w_, w);
+  has_written_ = true;
   PutVarint(&keys_, key.db);
   PutBytes(&keys_, key.bytes);
 }
 
 void UnsyncedWrites::NoteSlot(uint16_t slot, uint8_t w) {
   least_w_ = std::min(least_w_, w);
+  has_written_ = true;
   ChangeSlots().set(slot);
 }
 

@@ -35,6 +35,9 @@ class UnsyncedWrites {
   // All writes so far are on this many disks.
   void NoteSynced(const KeyPlacement& placement, uint8_t copies);
 
+  // Whether the connection has written since the last call.
+  bool TakeHasWritten() { return std::exchange(has_written_, false); }
+
   std::vector<Key> Keys() const;
   std::vector<uint16_t> Slots() const;
   // Each acknowledged write has reached at least this many nodes.
@@ -55,6 +58,7 @@ class UnsyncedWrites {
   uint8_t least_w_ = UINT8_MAX;
   uint8_t synced_copies_ = 0;
   bool sloppy_ = false;
+  bool has_written_ = false;
 };
 
 }  // namespace cartwheel

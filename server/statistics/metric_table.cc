@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cluster/context/tool_watch.h"
+#include "cluster/shared/tool_watch.h"
 #include "io/log/log.h"
 #include "io/process/machine_memory.h"
 
@@ -53,6 +53,11 @@ constexpr Metric kRows[] = {
      OfCore<&StatusCounters::hedges>},
     {kRequests, kCounter, "hedged-writes", "further replicas asked, because one stalled",
      OfCore<&StatusCounters::hedged_writes>},
+    {kRequests, kCounter, "leased-reads", "reads that it has answered alone, under a lease",
+     OfCore<&StatusCounters::leased_reads>},
+    {kRequests, kCounter, "leases-revoked",
+     "read leases that it has ended, because their holder was late with a write",
+     OfCore<&StatusCounters::leases_revoked>},
     {kRepair, kCounter, "read-repairs", "merges that reads sent to stale replicas",
      OfCore<&StatusCounters::read_repairs>},
     {kRepair, kGauge, "anti-entropy-last",
@@ -68,8 +73,19 @@ constexpr Metric kRows[] = {
      OfCore<&StatusCounters::anti_entropy_bytes_sent>},
     {kVersions, kCounter, "siblings-created", "writes that left more than one sibling",
      OfCore<&StatusCounters::siblings_created>},
-    {kVersions, kCounter, "siblings-past-warn", "writes that left more than siblings-warn",
+    {kVersions, kCounter, "siblings-past-warn", "writes and merges that left more than siblings-warn",
      OfCore<&StatusCounters::siblings_past_warn>},
+    {kVersions, kGauge, "keys-in-conflict",
+     "its copies of strings that have several different values",
+     [](Readings& r) -> uint64_t { return r.server.engine->CountConflicts(); }},
+    {kVersions, kCounter, "conflicts-found", "times that one of its copies came into conflict",
+     OfCore<&StatusCounters::conflicts_found>},
+    {kVersions, kCounter, "resolver-failures", "runs of a resolver that failed or took too long",
+     OfCore<&StatusCounters::resolver_failures>},
+    {kVersions, kGauge, "resolver-last-failure",
+     "when a resolver last failed here (DYN.STATUS has ms since 1970); 0 for never",
+     OfCore<&StatusCounters::resolver_last_failure>,
+     "cartwheel_resolver_last_failure_timestamp_seconds", 1000},
     {kVersions, kCounter, "siblings-1", "reads that saw one version",
      [](Readings& r) -> uint64_t { return r.core.reads_by_siblings[0]; }},
     {kVersions, kCounter, "siblings-2", "reads that saw two versions",
@@ -397,6 +413,10 @@ constexpr Metric kRows[] = {
      OfServer<&ServerCounters::denied_keys>},
     {kInfoStats, kCounter, "acl_access_denied_channel",
      "commands on channels that a user may not use", OfServer<&ServerCounters::denied_channels>},
+    {kInfoStats, kCounter, "acl_access_denied_tls_cert", "certificates that name no enabled user",
+     OfServer<&ServerCounters::denied_certificates>},
+    {kInfoStats, kCounter, "acl_access_denied_db", "commands on databases that a user may not use",
+     OfServer<&ServerCounters::denied_databases>},
 
     {kNode, kGauge, "", "always 1", [](Readings&) -> uint64_t { return 1; }, "redis_up"},
     {kNode, kGauge, "", "the time since the start",
@@ -471,28 +491,5 @@ constexpr Metric kRows[] = {
 }  // namespace metric
 
 std::span<const Metric> MetricTable() { return metric::kRows; }
-
-std::string Metric::InfoName() const {
-  if (!is_status()) return std::string(field);
-  std::string name = "cartwheel_" + std::string(field);
-  std::ranges::replace(name, '-', '_');
-  return name;
-}
-
-std::string Metric::ExportedName() const {
-  if (!exported.empty()) return std::string(exported);
-  const std::string name = InfoName();
-  return (name.starts_with("cartwheel_") ? "" : "redis_") + name +
-         (kind == MetricKind::kCounter ? "_total" : "");
-}
-
-std::vector<StatusEntry> CountersOf(const Server& server) {
-  Readings readings(server);
-  std::vector<StatusEntry> entries;
-  for (const Metric& row : MetricTable()) {
-    if (row.is_status()) entries.emplace_back(row.field, row.read(readings));
-  }
-  return entries;
-}
 
 }  // namespace cartwheel

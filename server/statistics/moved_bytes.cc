@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/sort.h"
+
 namespace cartwheel {
 namespace {
 
@@ -42,7 +44,7 @@ std::vector<HeldPartition> HeldPartitionsOf(const Server& server) {
     }
     held.push_back(partition);
   }
-  std::ranges::sort(held, std::greater(), [](const HeldPartition& partition) {
+  Sort(&held, std::greater(), [](const HeldPartition& partition) {
     return std::pair(partition.has_whole_database, partition.keys);
   });
   return held;

@@ -1,6 +1,6 @@
 #include "server/statistics/readings.h"
 
-#include "cluster/context/tool_watch.h"
+#include "cluster/shared/tool_watch.h"
 #include "io/time/clocks.h"
 
 namespace cartwheel {
@@ -77,9 +77,13 @@ IndexTotals IndexTotalsOf(const Server& server) {
   return totals;
 }
 
-void TellIndexTotals(Server* server) {
+void TellTotals(Server* server) {
   Notices notices = server->node->notices();
   notices.indexes = IndexTotalsOf(*server);
+  if (server->node->serves() && server->node->state().Has(Feature::kSiblings)) {
+    notices.conflicts = {server->engine->CountConflicts(),
+                         std::min(server->node->counters().resolver_last_failure, Vitals::kMost)};
+  }
   server->node->SetNotices(notices);
 }
 

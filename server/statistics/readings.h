@@ -19,7 +19,7 @@ Health HealthOf(const Server& server);
 uint64_t StoredKeys(const Server& server);
 IndexTotals IndexTotalsOf(const Server& server);
 // Gives those to the core, which tells the peers.
-void TellIndexTotals(Server* server);
+void TellTotals(Server* server);
 // 0 without imports.
 uint64_t LongestImportSilenceMs(const Server& server);
 // The time that TIME shows to clients and scripts: this node's clock, with the ring's correction.

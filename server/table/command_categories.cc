@@ -67,6 +67,7 @@ constexpr std::pair<std::string_view, uint32_t> kExceptions[] = {
     {"asking", kConnection},
     {"command", kConnection},
     {"dbsize", kKeyspace},
+    {"dyn.conflicts", kKeyspace},
     {"dyn.del", kKeyspace},
     {"dyn.explain", kKeyspace},
     {"dyn.get", kString},

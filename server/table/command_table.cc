@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/sort.h"
 #include "base/text.h"
 
 namespace cartwheel {
@@ -27,7 +28,7 @@ class Table {
   explicit Table(const CommandSet& set) {
     for (const CommandFamily& family : set.families) AddRows(set, family);
     const auto by_name = [](const Command& a, const Command& b) { return a.name < b.name; };
-    std::sort(commands_.begin(), commands_.end(), by_name);
+    Sort(&commands_, by_name);
     CHECK(commands_.size() < kBuckets / 2);
     for (Command& command : commands_) {
       AddSubcommands(set, &command);
@@ -79,8 +80,7 @@ class Table {
                     set.help,
                     {},
                     {}});
-    std::sort(into.begin(), into.end(),
-              [](const Command& a, const Command& b) { return a.name < b.name; });
+    Sort(&into, [](const Command& a, const Command& b) { return a.name < b.name; });
     for (Command& command : into) command.id = count_++;
   }
 

@@ -115,7 +115,11 @@ void Tracking::Broadcast(std::span<const std::string> keys) {
 
 void Tracking::Evict() {
   const uint64_t most = options_->tracking_table_max_keys;
-  for (int i = 0; i < kEvictionsAtOnce && most != 0 && table_.keys() > most; ++i) {
+  const uint64_t most_bytes = options_->budgets().Tracking();
+  const auto is_over = [&] {
+    return (most != 0 && table_.keys() > most) || table_.bytes() > most_bytes;
+  };
+  for (int i = 0; i < kEvictionsAtOnce && is_over(); ++i) {
     const std::string key = table_.NextToEvict();
     for (const uint64_t id : table_.Take(key)) {
       if (Session* const client = FindReader(id)) invalidations_.Send(client, key);

@@ -1,7 +1,7 @@
 // Tracking: client-side caching
 // (https://redis.io/docs/latest/develop/reference/client-side-caching/). It remembers the keys that
 // this node's clients have read. It tells the clients when the core announces a change
-// (cluster/node/change_follower.h). It may invalidate too much, never too little. Clients and
+// (cluster/tracking/change_follower.h). It may invalidate too much, never too little. Clients and
 // changes are in tracking.cc, calls in tracking_calls.cc. The loop's thread only.
 #pragma once
 

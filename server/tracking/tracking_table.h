@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 
 namespace cartwheel {
 
@@ -24,11 +26,23 @@ class TrackingTable {
 
   size_t keys() const { return readers_.size(); }
   size_t items() const { return items_; }  // pairs of key and reader
+  size_t bytes() const { return key_bytes_ + items_ * sizeof(uint64_t); }
 
  private:
-  absl::btree_map<std::string, Readers> readers_;
+  static constexpr size_t kEntryBytes = 96;  // beside the key's own
+
+  // A search compares hashes, which lie in the tree's nodes. A hash table would stall as it grows.
+  using Name = std::pair<uint64_t, std::string>;
+  using NameView = std::pair<uint64_t, std::string_view>;
+  struct ByHash {
+    using is_transparent = void;  // NOLINT(readability-identifier-naming)
+    bool operator()(const NameView& a, const NameView& b) const { return a < b; }
+  };
+
+  absl::btree_map<Name, Readers, ByHash> readers_;
   size_t items_ = 0;
-  std::string evicted_;
+  size_t key_bytes_ = 0;
+  Name evicted_;
 };
 
 }  // namespace cartwheel

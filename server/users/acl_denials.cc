@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "commands/key_options.h"
 #include "server/session/client_info.h"
 #include "server/users/rules/acl_user.h"
 
@@ -20,6 +21,7 @@ struct DenialTexts {
 
 // By Denial::Kind.
 constexpr DenialTexts kDenialTexts[] = {
+    {"database", "", "", "access the database", ""},
     {"command", "run", "", "execute the command or subcommand", "run this command or subcommand"},
     {"key", "access", "access one of the keys used as arguments", "touch the specified keys",
      "access at least one of the keys mentioned in the command arguments"},
@@ -33,6 +35,10 @@ const DenialTexts& TextsOf(const Denial& denial) {
 }
 
 bool IsOfSort(const Denial& denial) { return denial.kind == Denial::Kind::kSortPattern; }
+
+// Valkey has its own words for these.
+bool IsOfDatabase(const Denial& denial) { return denial.kind == Denial::Kind::kDatabase; }
+constexpr std::string_view kNoDatabaseAccess = "No permissions to access database";
 
 std::string SortError(const Denial& denial) {
   return fmt::format("ERR {} option of SORT denied due to insufficient ACL permissions.",
@@ -52,6 +58,8 @@ void Denials::LogRefusal(const Session& session, std::string_view reason, std::s
   if (reason == "command") ++counters_->denied_commands;
   if (reason == "key") ++counters_->denied_keys;
   if (reason == "channel") ++counters_->denied_channels;
+  if (reason == "database") ++counters_->denied_databases;
+  if (reason == "tls-cert") ++counters_->denied_certificates;
   log_.Add({{reason, context, std::string(object.substr(0, kMostBytes)),
              std::string(user.substr(0, kMostBytes))},
             DescribeClient(session, now_->mono_us),
@@ -67,18 +75,30 @@ void Denials::LogDenial(const Session& session, const Denial& denial) {
 
 std::string Denials::DenyCommand(const Session& session, const Command& command,
                                  std::span<const std::string_view> words) {
-  const std::optional<Denial> denial = session.user->Check(command, words);
+  const std::optional<Denial> denial = session.user->Check(command, words, session.NextDb());
   if (!denial) return {};
   if (IsOfSort(*denial)) return SortError(*denial);
+  if (IsOfDatabase(*denial) && denial->index != 0) {
+    const Result<uint32_t> named = ParseDatabase(denial->object, options_->databases);
+    if (!named) return named.error().message;
+  }
   LogDenial(session, *denial);
+  if (IsOfDatabase(*denial)) return fmt::format("NOPERM {}", kNoDatabaseAccess);
   const std::string_view direct = TextsOf(*denial).direct;
   return "NOPERM this user has no permissions to " +
          (direct.empty() ? fmt::format("run the '{}' command", command.name) : std::string(direct));
 }
 
-std::string Denials::DenyQueued(const Session& session, const QueuedCommand& queued) {
-  const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
-  const std::optional<Denial> denial = session.user->Check(*queued.command, words);
+std::string Denials::DenyQueued(const Session& session) {
+  uint32_t db = session.db;
+  std::optional<Denial> denial;
+  for (const QueuedCommand& queued : session.transaction.queue) {
+    const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
+    denial = session.user->Check(*queued.command, words, db);
+    if (denial) break;
+    if (queued.command->name == "select")
+      db = ParseDatabase(words[1], options_->databases).value_or(db);
+  }
   if (!denial) return {};
   if (IsOfSort(*denial)) return SortError(*denial);
   LogDenial(session, *denial);
@@ -90,6 +110,10 @@ std::string Denials::DenyQueued(const Session& session, const QueuedCommand& que
 
 ScriptDenial DenialInScript(const Denial& denial) {
   if (IsOfSort(denial)) return {.error = SortError(denial)};
+  if (IsOfDatabase(denial)) {
+    return {fmt::format("ERR ACL failure in script: {}", kNoDatabaseAccess), TextsOf(denial).reason,
+            denial.object};
+  }
   return {fmt::format("ERR The user executing the script can't {}", TextsOf(denial).in_script),
           TextsOf(denial).reason, denial.object};
 }
@@ -105,7 +129,15 @@ void Denials::LogWrongPassword(const Session& session, std::string_view user) {
   LogRefusal(session, "auth", ContextOf(session), "AUTH", user);
 }
 
-std::string ExplainDenial(const Denial& denial) {
+void Denials::LogUnknownCertificate(const Session& session, std::string_view name) {
+  LogRefusal(session, "tls-cert", ContextOf(session), "", name);
+}
+
+std::string ExplainDenial(const User& user, const Denial& denial) {
+  if (IsOfDatabase(denial)) {
+    return fmt::format("User {} has no permissions to access database {}", user.name(),
+                       denial.object);
+  }
   if (IsOfSort(denial)) return SortError(denial).substr(std::string_view("ERR ").size());
   return fmt::format("This user has no permissions to {} the '{}' {}", TextsOf(denial).verb,
                      denial.object, TextsOf(denial).reason);

@@ -24,12 +24,13 @@ class Denials {
   // These return an error line without the '-', or an empty string if the command may run.
   std::string DenyCommand(const Session& session, const Command& command,
                           std::span<const std::string_view> words);
-  // For EXEC: the user's rights may have changed since the command was queued.
-  std::string DenyQueued(const Session& session, const QueuedCommand& queued);
+  // For EXEC: the user's rights may have changed since the commands were queued.
+  std::string DenyQueued(const Session& session);
 
   // A script's home has refused a command. The node of the client logs it, from the event.
   void LogScriptDenial(const Session& session, const KeyspaceEvent& event);
   void LogWrongPassword(const Session& session, std::string_view user);
+  void LogUnknownCertificate(const Session& session, std::string_view name);
 
   AclLog& log() { return log_; }
 
@@ -48,6 +49,6 @@ class Denials {
 ScriptDenial DenialInScript(const Denial& denial);
 
 // The reply of ACL DRYRUN.
-std::string ExplainDenial(const Denial& denial);
+std::string ExplainDenial(const User& user, const Denial& denial);
 
 }  // namespace cartwheel

@@ -15,7 +15,7 @@ namespace cartwheel {
 class AclLog {
  public:
   struct Refusal {
-    std::string_view reason;   // "command", "key", "channel" or "auth"
+    std::string_view reason;   // "command", "key", "channel", "database", "auth" or "tls-cert"
     std::string_view context;  // "toplevel", "multi" or "lua"
     std::string object;
     std::string user;

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "cluster/context/ring_users.h"
+#include "cluster/users/ring_users.h"
 #include "server/users/rules/acl_user.h"
 
 namespace cartwheel {

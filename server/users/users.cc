@@ -28,6 +28,24 @@ bool KeepsItsChannels(const Session& session) {
   return true;
 }
 
+// A client that waits for keys, or tracks all keys, would go on without another check.
+bool KeepsItsDatabases(const Session& session) {
+  const User& user = *session.user;
+  if (!user.has_database_rules()) return true;
+  const auto may_go_on = [&](std::span<const std::string_view> words) {
+    const Command* const command = FindCommand(words);
+    return std::ranges::any_of(user.selectors(), [&](const Selector& selector) {
+      return selector.AllowsIn(*command, session.db) &&
+             !selector.databases().RefusedWord(*command, words, session.db);
+    });
+  };
+  constexpr std::string_view kBroadcast[] = {"client", "tracking", "on", "bcast"};
+  if (session.tracking.on && session.tracking.mode.broadcast && !may_go_on(kBroadcast))
+    return false;
+  const Command* const last = session.waits_for ? FindByFullName(session.last_command) : nullptr;
+  return last == nullptr || (last->flags & kBlocking) == 0 || may_go_on(std::span(&last->name, 1));
+}
+
 }  // namespace
 
 Status UsersNeedLevel(const Options& options) {
@@ -183,13 +201,18 @@ void Users::RefreshDefault() {
 bool Users::MayStay(Session* session, bool was_unsettled) const {
   const auto known = known_.find(session->user->name());
   if (known == known_.end() || known->second.user != session->user) return false;
+  if (are_settled_ && !session->unconfirmed_names.empty()) {
+    const bool was_let_in = !session->unconfirmed_password;
+    if (!LogInByCertificate(session, std::exchange(session->unconfirmed_names, {})) && was_let_in)
+      return false;
+  }
   if (was_unsettled && session->unconfirmed_password && session->authenticated &&
       !session->user->Accepts(*session->unconfirmed_password)) {
     if (!session->last_command.empty()) return false;
     session->authenticated = false;
   }
   if (are_settled_) session->unconfirmed_password.reset();
-  return KeepsItsChannels(*session);
+  return KeepsItsChannels(*session) && KeepsItsDatabases(*session);
 }
 
 void Users::LogDifferences(const UserRules& of_ring) const {
@@ -228,6 +251,20 @@ void Users::LogOut(Session* session) const {
   session->user = default_;
   session->authenticated = !AskForPassword();
   session->unconfirmed_password = are_settled_ ? std::nullopt : std::optional<std::string>("");
+  session->unconfirmed_names.clear();
+}
+
+bool Users::LogInByCertificate(Session* session, std::string_view names) const {
+  if (!are_settled_) session->unconfirmed_names = names;
+  for (const std::string_view name : SplitAt(names, "\n")) {
+    const auto known = known_.find(name);
+    if (known == known_.end() || !known->second.user->is_on()) continue;
+    session->user = known->second.user;
+    session->authenticated = true;
+    session->unconfirmed_password.reset();
+    return true;
+  }
+  return false;
 }
 
 void Users::LogInLoader(Session* session) const {
@@ -269,14 +306,15 @@ std::string Users::WhyFixed() const {
 }
 
 std::string Users::WhyAboveLevel(std::string_view name, std::string_view rules) const {
-  if (node_->state().Has(Feature::kForeignRules)) return {};
-  const std::string_view rule = FirstForeignRule(rules);
-  if (rule.empty()) return {};
-  return WithoutControls(
-      fmt::format("user '{}', rule '{}': a rule for a command or category of a later server "
-                  "needs level 2, and this ring is at level {}: remove the rule, or upgrade all "
-                  "nodes and send DYN.UPGRADE",
-                  Shown(name), Shown(rule), node_->state().level));
+  const std::optional<ForeignRule> rule = FirstRuleAbove(node_->state().level, rules);
+  if (!rule) return {};
+  const std::string_view subject =
+      DatabaseRule::Binds(rule->text) ? "databases" : "a command or category of a later server";
+  return WithoutControls(fmt::format(
+      "user '{}', rule '{}': a rule for {} "
+      "needs level {}, and this ring is at level {}: remove the rule, or upgrade all "
+      "nodes and send DYN.UPGRADE",
+      Shown(name), Shown(rule->text), subject, LevelOf(rule->needs), node_->state().level));
 }
 
 std::string Users::WhyAboveLevel(const UserRules& users) const {

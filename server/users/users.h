@@ -1,5 +1,5 @@
 // Users: the ring's users, as this node's clients meet them. It follows the core's table
-// (cluster/context/ring_users.h), and closes the clients that a change puts out. While the table
+// (cluster/users/ring_users.h), and closes the clients that a change puts out. While the table
 // has no user `default`, that user has all rights and the password of `requirepass`. The loop's
 // thread only.
 #pragma once
@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cluster/context/ring_users.h"
 #include "cluster/node/node.h"
+#include "cluster/users/ring_users.h"
 #include "server/options/options.h"
 #include "server/session/sessions.h"
 #include "server/users/rules/acl_user.h"
@@ -47,6 +47,9 @@ class Users {
   std::vector<const User*> All();
   // Makes the session that of a new connection.
   void LogOut(Session* session) const;
+  // Logs the session in as the first enabled user among the names of TlsSession::PeerNames. Returns
+  // false if there is none.
+  bool LogInByCertificate(Session* session, std::string_view names) const;
   void LogInLoader(Session* session) const;
   bool AskForPassword() const;
   // Whether the ring has a user `default`, so that `requirepass` does not count.

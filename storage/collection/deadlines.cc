@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/sort.h"
 #include "storage/collection/interruption.h"
 #include "storage/collection/page_reader.h"
 
@@ -47,7 +48,7 @@ int64_t DeadlineOf(const Element& field) {
   for (const Entry& entry : entries) {
     if (is_shown(entry)) shown.entries.push_back(entry);
   }
-  std::ranges::stable_sort(shown.entries, std::greater<>(), &Entry::Written);
+  StableSort(&shown.entries, std::greater<>(), &Entry::Written);
   entries = std::move(shown.entries);
 }
 

@@ -6,8 +6,10 @@
 #include "base/allocated.h"
 #include "base/check.h"
 #include "storage/collection/deadlines.h"
+#include "storage/collection/derived_places.h"
 #include "storage/collection/element_number.h"
 #include "storage/collection/journal.h"
+#include "storage/collection/page_cache.h"
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 
@@ -22,6 +24,13 @@ constexpr uint8_t kHasDeadlines = 4;
 constexpr size_t kUsualElementBytes = 127;
 
 }  // namespace
+
+Elements::Elements() = default;
+Elements::Elements(const Elements&) = default;
+Elements::Elements(Elements&&) noexcept = default;
+Elements& Elements::operator=(const Elements&) = default;
+Elements& Elements::operator=(Elements&&) noexcept = default;
+Elements::~Elements() = default;
 
 const Elements::Group* Elements::FindGroup(ElementKind kind) const {
   for (const Group& group : groups_) {
@@ -172,6 +181,7 @@ void Elements::AddGroup(Group&& group) {
     EncodeElement(element, &actors_, data);
   }
   if (journal == nullptr) return Store(old, element, *data, nullptr);
+  if (file_ != nullptr && file_->MayBeCold()) ReadDerivedPlaces(*this, old, element);
   journal->Note(old.kind, old.key, old.data, *data);
   Store(old, element, *data, journal->file());
 }

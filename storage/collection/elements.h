@@ -41,6 +41,13 @@ class Elements {
   // The same for the siblings alone.
   CausalContext sibling_cover;
 
+  Elements();
+  Elements(const Elements&);
+  Elements(Elements&&) noexcept;
+  Elements& operator=(const Elements&);
+  Elements& operator=(Elements&&) noexcept;
+  ~Elements();
+
   // All elements of a kind, including those that have only a cover; nullptr for none.
   const ElementTable* Find(ElementKind kind) const;
   // The table in which a search by name waits for memory, and gains from BlockList::LookAhead.

@@ -123,8 +123,8 @@ Elements TakeElements(Object* object) {
 
 // The siblings, with a context that includes all dots known to be dead among them.
 Object TakeSiblings(const Elements& elements, Object* object) {
-  return {.context = Joined(Joined(object->context, elements.cover), elements.sibling_cover),
-          .siblings = std::exchange(object->siblings, {})};
+  return {Joined(Joined(object->context, elements.cover), elements.sibling_cover),
+          std::exchange(object->siblings, {})};
 }
 
 // A tombstone's context may name an event without its cover. The receiver then keeps the entry that

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/fiber.h"
+#include "base/work_meter.h"
 #include "storage/collection/interruption.h"
 #include "storage/collection/page_reader.h"
 
@@ -51,6 +52,8 @@ class PausingWork {
     if (spent_ >= slice_work_) reader_.Pause();
   }
   void Pause() { reader_.Pause(); }
+  // For work that counts by itself. The destructor does not interrupt such work, but finishes it.
+  WorkMeter MakeMeter(uint64_t slice_work) { return WorkMeter(slice_work, &fiber_); }
   // The work holds no view of a block just now.
   void Unpin() { reader_.Unpin(); }
 

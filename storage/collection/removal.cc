@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/sort.h"
 #include "storage/collection/deadlines.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/page_cache.h"
@@ -126,8 +127,7 @@ ElementTombstones::ElementTombstones(const Object& deleted, uint64_t minter, uin
 void ElementTombstones::KeepLatest(std::vector<Kept> older, size_t most) {
   most = std::min(most, kMostElementTombstones - kept_.size());
   if (older.size() > most) {
-    std::ranges::stable_sort(older, std::greater<>(),
-                             [](const Kept& one) { return one.entry.time; });
+    StableSort(&older, std::greater<>(), [](const Kept& one) { return one.entry.time; });
     older.resize(most);
   }
   std::ranges::move(older, std::back_inserter(kept_));

@@ -332,7 +332,8 @@ Result<void> Checkpointer::WriteAll(const CheckpointJob& job) {
                             .swept_flushes = job.swept_flushes,
                             .is_late = &is_late_,
                             .pages = job.pages,
-                            .rest_time = job.rest_time};
+                            .rest_time = job.rest_time,
+                            .notes_times = job.notes_times};
     left = left.subspan(count);
     while (last && tree_->HasDueJournal()) {
       double share = 0;

@@ -45,6 +45,7 @@ struct CheckpointJob {
   const PagesByPosition* pages = nullptr;  // the loop keeps them until the buffer is written
   uint64_t next_page = 0;
   std::chrono::seconds rest_time{};  // of Tree::Batch
+  bool notes_times = false;          // likewise
 };
 
 struct CheckpointerOptions {

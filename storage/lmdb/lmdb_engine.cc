@@ -60,6 +60,7 @@ bool LmdbEngine::Prepare(const Position& position) {
 }
 
 uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose) {
+  if (purpose == ReadFor::kBackground && !MayBeCold() && readers_->IsTreeWarm()) return 0;
   std::erase_if(stretches, [this](const Stretch& stretch) {
     return stretch.first == stretch.last && stretch.page == 0 && layers_.IsInMemory(stretch.first);
   });
@@ -157,7 +158,7 @@ Result<void> LmdbEngine::Flush() {
 }
 
 Result<void> LmdbEngine::SetLevel(uint32_t level) {
-  spares_changing_ = Has(level, Feature::kPlainTable);
+  level_ = level;
   const uint64_t layout = LayoutOfLevel(level);
   if (layout == tree_->layout()) return {};
   layers_.EndTurn();

@@ -157,6 +157,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
     return layers_.expiring().Count(layers_.leaves(), db, first, last);
   }
+  uint64_t CountConflicts() const override { return layers_.expiring().conflicts(); }
   bool Full() const override { return reserve_->full() || log_->full(); }
   bool TakesNothing() const override;
   WriteHold hold() const override { return hold_; }
@@ -301,7 +302,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   HighWater high_water_{options_.dir, options_.boot};
   Result<void> state_;  // our first failure
   bool allows_pages_ = false;
-  bool spares_changing_ = false;  // the level has Feature::kPlainTable
+  uint32_t level_ = 0;
   bool closed_ = false;
 
   // Declared last, so that their threads end before the members that they use.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/feature.h"
 #include "storage/lmdb/lmdb_engine.h"
 
 namespace cartwheel {
@@ -143,7 +144,9 @@ void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
   job.syncer = syncer_.get();
   job.last_sequence = frozen_last_ = log_->last_sequence();
   if (with_spare) job.spare = log_->PlanSpare();
-  if (spares_changing_ && !closed_ && IsRoomy(options_.dir)) job.rest_time = options_.rest_time;
+  if (Has(level_, Feature::kPlainTable) && !closed_ && IsRoomy(options_.dir))
+    job.rest_time = options_.rest_time;
+  job.notes_times = Has(level_, Feature::kCompressedTimes);
   checkpointer_->Start(std::move(job));
 }
 

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/sort.h"
 #include "storage/lmdb/slow_syncs.h"
 
 namespace cartwheel {
@@ -158,7 +159,7 @@ class PosixFiles final : public FileSystem {
     std::vector<std::string> names;
     while (const dirent* entry = ::readdir(stream)) names.emplace_back(entry->d_name);
     ::closedir(stream);
-    std::sort(names.begin(), names.end());
+    Sort(&names);
     return names;
   }
 

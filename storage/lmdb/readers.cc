@@ -60,6 +60,16 @@ bool Readers::End(const Task& task) {
   return true;
 }
 
+// A look takes some milliseconds for each GiB.
+void Readers::LookAtTree() {
+  constexpr uint64_t kMostBytes = uint64_t{1} << 30;
+  constexpr std::chrono::seconds kInterval{3};
+  const Clock::time_point now = Clock::now();
+  if (now < next_look_) return;
+  next_look_ = now + kInterval;
+  if (tree_->IsAllInMemory(kMostBytes)) warm_until_ = next_look_;
+}
+
 void Readers::Run() {
   YieldToOthers();
   DiskWaits waits;
@@ -83,6 +93,7 @@ void Readers::Run() {
     lock.unlock();
     // Only the waits of requests count, and each look costs a system call.
     if (!std::exchange(was_request, is_request) && is_request) waits.HasWaited();
+    if (!is_request) LookAtTree();
     tree_->ReadAhead(task.stretch);
     if (is_request && waits.HasWaited()) met_cold_ = true;
     lock.lock();

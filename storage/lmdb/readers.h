@@ -6,6 +6,7 @@
 #include <semaphore.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -38,14 +39,19 @@ class Readers {
   std::vector<uint64_t> TakeEnded();
   // Whether a read for a request has waited for the disk since the last call.
   bool TakeMetCold() { return met_cold_ && met_cold_.exchange(false); }
+  // Whether a thread has just found the whole tree in memory. Background work then needs no thread,
+  // which would search each record once more.
+  bool IsTreeWarm() const { return Clock::now() < warm_until_.load(); }
 
  private:
+  using Clock = std::chrono::steady_clock;
   struct Task {
     uint64_t ticket;
     Stretch stretch;
   };
 
   void Run();
+  void LookAtTree();
   // These need the lock.
   bool MayReadInBackground() const { return !background_.empty() && !reads_in_background_; }
   // Returns whether the task was the last one of its ticket.
@@ -57,6 +63,8 @@ class Readers {
   std::vector<std::thread> threads_;
   std::atomic<bool> met_cold_{false};
   std::atomic<bool> has_ended_{false};
+  std::atomic<Clock::time_point> warm_until_;
+  Clock::time_point next_look_;  // of the thread that reads in the background
   // Idle threads sleep here. A signal of glibc's condition variable may wait until the threads that
   // it woke earlier have run. The loop would then wait for threads of a lower priority.
   sem_t calls_{};

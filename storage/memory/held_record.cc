@@ -118,6 +118,11 @@ size_t HeldRecord::held() const {
   return AllocatedFor(adopted != nullptr ? adopted->size() : BlockBytes(bytes().size()));
 }
 
+void HeldRecord::PrefetchRest() const {
+  const std::string_view payload = PayloadOf(block_.get()).substr(0, RecordPacker::kMostBytes);
+  PrefetchRange(block_.get() + kCacheLineBytes, payload.end());
+}
+
 bool HeldRecord::Is(Flag flag) const { return (block_.get()[kFlagsAt] & flag) != 0; }
 
 void HeldRecord::Set(Flag flag) {

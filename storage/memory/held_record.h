@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/prefetch.h"
 #include "storage/collection/open_record.h"
 #include "storage/record.h"
 
@@ -63,6 +64,10 @@ class HeldRecord {
   std::string_view bytes() const;
   // The bytes that the allocator holds for the record.
   size_t held() const;
+
+  // The first reads nothing of the block.
+  void PrefetchHead() const { PrefetchLine(block_.get()); }
+  void PrefetchRest() const;
 
   bool Is(Flag flag) const;
   void Set(Flag flag);

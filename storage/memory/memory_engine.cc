@@ -1,5 +1,6 @@
 #include "storage/memory/memory_engine.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cartwheel {
@@ -8,7 +9,15 @@ namespace {
 // With keys in random order, a B-tree node is two thirds full on average. The test
 // CountsWhatTheAllocatorHolds measures this.
 constexpr uint64_t kMapBytesPerRecord = 48;
-constexpr size_t kSpareBuffers = 64;
+constexpr size_t kSpareBuffers = 256;
+constexpr size_t kLookedAheadAtOnce = 32;
+
+// An open record changes its size in place, so it does not count.
+uint64_t ReservedBytes(const Position& position, const HeldRecord& record) {
+  if (record.Is(HeldRecord::kOfClient) || record.Is(HeldRecord::kOpen) || IsHint(position))
+    return 0;
+  return record.held() + kMapBytesPerRecord;
+}
 
 }  // namespace
 
@@ -40,6 +49,24 @@ Result<std::optional<Found>> MemoryEngine::Get(const Position& position) {
     ShownAt(position) = {position, turn_, unpacked_used_++};
   }
   return Found{.image = unpacked_[ShownAt(position).buffer], .sequence = 0};
+}
+
+// One pass for each place in memory that a look-up visits, so that the cache misses overlap.
+[[gnu::flatten]] void MemoryEngine::LookAhead(std::span<const Position> positions) const {
+  std::array<const HeldRecord*, kLookedAheadAtOnce> found;
+  while (positions.size() > 1) {
+    const auto group = positions.first(std::min(positions.size(), found.size()));
+    positions = positions.subspan(group.size());
+    for (const Position& position : group) records_.PrefetchSlot(position);
+    for (const Position& position : group) records_.PrefetchNode(position);
+    for (size_t i = 0; i < group.size(); ++i) {
+      found[i] = records_.Find(group[i]);
+      if (found[i] != nullptr) found[i]->PrefetchHead();
+    }
+    for (size_t i = 0; i < group.size(); ++i) {
+      if (found[i] != nullptr) found[i]->PrefetchRest();
+    }
+  }
 }
 
 const Bytes& MemoryEngine::Encoded(const Position& position, const OpenRecord& open) {
@@ -137,6 +164,8 @@ DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record
   if (is_shown) ShownAt(position).turn = 0;
   if (is_shown && shown + 1 == unpacked_used_) --unpacked_used_;
   held_bytes_ -= held;
+  reserved_bytes_ -= ReservedBytes(position, record);
+  dead_ -= record.Is(HeldRecord::kDead) ? 1 : 0;
   evictor_.Count(position.slot, record, -1);
   if (oversized_ == position) oversized_.reset();
   DueTimes due;
@@ -154,6 +183,8 @@ uint64_t MemoryEngine::Store(const Position& position, const RecordHead& head, c
   if (!IsHint(position) && head.db < options_.evictable_dbs) record.Set(HeldRecord::kOfClient);
   if (!head.has_value) record.Set(HeldRecord::kDead);
   held_bytes_ += held;
+  reserved_bytes_ += ReservedBytes(position, record);
+  dead_ += head.has_value ? 0 : 1;
   evictor_.Count(position.slot, record, 1);
   HeldRecord* const old = records_.At(place, position);
   record.set_use(old == nullptr || old->Is(HeldRecord::kDead) ? evictor_.FirstUse() : old->use());
@@ -196,6 +227,12 @@ Result<void> MemoryEngine::Scan(const Position& first, const Position& last,
 }
 
 bool MemoryEngine::Full() const { return IsOver() && !CanEvict(); }
+
+// The room is for the writes that are under way until the peers know that this node is full.
+bool MemoryEngine::HasSpareRoom() const {
+  constexpr uint64_t kLeastSpareBytes = 1 << 20;
+  return memory_bytes() < options_.max_bytes + std::max(options_.max_bytes / 32, kLeastSpareBytes);
+}
 
 void MemoryEngine::Touch(const Position& position) {
   if (HeldRecord* record = Find(position)) record->set_use(evictor_.NextUse(record->use()));
@@ -240,6 +277,8 @@ EngineStats MemoryEngine::stats() const {
   EngineStats stats;
   stats.records = records_.size() - hints_;
   stats.memory_bytes = memory_bytes();
+  stats.tombstones = dead_;
+  stats.reserved_bytes = reserved_bytes_;
   return stats;
 }
 

@@ -37,6 +37,7 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   MemoryEngine& operator=(const MemoryEngine&) = delete;
 
   Result<std::optional<Found>> Get(const Position& position) override;
+  void LookAhead(std::span<const Position> positions) const override;
   uint64_t Put(const Position& position, std::string_view image) override {
     return PutWithDue(position, image, DueOf(image));
   }
@@ -83,7 +84,9 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
     return expiring_.Count(leaves_, db, first, last);
   }
+  uint64_t CountConflicts() const override { return expiring_.conflicts(); }
   bool Full() const override;
+  bool HasSpareRoom() const override;
   EngineStats stats() const override;
 
   Eviction* eviction() override { return this; }
@@ -140,7 +143,9 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   uint64_t lazily_freed_ = 0;
   uint64_t applied_ = 0;
   uint64_t held_bytes_ = 0;
-  uint64_t hints_ = 0;  // how many records are hints
+  uint64_t reserved_bytes_ = 0;  // of those: see EngineStats
+  uint64_t hints_ = 0;           // how many records are hints
+  uint64_t dead_ = 0;            // how many have no value
 
   struct Memo {
     Position position;

@@ -30,7 +30,8 @@ foreach(source ${fuzz_sources})
   elseif(name STREQUAL "bus")
     list(APPEND parts forger/forger.cc forger/forger_data.cc forger/forger_control.cc
       forger/forger_batches.cc forger/forger_programs.cc forger/forger_strict.cc
-      forger/forger_search.cc forger/forger_sites.cc forger/sample_commands.cc)
+      forger/forger_leases.cc forger/forger_search.cc forger/forger_sites.cc
+      forger/sample_commands.cc)
   endif()
   add_executable(${target} ${parts})
   if(FUZZERS)
@@ -57,7 +58,7 @@ foreach(source ${fuzz_sources})
   elseif(name MATCHES "^(sandbox|cmsgpack|struct)$")
     target_link_libraries(${target} commands)
   endif()
-  foreach(library protocol storage values moving legacy commands search cluster io server)
+  foreach(library protocol storage values migration legacy commands search cluster io server)
     file(STRINGS ${source} includes REGEX "^#include \"${library}/")
     if(includes)
       target_link_libraries(${target} ${library})

@@ -17,7 +17,9 @@ namespace {
 
 void CheckSameRights(const User& a, const User& b, std::vector<std::string_view> words) {
   const auto compare = [&](const Command& command) {
-    CHECK(a.Check(command, words).has_value() == b.Check(command, words).has_value());
+    for (const uint32_t db : {0U, 1U}) {
+      CHECK(a.Check(command, words, db).has_value() == b.Check(command, words, db).has_value());
+    }
   };
   for (const Command& command : CommandTable()) {
     words[0] = command.name;

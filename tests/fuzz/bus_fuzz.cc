@@ -93,6 +93,7 @@ sim::WorldOptions OptionsOfWorld(Evicts evicts, bool is_strict) {
   options.expects_forgeries = true;
   options.programs = sim::kSmallSlices;
   options.evicts = evicts;
+  if (evicts != Evicts::kNothing) options.read_lease_ms = 100;
   if (is_strict) options.strict = options.settings.keys.together = {kStrictDb, kStrictDb};
   return options;
 }

@@ -5,16 +5,17 @@
 #include "base/check.h"
 #include "commands/json/text/compact.h"
 #include "commands/json/text/pieces.h"
+#include "commands/json/text/refusal.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using cartwheel::JsonFault;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   const auto text = cartwheel::ParseJson(input, nullptr);
-  if (cartwheel::CheckJsonInPieces(input, nullptr, size % 8) == JsonFault::kNone) {
-    CHECK(cartwheel::CheckJsonInPieces(input, nullptr) == JsonFault::kNone);
+  if (cartwheel::CheckJsonInPieces(input, nullptr, size % 8)) {
+    CHECK(cartwheel::CheckJsonInPieces(input, nullptr));
   } else {
     CHECK(!text);
   }
+  CHECK(cartwheel::WhyNoJson(input, nullptr).empty() == text.has_value());
   if (!text) return 0;
   const auto again = cartwheel::ParseJson(text->json, nullptr);
   CHECK(again && again->json == text->json && again->depth <= text->depth);

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "commands/bloom/filter.h"
-#include "moving/json_sum.h"
+#include "migration/json_sum.h"
 #include "values/rdb/cbor.h"
 #include "values/rdb/module_value.h"
 
@@ -27,7 +27,7 @@ void CheckFilter(const BloomChain& chain, uint64_t offset, std::string_view byte
   CHECK(EncodeBloomHead(filter.Chain()) == EncodeBloomHead(chain));
   CHECK(filter.Read(offset, bytes.size()) == bytes);
   const BloomHash hash("item");
-  CHECK(filter.Add(hash, UINT64_MAX) != BloomFilter::Added::kNew || filter.Contains(hash));
+  CHECK(filter.Add({&hash, 1}, {})[0] != BloomFilter::Added::kNew || filter.Contains(hash));
 }
 
 }  // namespace

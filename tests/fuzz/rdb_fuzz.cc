@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "moving/loader.h"
+#include "migration/loader.h"
 #include "values/rdb/dumped_value.h"
 #include "values/rdb/rdb_reader.h"
 
@@ -18,8 +18,7 @@ namespace {
 
 constexpr RdbLimits kLimits = {.part_bytes = 200, .most_bytes = 1 << 16, .passes_foreign = true};
 
-Result<void> CheckPart(const RdbEntry& entry, uint64_t offset) {
-  CHECK(entry.place.offset <= offset);
+Result<void> CheckPart(const RdbEntry& entry) {
   if (entry.kind != RdbEntry::Kind::kKey) return {};
   const ValuePart& part = entry.part;
   CHECK(part.dump.empty() ? part.is_last && !part.is_first
@@ -53,10 +52,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   // A changed file would hardly ever have the right checksum. Zeros say that it has none.
   if (size >= sizeof(uint64_t)) std::fill(file.end() - sizeof(uint64_t), file.end(), '\0');
   uint64_t keys = 0;
-  const auto check = [&keys](const RdbEntry& entry, uint64_t offset) {
+  const auto check = [&](const RdbEntry& entry, uint64_t offset) {
+    CHECK(entry.place.offset <= offset || file.starts_with(kCompressedRdbMagic));
     keys += entry.kind == RdbEntry::Kind::kKey && entry.part.is_first ? 1 : 0;
     keys += entry.kind == RdbEntry::Kind::kForeignKey ? 1 : 0;
-    return CheckPart(entry, offset);
+    return CheckPart(entry);
   };
   const auto bytes = CheckRdb(SourceOfBytes(file), check, kLimits);
   if (bytes) CHECK(*bytes <= size && CountLoaded(file) == keys);

@@ -77,58 +77,67 @@ seed_range(cache 1 10 ${seeds} --cache --seconds 60)
 seed_range(fields 1 10 ${seeds} --fields --seconds 20)
 seed_range(documents 1 8 ${half} --documents --seconds 20)
 seed_range(search 1 10 ${quarter} --search --seconds 10)
+seed_range(siblings 1 8 ${half} --siblings --seconds 20)
 seed_range(forced 1 10 ${seeds} --forced --seconds 20)
 seed_range(layouts 1 10 ${quarter} --layouts --seconds 10)
 seed_range(strict 1 20 ${double} --strict --seconds 20)
 seed_range(pipelines 1 20 ${double} --pipelines --seconds 20
-           --reaches requests/batched-script-names-unconfirmed-key
+           --reaches programs/batched-script-names-unconfirmed-key
            --reaches strict/unlogged-reads-repeated)
 seed_range(sites 1 10 ${half} --sites --seconds 20)
+seed_range(leases 1 16 ${double} --leases --seconds 10)
+# The other checks hold with read leases, too.
+seed_range(leased 600000 3 ${quarter} --read-lease 100 --seconds 20)
+seed_range(leased_cache 600000 3 ${quarter} --read-lease 100 --cache --seconds 60)
+seed_range(leased_pipelines 600000 3 ${quarter} --read-lease 100 --pipelines --seconds 20)
+seed_range(leased_sites 600000 2 8 --read-lease 100 --sites --seconds 20)
 
 # A collection's key outlives its expiry. Its home must not try to delete it for ever.
 pinned_seed(outlived_expiry replica/collection-outlives-expiry
-            --upgrade --seed 1065 --seconds 20 --ops-per-second 44)
+            --upgrade --seed 1101 --seconds 20 --ops-per-second 98)
 # Its own node refuses a program again and again. The client must get its answer in time.
-pinned_seed(refused_program requests/own-retry-at-deadline
-            --upgrade --seed 1002 --seconds 20)
+pinned_seed(refused_program programs/own-retry-at-deadline
+            --upgrade --seed 1002 --seconds 20 --ops-per-second 31)
 # A home returns while its stand-in has a round without a quorum. Only one of them may pop.
 pinned_seed(stuck_round requests/stuck-round-goes-to-returned-home
             --upgrade --seed 1002 --seconds 20)
 # A home returns, and a round with R = 1 needs a write that only another replica has.
-pinned_seed(stuck_copy requests/returned-home-finds-write-with-r1
+pinned_seed(stuck_copy programs/returned-home-finds-write-with-r1
             --upgrade --seed 4000915 --seconds 20)
 # The same with a higher R, while the replica that answers first lacks the write, too.
-pinned_seed(stuck_write requests/returned-home-finds-write-beyond-r
+pinned_seed(stuck_write programs/returned-home-finds-write-beyond-r
             --no-runs --cold --seed 1096 --seconds 5)
 # A home finds its copy damaged during a round. Its own answer must not count then.
-pinned_seed(damage_in_a_round requests/own-answer-lost-in-round
+pinned_seed(damage_in_a_round quorum/own-answer-lost-in-round
             --upgrade --seed 9102564 --seconds 20)
 # A read and a needless patch wait for the same version. The read must get that version.
-pinned_seed(read_beside_patch context/read-beside-needless-patch
-            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 546
+pinned_seed(read_beside_patch links/read-beside-needless-patch
+            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 531
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
             --no-runs --cache --seed 295 --seconds 60)
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 pinned_seed(former_site sites/write-of-former-member
-            --sites --seed 10207419 --seconds 20 --ops-per-second 97)
+            --sites --seed 10207419 --seconds 20 --ops-per-second 105)
 # A relay loses a message while round trips take seconds. Its origin must still repeat it soon.
-pinned_seed(slow_relay context/relayed-message-overdue --sites --seed 88000014 --seconds 20)
+pinned_seed(slow_relay pubsub/relayed-message-overdue
+            --sites --seed 88000014 --seconds 20)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
-            --sites --seed 10220212 --seconds 20 --ops-per-second 162)
+            --sites --seed 10220212 --seconds 20 --ops-per-second 62)
 # New seeds reach these so seldom that `make soak` could miss them.
-pinned_seed(replaced_mint requests/mint-already-replaced
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 616
+pinned_seed(replaced_mint quorum/mint-already-replaced
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 580
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
-            --strict --seed 11828 --seconds 20)
+            --upgrade --seed 1065 --seconds 20 --ops-per-second 69)
 pinned_seed(dropped_slices strict/sliced-call-dropped
-            --strict --seed 11828 --seconds 20 --ops-per-second 73)
+            --strict --seed 11828 --seconds 20 --ops-per-second 30)
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 49)
-pinned_seed(paged_remnants repair/paged-key-lacks-root --documents --seed 88000219 --seconds 20)
+pinned_seed(paged_remnants repair/paged-key-lacks-root
+            --documents --seed 88000219 --seconds 20 --ops-per-second 26)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
@@ -136,6 +145,9 @@ foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgot
         nothing-repaired half-a-batch not-confirmed nobody-woken)
   simulation_test(simulation_finds_${mutant} extended --mutant ${mutant} --seeds 50)
 endforeach()
+# A minter must miss a write of the same key, which takes a dense load.
+simulation_test(simulation_finds_nothing-reported extended
+                --mutant nothing-reported --seed 1001 --seeds 50 --seconds 15 --ops-per-second 120)
 foreach(mutant eviction-unnoted tombstone-forgotten misses-untold nothing-refilled)
   simulation_test(simulation_finds_${mutant} extended --cache --mutant ${mutant} --seeds 300)
 endforeach()

@@ -60,6 +60,7 @@ WorldOptions FieldRun::DrawWorld() {
   world.tombstone_min_age_ms = random_.Chance(1, 2) ? 1500 : 600'000;
   if (options_.seed % 2 == 1) world.max_read_us = 2 * kMs;
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }

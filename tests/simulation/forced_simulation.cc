@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/context/ring_users.h"
+#include "cluster/users/ring_users.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/programs.h"
 #include "tests/times.h"
@@ -90,6 +90,7 @@ WorldOptions ForcedRun::DrawWorld() {
   world.sync = SyncPolicy::kAlways;
   if (random_.Chance(1, 2)) world.transfer_rate_bytes = 3000;
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }

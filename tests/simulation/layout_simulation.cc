@@ -49,7 +49,7 @@ class LayoutRun : public WorldObserver {
   int AnyNode() { return static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size()))); }
   uint64_t Send(int node, ClientOp op);
   std::optional<Answer> Ask(int node, ClientOp op);
-  StrictOperation OtherLayoutAt(int node) const;
+  LayoutOperation OtherLayoutAt(int node) const;
 
   void Act(int node, uint32_t db);
   void PlayChange();
@@ -91,6 +91,7 @@ WorldOptions LayoutRun::DrawWorld() {
   world.settings.partitions = 16;
   world.sync = SyncPolicy::kAlways;
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   if (options_.runs) world.runs_in_four = static_cast<uint32_t>(random_.Below(5));
   return world;
 }
@@ -121,10 +122,9 @@ std::optional<Answer> LayoutRun::Ask(int node, ClientOp op) {
   return awaited_.extract(id).mapped();
 }
 
-StrictOperation LayoutRun::OtherLayoutAt(int node) const {
-  return {.on = false,
-          .force = Flushes(node),
-          .together = !world_.node(node).state().settings.keys.together.Contains(0)};
+LayoutOperation LayoutRun::OtherLayoutAt(int node) const {
+  return {.together = !world_.node(node).state().settings.keys.together.Contains(0),
+          .flushes = Flushes(node)};
 }
 
 void LayoutRun::OnAnswer(int, const Answer& answer) {

@@ -58,6 +58,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
   if (options.cold || options.seed % 4 == 3) world.chunks_from_bytes = 16;
   if (options.cold) world.max_read_us = disks_us[random->Below(3)] / 2;
   world.mutant = options.mutant;
+  world.read_lease_ms = options.read_lease_ms;
   if (options.runs) world.runs_in_four = RunsInFour(options.seed);
   if (options.cell) {
     // Every change has the nodes that it needs, and takes a while.
@@ -118,6 +119,7 @@ class Run : public WorldObserver {
     // Only the simulated network lets a link's messages overtake each other.
     if (!options.cell && HomesAgree(faults_) && !faults_.Has(FaultKind::kReorder))
       workload_.CheckOrder(world_options_.settings.w > 1);
+    checker_.set_writes_overlap(2 * world_options_.settings.w > world_options_.settings.n);
     checker_.set_ripe_ms([this](size_t key) { return RipeMs(key); });
     world_.set_on_probe(options.on_probe);
     if (options.trace) {
@@ -445,12 +447,8 @@ class Run : public WorldObserver {
     }
     if (checker_.pending() > 0) checker_.Fail("an operation was never answered");
     if (const auto difference = Difference()) checker_.Fail(*difference);
-    const Ring& ring = AnyMember().ring();
     for (size_t key = 0; key < workload_.key_count(); ++key) {
-      Object object;
-      const Position position = PositionAt(key);
-      const int node = world_.IndexOf(ring.Replicas(position.slot).front());
-      Comparable(world_.engine(node), position, &object);
+      const Object object = FirstCopy(workload_.key(key));
       checker_.Final(key, object);
       const auto& last = workload_.last_ordered(key);
       if (last && (object.siblings.size() != 1 || object.siblings[0].bytes != *last)) {

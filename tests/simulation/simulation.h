@@ -22,11 +22,12 @@ struct SimulationOptions {
   int64_t seconds = 120;  // of the safety phase
   uint32_t ops_per_second = 50;
   FaultSet faults = FaultSet::All();
-  std::optional<Cell> cell;  // replaces `faults`
-  bool swarm = true;         // a random subset of the faults for each seed; else all of them
-  bool cold = false;         // random records are on a slow disk
-  bool upgrade = false;      // the ring begins with an earlier release, and is upgraded
-  bool runs = true;          // the seed chooses how many operations go as commands of runs
+  std::optional<Cell> cell;   // replaces `faults`
+  bool swarm = true;          // a random subset of the faults for each seed; else all of them
+  bool cold = false;          // random records are on a slow disk
+  bool upgrade = false;       // the ring begins with an earlier release, and is upgraded
+  bool runs = true;           // the seed chooses how many operations go as commands of runs
+  uint8_t read_lease_ms = 0;  // of the new ring; 0: off
   Mutant mutant = Mutant::kNone;
   std::function<void(const std::string&)> trace;  // lines with the time in front
   ProbeListener on_probe;                         // for all nodes

@@ -57,7 +57,7 @@ TEST(SimulationTest, CommandsTravelInBatchesUnlessRunsAreOff) {
     const SimulationResult result = Simulate(options);
     EXPECT_FALSE(result.failure) << *result.failure;
     EXPECT_EQ(long_batches > 0, runs);
-    EXPECT_EQ(edits > 0, runs);
+    EXPECT_GT(edits, 0U);  // without runs, those of lone writes to large collections
   }
 }
 

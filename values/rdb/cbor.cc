@@ -1,5 +1,8 @@
 #include "values/rdb/cbor.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstring>
@@ -7,10 +10,39 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "values/float_text.h"
 #include "values/json_printing.h"
 
 namespace cartwheel {
 namespace {
+
+double DoubleOfDecimal(std::string_view decimal) { return ParseDouble(decimal).value_or(0); }
+
+double ShortestOfFloat(float number) {
+  return std::isfinite(number) ? DoubleOfDecimal(fmt::to_string(number)) : number;
+}
+
+struct HalfFormat {
+  int fraction_bits;
+  int least_exponent;  // of a normal number
+};
+constexpr HalfFormat kHalfFloat{10, -14};
+constexpr HalfFormat kBrainFloat{7, -126};
+
+// The first rounding to 1, 2, ... digits that gives `number` again in this format. As in Redis,
+// a whole number keeps all its digits.
+double ShortestOfHalf(double number, const HalfFormat& format) {
+  constexpr int kMostDigits = 5;
+  if (!std::isfinite(number) || number == std::trunc(number)) return number;
+  const auto magnitude = static_cast<int>(std::floor(std::log10(std::abs(number))));
+  for (int places = -magnitude; places < kMostDigits - magnitude; ++places) {
+    const int64_t digits = std::llround(number * std::pow(10.0, places));
+    const double rounded = DoubleOfDecimal(fmt::format("{}e{}", digits, -places));
+    const int unit = std::max(std::ilogb(rounded), format.least_exponent) - format.fraction_bits;
+    if (std::ldexp(std::nearbyint(std::ldexp(rounded, -unit)), unit) == number) return rounded;
+  }
+  return number;
+}
 
 class CborReader {
  public:
@@ -118,6 +150,16 @@ class CborReader {
     return std::ldexp(bits >> 15 != 0 ? -digits : digits, std::max(exponent, 1) - 25);
   }
 
+  // Redis shows a packed float with the fewest digits that its own width needs.
+  double PackedFloat(uint64_t tag, uint64_t bits, size_t width) {
+    if (width == sizeof(double)) return FloatOf(bits, width);
+    Spend(meter_, kCommandWork);
+    if (width == sizeof(float)) return ShortestOfFloat(static_cast<float>(FloatOf(bits, width)));
+    // A brain float is the high half of a float.
+    return tag == kBrainFloatTag ? ShortestOfHalf(FloatOf(bits << 16, sizeof(float)), kBrainFloat)
+                                 : ShortestOfHalf(FloatOf(bits, width), kHalfFloat);
+  }
+
   // The bits of a tag are 010, float, signed, little-endian, and two for the width.
   void PackedArray(uint64_t tag) {
     const bool is_float = tag == kBrainFloatTag || (tag >= 84 && tag <= 86);
@@ -130,9 +172,7 @@ class CborReader {
       uint64_t bits = 0;
       std::memcpy(&bits, bytes.data() + at, width);
       if (is_float) {
-        const bool is_brain = tag == kBrainFloatTag;  // the high half of a float
-        AppendJsonDouble(is_brain ? FloatOf(bits << 16, sizeof(float)) : FloatOf(bits, width),
-                         &out_);
+        AppendJsonDouble(PackedFloat(tag, bits, width), &out_);
       } else if ((tag & 8) != 0) {
         const size_t unused = 64 - 8 * width;
         out_ += std::to_string(static_cast<int64_t>(bits << unused) >> unused);

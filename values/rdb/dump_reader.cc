@@ -17,6 +17,7 @@ namespace cartwheel {
 
 bool IsWholeDump(std::string_view dump, WorkMeter* meter) {
   if (dump.size() < kDumpTailBytes) return false;
+  if (LacksChecksum(dump)) return true;
   const std::string_view checked = dump.substr(0, dump.size() - sizeof(uint64_t));
   return VersionOfDump(dump) <= kLastPossibleRdb &&
          GetFixed64(checked.data() + checked.size()) == Crc64(checked, meter);
@@ -30,6 +31,11 @@ uint16_t VersionOfDump(std::string_view dump) {
 bool IsOfLaterVersion(std::string_view dump) {
   const uint16_t version = VersionOfDump(dump);
   return IsLaterVersion(FamilyOfVersion(version), version);
+}
+
+bool LacksChecksum(std::string_view dump) {
+  return GetFixed64(dump.data() + dump.size() - sizeof(uint64_t)) == 0 && IsOfLaterVersion(dump) &&
+         FamilyOfVersion(VersionOfDump(dump)) == RdbFamily::kRedis;
 }
 
 bool HasKeyNotes(std::string_view dump) {

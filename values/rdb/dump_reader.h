@@ -20,12 +20,14 @@
 
 namespace cartwheel {
 
-// Whether the bytes end with a version and with their checksum, as every dump does.
+// Whether the bytes end with a version and with their checksum, unless they may lack that.
 bool IsWholeDump(std::string_view dump, WorkMeter* meter = nullptr);
 // Of a whole dump.
 uint16_t VersionOfDump(std::string_view dump);
 // Whether its server may have types that we do not know.
 bool IsOfLaterVersion(std::string_view dump);
+// Whether it has 0 as its checksum, and may: Redis 8.10 logs HIMPORT as a RESTORE of such a dump.
+bool LacksChecksum(std::string_view dump);
 // Whether notes of modules stand before its type (values/rdb/foreign_data.h).
 bool HasKeyNotes(std::string_view dump);
 

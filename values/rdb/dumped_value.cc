@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
+#include "values/rdb/compact_hash.h"
 #include "values/rdb/dump_reader.h"
 #include "values/rdb/foreign_data.h"
 
@@ -14,18 +16,32 @@ constexpr uint64_t kElementBytes = 16;
 // Restoring this many bytes of a stream costs as much work as one element.
 constexpr uint64_t kStreamElementBytes = 64;
 
-bool Walk(const StoredForm& form, DumpReader* in, VisitElement visit) {
-  const ItemsHead head = ReadItemsHead(form, in);
-  for (uint64_t left = head.items; left > 0; --left) {
-    if (!WalkItem(form, head, in, visit)) return false;
-  }
-  return true;
-}
-
 tl::unexpected<Status> TooLarge() {
   return Error(ErrorCode::kTooMany, "the dumped value is too large");
 }
 tl::unexpected<Status> BadFormat() { return Error(ErrorCode::kInvalid, "no value of ours"); }
+
+// A dump has no templates.
+Result<void> WalkCompact(uint8_t type, uint64_t most_bytes, DumpReader* in, VisitElement visit) {
+  const HashTemplates none;
+  for (CompactHash hash(type, most_bytes); !hash.done();) {
+    if (hash.WalkItem(none, in, visit)) continue;
+    const std::optional<Status>& failure = hash.failure();
+    return failure && failure->code == ErrorCode::kTooMany ? TooLarge() : BadFormat();
+  }
+  return {};
+}
+
+Result<void> Walk(const StoredForm& form, uint64_t most_bytes, DumpReader* in, VisitElement visit) {
+  if (form.item == StoredForm::Item::kCompact) {
+    return WalkCompact(form.stored, most_bytes, in, visit);
+  }
+  const ItemsHead head = ReadItemsHead(form, in);
+  for (uint64_t left = head.items; left > 0; --left) {
+    if (!WalkItem(form, head, in, visit)) return BadFormat();
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -65,7 +81,7 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
     value.elements_ = bytes / kStreamElementBytes;
   } else {
     SeenNames names;
-    is_sound = Walk(*form, &in, [&](const Element& element) {
+    const auto walked = Walk(*form, most_bytes, &in, [&](const Element& element) {
       bytes += kElementBytes + element.name.size() + element.value.size();
       ++value.elements_;
       const int64_t deadline = element.expires_at_ms;
@@ -75,7 +91,8 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
       Spend(meter, kReadElementWork);
       return bytes <= most_bytes && (form->type == Type::kList || names.Add(element.name));
     });
-    is_sound = is_sound && value.elements_ > 0;
+    if (!walked && walked.error().code == ErrorCode::kTooMany) return TooLarge();
+    is_sound = walked && value.elements_ > 0;
   }
   if (bytes > most_bytes || in.met_too_long()) return TooLarge();
   if (!is_sound || !in.done()) return BadFormat();
@@ -84,10 +101,11 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
 
 void DumpedValue::ForEach(const std::function<void(const Element&)>& visit) const {
   DumpReader in(bytes_.substr(1), most_bytes_);
-  Walk(form_, &in, [&visit](const Element& element) {
+  const auto walked = Walk(form_, most_bytes_, &in, [&visit](const Element& element) {
     visit(element);
     return true;
   });
+  CHECK(walked.has_value());
 }
 
 }  // namespace cartwheel

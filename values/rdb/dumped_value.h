@@ -1,5 +1,5 @@
 // DumpedValue: a value in Redis's own format, for DUMP and RESTORE. We read all forms of Redis up
-// to 8.8 and of Valkey 9, and write the plainest form of each type.
+// to 8.10 and of Valkey 9, and write the plainest form of each type.
 //
 // Grammar (count, string, score as in values/rdb/dump_reader.h):
 //   dump  := type:byte value version:fixed16 checksum:fixed64    CRC64 of the bytes before it
@@ -14,6 +14,7 @@
 //          | count { packed:string }                                14: a list in ziplists
 //          | count { kind:count string }     18: a list in single elements and listpacks
 //          | stream                        15, 19, 21, 26 and 27: see values/rdb/dumped_stream.h
+//          | compact                       29 and 31: a hash, see values/rdb/compact_hash.h
 //          | module                        7: see values/rdb/module_value.h
 // Hashes with deadlines, in ms. In Redis's forms 0 means none, and in Valkey's a negative number:
 //          | earliest:fixed64 count { ttl:count field value }    24: it ends at earliest + ttl - 1
@@ -49,6 +50,7 @@ class DumpedValue {
                                   WorkMeter* meter = nullptr);
 
   Type type() const { return form_.type; }
+  bool is_compact_hash() const { return form_.item == StoredForm::Item::kCompact; }
   // The size of a list, set, hash or sorted set.
   uint64_t elements() const { return elements_; }
   // The earliest deadline of a hash's fields, or 0 if none has one.

@@ -10,11 +10,8 @@ namespace cartwheel {
 namespace {
 
 constexpr uint8_t kEarlyModuleType = 6;
-// Of Redis.
-constexpr uint8_t kArrayType = 28;
-constexpr uint8_t kFirstTemplateType = 29;
-constexpr uint8_t kPackedTemplateType = 30;
-constexpr uint8_t kPlainTemplateType = 32;
+constexpr uint8_t kArrayType = 28;     // of Redis
+constexpr uint8_t kPathHashType = 23;  // of Valkey
 
 bool PassString(DumpReader* in) {
   std::string room;
@@ -108,6 +105,24 @@ Result<void> SkipArray(RdbInput* input) {
   return SkipItems(input, elements, PassArrayElement);
 }
 
+bool PassField(DumpReader* in) {
+  PassString(in);
+  return PassString(in);
+}
+
+Result<void> SkipPathHash(RdbInput* input) {
+  const auto paths = input->TakeOne(&DumpReader::Count);
+  if (!paths) return tl::unexpected(paths.error());
+  Result<void> passed = input->Expect(*paths);
+  for (uint64_t left = *paths; passed && left > 0; --left) {
+    passed =
+        SkipItems(input, 1, PassString)
+            .and_then([input] { return input->TakeOne(&DumpReader::Count); })
+            .and_then([input](uint64_t fields) { return SkipItems(input, fields, PassField); });
+  }
+  return passed;
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> SkipModuleNote(RdbInput* input) {
@@ -152,11 +167,11 @@ std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_by
     return takes_modules ? std::nullopt : std::optional<std::string>(kModulesNeedLevel);
   }
   RdbInput input(SourceOfBytes(value.substr(1)), UINT64_MAX);
-  const auto named = ForeignValues::Name(family, static_cast<uint8_t>(value[0]), &input);
+  const auto named = NameForeignValue(family, static_cast<uint8_t>(value[0]), &input);
   return named ? named->what : "a damaged value of a module";
 }
 
-Result<ForeignValue> ForeignValues::Name(RdbFamily family, uint8_t type, RdbInput* input) {
+Result<ForeignValue> NameForeignValue(RdbFamily family, uint8_t type, RdbInput* input) {
   if (type == kEarlyModuleType) {
     return input->TakeOne(&DumpReader::Count).map([type](uint64_t id) {
       return ForeignValue{type, DescribeModule(id)};
@@ -164,35 +179,14 @@ Result<ForeignValue> ForeignValues::Name(RdbFamily family, uint8_t type, RdbInpu
   }
   const bool is_redis = family == RdbFamily::kRedis;
   if (is_redis && type == kArrayType) return ForeignValue{type, "an array of Redis 8", true};
-  if (is_redis && type >= kFirstTemplateType && type <= kPlainTemplateType) {
-    return ForeignValue{type, "a hash with a template of Redis 8.10",
-                        type == kPackedTemplateType || type == kPlainTemplateType};
-  }
+  if (!is_redis && type == kPathHashType)
+    return ForeignValue{type, "a path hash of Valkey 9", true};
   return ForeignValue{type, fmt::format("type {} of {}", type, is_redis ? "Redis" : "Valkey")};
 }
 
-Result<void> ForeignValues::Skip(const ForeignValue& value, RdbInput* input) const {
+Result<void> SkipForeignValue(const ForeignValue& value, RdbInput* input) {
   if (value.type == kDumpedModule) return SkipModuleFields(input);
-  if (value.type == kArrayType) return SkipArray(input);
-  if (value.type == kPackedTemplateType) return SkipItems(input, 1, PassString);
-  const auto id = input->TakeOne(&DumpReader::Count);
-  if (!id) return tl::unexpected(id.error());
-  const auto fields = template_fields_.find(*id);
-  if (fields == template_fields_.end()) return Error(ErrorCode::kCorrupt, "a template is missing");
-  return SkipItems(input, fields->second, PassString);
-}
-
-Result<void> ForeignValues::ReadTemplate(RdbInput* input) {
-  uint64_t id = 0;
-  uint64_t fields = 0;
-  const auto head = input->Take([&](DumpReader* in) {
-    id = in->Count();
-    fields = in->Count();
-    return true;
-  });
-  if (!head) return tl::unexpected(head.error());
-  template_fields_[id] = fields;
-  return SkipItems(input, fields, PassString);
+  return value.type == kArrayType ? SkipArray(input) : SkipPathHash(input);
 }
 
 }  // namespace cartwheel

@@ -1,5 +1,5 @@
 // Passes over what Cartwheel cannot hold: notes of modules, most of their values, and some types
-// of Redis 8. It keeps nothing of them, and holds one item at a time. One thread.
+// of Redis 8 and Valkey 9. It keeps nothing of them, and holds one item at a time. One thread.
 //
 // Grammar (count, string as in values/rdb/dump_reader.h):
 //   fields    := { 1 count | 2 count | 3 fixed32 | 4 fixed64 | 5 string } 0     each tag is a count
@@ -7,13 +7,10 @@
 //   key notes := count { class:fixed32 fields }              opcode 0xf3, before a key or a DUMP
 //   array     := count ( 0 | 1 next:count ) { index:count element }              type 28
 //   element   := ( 0 | 3 ) string | ( 1 | 2 ) fixed64
-//   template  := id:count count { field:string }             opcode 0xf2
-//   hash      := packed:string                               type 30
-//              | id:count { value:string }                   type 32: one for each of its fields
+//   path hash := count { path:string count { field:string value:string } }     Valkey's type 23
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,17 +44,9 @@ struct ForeignValue {
   bool has_known_end = false;
 };
 
-// The values of one file.
-class ForeignValues {
- public:
-  // Call it where the value begins. ReadModuleValue names a value of type 7.
-  static Result<ForeignValue> Name(RdbFamily family, uint8_t type, RdbInput* input);
-  // Passes over the rest of a value that has a known end.
-  Result<void> Skip(const ForeignValue& value, RdbInput* input) const;
-  Result<void> ReadTemplate(RdbInput* input);
-
- private:
-  std::map<uint64_t, uint64_t> template_fields_;  // their number, by the template's id
-};
+// Call it where the value begins. ReadModuleValue names a value of type 7.
+Result<ForeignValue> NameForeignValue(RdbFamily family, uint8_t type, RdbInput* input);
+// Passes over the rest of a value that has a known end.
+Result<void> SkipForeignValue(const ForeignValue& value, RdbInput* input);
 
 }  // namespace cartwheel

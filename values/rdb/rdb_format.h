@@ -15,7 +15,8 @@
 //   sibling := 0xfa "cartwheel-sibling" string         expires_at_ms:fixed64 and the bytes
 //   index   := 0xfa "cartwheel-index" string           an entry: db:varint 1 count:varint, and
 //                                                      the words behind FT.CREATE, each as bytes
-// values/rdb/foreign_data.h has the notes of modules, and the templates of hashes.
+// values/rdb/foreign_data.h has the notes of modules, and values/rdb/compact_hash.h the templates
+// of hashes. A whole file may be compressed (values/rdb/compressed_rdb.h).
 // The checksum is the CRC64 of all bytes before it. It exists from version 5 on, and 0 means none.
 // Siblings stand oldest first. The key's own value is the one that clients see.
 #pragma once
@@ -62,6 +63,9 @@ inline constexpr uint8_t kRdbEnd = 0xff;
 
 inline constexpr std::string_view kRdbWriterAux = "cartwheel-ver";
 inline constexpr std::string_view kRdbSiblingAux = "cartwheel-sibling";
+// It follows the siblings of a key whose own value is a resolver's result, and so none of them.
+inline constexpr std::string_view kRdbResolvedAux = "cartwheel-resolved";
+inline constexpr std::string_view kRdbResolverAux = "cartwheel-resolver";
 inline constexpr std::string_view kRdbIndexAux = "cartwheel-index";
 
 }  // namespace cartwheel

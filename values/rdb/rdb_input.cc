@@ -33,6 +33,11 @@ Result<void> RdbInput::Expect(uint64_t items) const {
 }
 
 void RdbInput::JumpTo(uint64_t offset) {
+  // A compressed source cannot give the window's bytes again.
+  if (offset >= begin_ && offset - begin_ <= buffer_.size()) {
+    at_ = offset - begin_;
+    return;
+  }
   buffer_.clear();
   begin_ = offset;
   at_ = 0;

@@ -18,7 +18,7 @@ namespace cartwheel {
 // Where the bytes of an RDB file come from. Other bytes may follow the file, as in an AOF.
 struct RdbSource {
   // Copies bytes from `offset` on into `room`, like pread. Returns how many, and 0 only at the end.
-  // A reader that begins at the start asks for each byte once, in order.
+  // A reader that begins at the start leaves out no byte. Only that of a compressed file goes back.
   std::function<Result<size_t>(uint64_t offset, std::span<char> room)> read;
   uint64_t size = UINT64_MAX;  // if it is known, a length past the end fails without a read
 };

@@ -64,11 +64,16 @@ tl::unexpected<Status> Unsupported(std::string_view what) {
 }  // namespace
 
 RdbReader::RdbReader(RdbSource source, RdbPlace from, RdbLimits limits)
-    : input_(std::move(source), limits.most_bytes), from_(from), limits_(limits), db_(from.db) {}
+    : file_(std::move(source)),
+      input_(file_, limits.most_bytes),
+      from_(from),
+      limits_(limits),
+      db_(from.db) {}
 
 Result<void> RdbReader::Next(RdbEntry* entry) {
   if (!failure_) {
-    auto read = version_ == 0 ? ReadHeader() : Result<void>();
+    auto read = version_ == 0 ? OpenIfCompressed().and_then([this] { return ReadHeader(); })
+                              : Result<void>();
     if (read) read = ReadEntry(entry);
     if (read) return {};
     failure_ = Located(std::move(read).error());
@@ -77,7 +82,8 @@ Result<void> RdbReader::Next(RdbEntry* entry) {
 }
 
 Status RdbReader::Located(Status status) const {
-  status.message += fmt::format(" (at offset {}", offset());
+  status.message += fmt::format(" (at offset {}", input_.offset());
+  if (compressed_) status.message += " of the expanded bytes";
   if (key_state_ == KeyState::kInside) status.message += ", in " + DescribeKey(key_db_, key_);
   if (key_state_ == KeyState::kBehind) status.message += ", after " + DescribeKey(key_db_, key_);
   if (IsLaterVersion(family_, version_)) {
@@ -87,9 +93,27 @@ Status RdbReader::Located(Status status) const {
   return status;
 }
 
+Result<void> RdbReader::OpenIfCompressed() {
+  std::string envelope;
+  const auto peeked = input_.Take([&envelope](DumpReader* in) {
+    DumpReader ahead = *in;
+    envelope = ahead.Raw(CompressedRdb::kEnvelopeBytes);
+    if (!ahead.ok()) *in = ahead;
+    return true;
+  });
+  if (!peeked && peeked.error().code != ErrorCode::kCorrupt) return tl::unexpected(peeked.error());
+  if (!envelope.starts_with(kCompressedRdbMagic)) return {};
+  return CompressedRdb::Open(envelope, file_).map([this](std::unique_ptr<CompressedRdb> opened) {
+    compressed_ = std::move(opened);
+    input_ =
+        RdbInput({std::bind_front(&CompressedRdb::Read, compressed_.get())}, limits_.most_bytes);
+  });
+}
+
 Result<void> RdbReader::ReadHeader() {
   const auto header = input_.Take([](DumpReader* in) { return !in->Raw(kHeaderBytes).empty(); });
-  if (!header && header.error().code != ErrorCode::kCorrupt) return tl::unexpected(header.error());
+  if (!header && (compressed_ || header.error().code != ErrorCode::kCorrupt))
+    return tl::unexpected(header.error());
   const auto of_redis = VersionAfter("REDIS", header.value_or(""));
   const auto version = of_redis ? of_redis : VersionAfter("VALKEY", header.value_or(""));
   family_ = of_redis ? RdbFamily::kRedis : RdbFamily::kValkey;
@@ -99,13 +123,27 @@ Result<void> RdbReader::ReadHeader() {
                  "this is no RDB file: it does not begin with REDIS or VALKEY and a version");
   }
   version_ = *version;
-  if (from_.offset != 0) input_.JumpTo(from_.offset);
+  if (from_.offset == 0) return {};
+  input_.JumpTo(from_.offset);
+  return family_ == RdbFamily::kRedis ? ReadTemplatesOfStart() : Result<void>();
+}
+
+// For a reader that begins behind them.
+Result<void> RdbReader::ReadTemplatesOfStart() {
+  using Kind = RdbEntry::Kind;
+  if (!IsLaterVersion(family_, version_)) return {};
+  RdbReader first(file_, {}, limits_);
+  RdbEntry entry;
+  do {
+    if (auto read = first.Next(&entry); !read) return read;
+  } while (entry.kind != Kind::kKey && entry.kind != Kind::kForeignKey && entry.kind != Kind::kEnd);
+  templates_ = std::move(first.templates_);
   return {};
 }
 
 Result<void> RdbReader::ReadEntry(RdbEntry* entry) {
   // An expiry or a sibling belongs to the next key, even if another entry stands between them.
-  if (!cutter_ && expires_at_ms_ == 0 && siblings_.empty()) place_ = {offset(), db_};
+  if (!cutter_ && expires_at_ms_ == 0 && siblings_.empty()) place_ = {input_.offset(), db_};
   entry->place = place_;
   entry->kind = RdbEntry::Kind::kEnd;
   is_complete_ = ended_;
@@ -157,7 +195,7 @@ Result<void> RdbReader::ReadOpcodeOfFamily(uint8_t opcode, RdbEntry* entry) {
   }
   switch (opcode) {
     case kRdbNoEviction: return {};
-    case kRdbTemplate: return foreign_.ReadTemplate(&input_);
+    case kRdbTemplate: return templates_.Read(&input_, limits_.most_bytes);
     case kRdbKeyNotes: return SkipKeyNotes(&input_);
     default: return ReadKey(opcode, entry);
   }
@@ -179,6 +217,10 @@ Result<void> RdbReader::ReadDatabase() {
 Result<void> RdbReader::ReadAux(RdbEntry* entry) {
   if (auto read = TakeString(&input_, &entry->name); !read) return read;
   if (auto read = TakeString(&input_, &entry->text); !read) return read;
+  if (entry->name == kRdbResolvedAux && !siblings_.empty()) {
+    is_resolved_ = true;
+    return {};
+  }
   if (entry->name != kRdbSiblingAux) {
     Complete(RdbEntry::Kind::kAux, entry);
     return {};
@@ -203,7 +245,7 @@ Result<void> RdbReader::ReadKey(uint8_t type, RdbEntry* entry) {
   key_db_ = db_;
   key_state_ = KeyState::kInside;
   if (!form && type != kDumpedModule) {
-    return ForeignValues::Name(family_, type, &input_).and_then([&](const ForeignValue& value) {
+    return NameForeignValue(family_, type, &input_).and_then([&](const ForeignValue& value) {
       return ReadForeignKey(value, entry);
     });
   }
@@ -238,7 +280,7 @@ Result<void> RdbReader::ReadForeignKey(const ForeignValue& value, RdbEntry* entr
   if (!limits_.passes_foreign) {
     return Unsupported(value.what + "; `cartwheelctl import --skip-unknown` leaves such keys out");
   }
-  if (auto passed = foreign_.Skip(value, &input_); !passed) return passed;
+  if (auto passed = SkipForeignValue(value, &input_); !passed) return passed;
   entry->name = key_;
   entry->db = db_;
   entry->text = value.what;
@@ -257,11 +299,12 @@ void RdbReader::EndKey() {
 
 Result<void> RdbReader::ReadPart(RdbEntry* entry) {
   CHECK(cutter_.has_value());
-  if (auto read = cutter_->Next(&input_, &entry->part); !read) return read;
+  if (auto read = cutter_->Next(&input_, templates_, &entry->part); !read) return read;
   entry->name = key_;
   entry->db = db_;
   entry->expires_at_ms = expires_at_ms_;
   entry->siblings = std::exchange(siblings_, {});
+  entry->is_resolved = std::exchange(is_resolved_, false) && !entry->siblings.empty();
   if (entry->part.is_last) EndKey();
   if (!entry->part.is_first || !entry->part.dump.empty()) Complete(RdbEntry::Kind::kKey, entry);
   return {};
@@ -271,6 +314,11 @@ Result<void> RdbReader::ReadEnd() {
   if (!siblings_.empty()) return Error(ErrorCode::kCorrupt, "no key follows the last siblings");
   ended_ = is_complete_ = true;
   key_state_ = KeyState::kNone;
+  return ReadChecksum().and_then(
+      [this] { return compressed_ ? compressed_->Finish(input_.offset()) : Result<void>(); });
+}
+
+Result<void> RdbReader::ReadChecksum() {
   if (version_ < kFirstWithChecksum) return {};
   const uint64_t sum = input_.Checksum();
   const auto stated = input_.TakeOne(&DumpReader::Fixed64);

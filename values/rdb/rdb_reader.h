@@ -14,12 +14,15 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
+#include "values/rdb/compact_hash.h"
+#include "values/rdb/compressed_rdb.h"
 #include "values/rdb/foreign_data.h"
 #include "values/rdb/rdb_format.h"
 #include "values/rdb/rdb_input.h"
@@ -27,7 +30,8 @@
 
 namespace cartwheel {
 
-// A place between two entries, at which another reader can continue. The default is the start.
+// A place between two entries, at which another reader can continue. The default is the start. In
+// a compressed file, the offset counts the expanded bytes.
 struct RdbPlace {
   uint64_t offset = 0;
   uint32_t db = 0;
@@ -53,6 +57,7 @@ struct RdbEntry {
   uint32_t db = 0;
   int64_t expires_at_ms = 0;         // absolute; 0 is none
   std::vector<RdbSibling> siblings;  // the further ones of a string, oldest first
+  bool is_resolved = false;          // those are all its versions, and `part` is their result
   ValuePart part;                    // the value, or one part of it
 };
 
@@ -71,10 +76,12 @@ class RdbReader {
   Result<void> Next(RdbEntry* entry);
 
   // How far the file is read. After kEnd this is the length of the RDB, where an AOF continues.
-  uint64_t offset() const { return input_.offset(); }
+  uint64_t offset() const { return compressed_ ? compressed_->file_offset() : input_.offset(); }
 
  private:
+  Result<void> OpenIfCompressed();
   Result<void> ReadHeader();
+  Result<void> ReadTemplatesOfStart();
   Result<void> ReadEntry(RdbEntry* entry);
   Result<void> ReadOpcode(uint8_t opcode, RdbEntry* entry);
   Result<void> ReadOpcodeOfFamily(uint8_t opcode, RdbEntry* entry);
@@ -86,9 +93,12 @@ class RdbReader {
   void EndKey();
   Result<void> ReadPart(RdbEntry* entry);
   Result<void> ReadEnd();
+  Result<void> ReadChecksum();
   void Complete(RdbEntry::Kind kind, RdbEntry* entry);
   Status Located(Status status) const;
 
+  RdbSource file_;
+  std::unique_ptr<CompressedRdb> compressed_;  // if it is set, the input reads from it
   RdbInput input_;
   RdbPlace from_;
   RdbLimits limits_;
@@ -97,7 +107,7 @@ class RdbReader {
   uint32_t db_ = 0;
   bool ended_ = false;
   std::optional<Status> failure_;
-  ForeignValues foreign_;
+  HashTemplates templates_;
 
   // The entry that is being read.
   RdbPlace place_;
@@ -105,6 +115,7 @@ class RdbReader {
   int64_t expires_at_ms_ = 0;
   std::vector<RdbSibling> siblings_;
   uint64_t sibling_bytes_ = 0;
+  bool is_resolved_ = false;
   std::string key_;  // the last one, for errors too
   uint32_t key_db_ = 0;
   enum class KeyState : uint8_t { kNone, kInside, kBehind } key_state_ = KeyState::kNone;

@@ -48,6 +48,10 @@ constexpr StoredForm kRedisForms[] = {
      true},
     {26, DumpedType::kStream, 13},
     {27, DumpedType::kStream, 14},
+    {29, DumpedType::kHash, 15, Item::kCompact},
+    {30, DumpedType::kHash, 15, Item::kCompact},
+    {31, DumpedType::kHash, 15, Item::kCompact},
+    {32, DumpedType::kHash, 15, Item::kCompact},
 };
 constexpr StoredForm kValkeyHashForm = {kDumpedValkeyHash, DumpedType::kHash, kValkeyRdb,
                                         Item::kPlain,      kCounted,          Deadline::kBehind};

@@ -28,7 +28,17 @@ struct DumpedElement {
 };
 
 struct StoredForm {
-  enum class Item : uint8_t { kPlain, kTextScore, kZipmap, kIntset, kZiplist, kListpack, kNode };
+  // The functions below do not take kCompact: see values/rdb/compact_hash.h.
+  enum class Item : uint8_t {
+    kPlain,
+    kTextScore,
+    kZipmap,
+    kIntset,
+    kZiplist,
+    kListpack,
+    kNode,
+    kCompact
+  };
   // Where a field's deadline stands: before it, or behind its value.
   enum class Deadline : uint8_t { kNone, kBefore, kBehind };
 

@@ -32,13 +32,14 @@ struct PartTally {
 ValueCutter::ValueCutter(ModuleValue value, const RdbLimits& limits)
     : form_{kDumpedModule, value.type, kDumpVersion}, limits_(limits), module_(std::move(value)) {}
 
-Result<void> ValueCutter::Next(RdbInput* input, ValuePart* part) {
+Result<void> ValueCutter::Next(RdbInput* input, const HashTemplates& templates, ValuePart* part) {
   *part = {.type = form_.type, .dump = {}, .is_first = !begun_, .position = position_};
   if (form_.type == DumpedType::kString) return CutString(input, part);
   if (IsOfModule(form_.type)) {
     CutModule(part);
     return {};
   }
+  if (form_.item == StoredForm::Item::kCompact) return CutCompactHash(input, templates, part);
   if (!std::exchange(begun_, true)) {
     const auto read = input->Take([this](DumpReader* in) {
       head_ = ReadItemsHead(form_, in);
@@ -111,6 +112,34 @@ Result<void> ValueCutter::CutElements(RdbInput* input, ValuePart* part) {
   out.Reserve(items.size());
   out.Raw(items);
   part->dump = out.Finish(form_.version);
+  return {};
+}
+
+// The parts are those of a plain hash, which a ring of any level takes.
+Result<void> ValueCutter::CutCompactHash(RdbInput* input, const HashTemplates& templates,
+                                         ValuePart* part) {
+  begun_ = true;
+  CompactHash& hash =
+      compact_hash_ ? *compact_hash_ : compact_hash_.emplace(form_.stored, limits_.most_bytes);
+  DumpWriter fields;
+  PartTally tally;
+  const auto visit = [&](const DumpedElement& field) {
+    tally.Add(field);
+    fields.String(field.name);
+    fields.String(field.value);
+    return true;
+  };
+  while (!hash.done() && tally.bytes < limits_.part_bytes) {
+    const auto item =
+        input->Take([&](DumpReader* in) { return hash.WalkItem(templates, in, visit); });
+    if (!item) return tl::unexpected(hash.failure().value_or(item.error()));
+  }
+  part->end = position_ += tally.elements;
+  part->is_last = hash.done();
+  DumpWriter out(kDumpedHash);
+  out.Count(tally.elements);
+  out.Raw(fields.Take());
+  part->dump = out.Finish();
   return {};
 }
 

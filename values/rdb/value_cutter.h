@@ -12,6 +12,7 @@
 #include <string>
 
 #include "base/status.h"
+#include "values/rdb/compact_hash.h"
 #include "values/rdb/dumped_stream.h"
 #include "values/rdb/module_value.h"
 #include "values/rdb/rdb_input.h"
@@ -21,7 +22,8 @@ namespace cartwheel {
 
 struct RdbLimits {
   uint64_t part_bytes = 1 << 20;  // a part ends when its unpacked elements have about this size
-  uint64_t most_bytes = 1 << 30;  // of a string, of a key's siblings, and of a stream's groups
+  // Of a string, of a key's siblings, of a stream's groups, and of all templates of hashes.
+  uint64_t most_bytes = 1 << 30;
   // A key of a type that Cartwheel lacks is no error, if the reader can find its end.
   bool passes_foreign = false;
 };
@@ -45,12 +47,13 @@ class ValueCutter {
   ValueCutter(ModuleValue value, const RdbLimits& limits);
 
   // Call it until a part is the last. The errors are those of RdbInput.
-  Result<void> Next(RdbInput* input, ValuePart* part);
+  Result<void> Next(RdbInput* input, const HashTemplates& templates, ValuePart* part);
 
  private:
   Result<void> CutString(RdbInput* input, ValuePart* part) const;
   void CutModule(ValuePart* part);
   Result<void> CutElements(RdbInput* input, ValuePart* part);
+  Result<void> CutCompactHash(RdbInput* input, const HashTemplates& templates, ValuePart* part);
   Result<void> CutStream(RdbInput* input, ValuePart* part);
   Result<void> ReadEntries(RdbInput* input, DumpedStream* piece);
   void TakeGroups(const DumpedStream& tail, DumpedStream* piece);
@@ -61,6 +64,7 @@ class ValueCutter {
   ItemsHead head_;  // its count is that of the items still to come
   uint64_t position_ = 0;
   ModuleValue module_;
+  std::optional<CompactHash> compact_hash_;
 
   // Of a stream.
   std::optional<StreamId> last_entry_;

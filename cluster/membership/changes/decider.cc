@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/api/read_lease.h"
 #include "cluster/ring/placement_rules.h"
 #include "cluster/ring/sites.h"
 
@@ -24,7 +25,7 @@ Decider::Decider(const NodeOptions& options, const Uses& uses)
 int64_t Decider::NextDeadline() const {
   int64_t next = register_.NextDeadline();
   for (const Wish& wish : wishes_) next = std::min(next, wish.deadline_us);
-  return next;
+  return after_leases_.empty() ? next : std::min(next, after_leases_.front().deadline_us);
 }
 
 // --- states ---
@@ -57,6 +58,7 @@ void Decider::Adopt(ControlStep step, ClusterState state) {
   std::vector<NodeId> guests = adopted.MemberIds();
   std::erase_if(guests, [&voters](NodeId node) { return Contains(voters, node); });
   register_.Open(adopted.ring_id, adopted.epoch + 1, voters, std::move(guests));
+  CODE_PROBE_IF(this, "membership/vote-outlasts-restart", acceptor().accepted.counter != 0);
   proposed_serial_ = 0;
   WishToUpdateSelf(step);
   if (adopted.key_is_provisional && !Wishes(Wish::Kind::kKey)) {
@@ -70,6 +72,7 @@ void Decider::BeRemoved(ControlStep step, bool was_leaving) {
     if (wish.kind == Wish::Kind::kSites && HasComeTrue(ring_, wish)) GrantWish(step, ring_, wish);
   }
   wishes_.clear();
+  after_leases_.clear();
   register_.Close();
   if (was_leaving) return departure_.Begin(step);
   step.effects->stop =
@@ -81,6 +84,7 @@ void Decider::GiveUpRing(ControlStep step) {
     if (wish.client_op_id) step.Reply(*wish.client_op_id, Loading{});
   }
   wishes_.clear();
+  after_leases_.clear();
   register_.Close();
   ring_.GiveUp();
 }
@@ -103,10 +107,18 @@ void Decider::SubmitUnlessTrue(ControlStep step, Wish wish) {
   Propose(step);
 }
 
+void Decider::SubmitAfterLeases(ControlStep step, Wish wish) {
+  if (!ring_.state().HasHadReadLeases()) return Submit(step, std::move(wish));
+  CODE_PROBE(this, "membership/switch-awaits-leases");
+  wish.deadline_us = step.now.mono_us + kLongestGrantUs;
+  after_leases_.push_back(std::move(wish));
+}
+
 bool Decider::Wishes(Wish::Kind kind, uint64_t placement_version) const {
-  return std::any_of(wishes_.begin(), wishes_.end(), [&](const Wish& wish) {
+  const auto is_such = [&](const Wish& wish) {
     return wish.kind == kind && wish.placement_version == placement_version;
-  });
+  };
+  return std::ranges::any_of(wishes_, is_such) || std::ranges::any_of(after_leases_, is_such);
 }
 
 bool Decider::Renew(const Wish& join) {
@@ -134,6 +146,7 @@ void Decider::WishToUpdateSelf(ControlStep step) {
 
 // Grants the wishes that have come true.
 void Decider::Settle(ControlStep step) {
+  std::erase_if(after_leases_, [&](const Wish& wish) { return HasComeTrue(ring_, wish); });
   std::erase_if(wishes_, [&](const Wish& wish) {
     if (!HasComeTrue(ring_, wish)) return false;
     GrantWish(step, ring_, wish);
@@ -142,6 +155,11 @@ void Decider::Settle(ControlStep step) {
 }
 
 void Decider::ExpireWishes(ControlStep step) {
+  for (; !after_leases_.empty() && after_leases_.front().deadline_us <= step.now.mono_us;
+       after_leases_.pop_front()) {
+    after_leases_.front().deadline_us = INT64_MAX;
+    Add(std::move(after_leases_.front()));
+  }
   std::erase_if(wishes_, [&](const Wish& wish) {
     if (step.now.mono_us < wish.deadline_us) return false;
     const bool asked = wish.serial == proposed_serial_;
@@ -150,6 +168,7 @@ void Decider::ExpireWishes(ControlStep step) {
       step.Reply(*wish.client_op_id, NoQuorum{'W', bounded(register_.majority()),
                                               bounded(asked ? register_.answered() : 1)});
     }
+    CODE_PROBE_IF(this, "membership/proposal-given-up", asked);
     if (asked) register_.Cancel();
     return true;
   });
@@ -207,6 +226,7 @@ void Decider::Receive(ControlStep step, NodeId from, const Prepare& message) {
 void Decider::Receive(ControlStep step, NodeId from, const Promise& message) {
   if (!ring_.IsOurs(message.name) || message.epoch != ring_.state().epoch + 1) return;
   if (message.accepted.counter != 0 && !judge_.MayDecide(step, from, message.value)) return;
+  CODE_PROBE_IF(this, "membership/promise-refused", !message.granted);
   PassOn(step, from, message);
 }
 
@@ -216,6 +236,7 @@ void Decider::Receive(ControlStep step, NodeId from, const Accept& message) {
 }
 
 void Decider::Receive(ControlStep step, NodeId from, const Accepted& message) {
+  CODE_PROBE_IF(this, "membership/value-refused", !message.granted);
   PassOn(step, from, message);
 }
 
@@ -235,6 +256,7 @@ void Decider::CarryOut(ControlStep step, const Register::Output& output) {
 void Decider::Decided(ControlStep step, const Register::Decision& decision) {
   Result<ClusterState> state = DecodeState(decision.value);
   CHECK(state.has_value());  // it is ours, or was checked on arrival
+  CODE_PROBE_IF(this, "membership/accepted-value-finished", !decision.own);
   const bool flush = decision.own && !wishes_.empty() &&
                      wishes_.front().serial == proposed_serial_ && wishes_.front().must_spread();
   if (flush) {
@@ -243,8 +265,10 @@ void Decider::Decided(ControlStep step, const Register::Decision& decision) {
         state->has_several_sites() && state->flushed_before != ring_.state().flushed_before;
     std::vector<NodeId> unaware = lies_ahead ? state->MemberIds() : ring_.LivePeers();
     std::erase(unaware, ring_.self());
+    const bool leaves_out = unaware.size() + 1 < state->members.size();
     flush_waits_.Add({*wishes_.front().client_op_id, state->epoch,
-                      step.in_ms(options_.replica_timeout_ms), std::move(unaware)});
+                      step.in_ms(options_.replica_timeout_ms), std::move(unaware),
+                      state->HasHadReadLeases(), leaves_out});
     wishes_.pop_front();
   }
   std::vector<NodeId> told = ring_.state().MemberIds();  // removed members must hear of it too

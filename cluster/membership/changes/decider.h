@@ -51,6 +51,9 @@ class Decider {
   void Submit(ControlStep step, Wish wish);
   // As Submit, but grants the wish at once if it is true already.
   void SubmitUnlessTrue(ControlStep step, Wish wish);
+  // For the step that ends a switch, after enough nodes have confirmed its beginning. A node that
+  // has not heard of it may still read under their leases, so the wish waits until those are over.
+  void SubmitAfterLeases(ControlStep step, Wish wish);
   // Whether such a wish waits. Only kPhase has a placement version.
   bool Wishes(Wish::Kind kind, uint64_t placement_version = 0) const;
   // If the same joiner waits already, gives it the deadline of `join` and returns true.
@@ -72,6 +75,7 @@ class Decider {
  private:
   static constexpr size_t kMaxWishes = 1024;
 
+  const ProbeListener& on_probe() const { return options_.on_probe; }
   void Add(Wish wish);
   void WishToUpdateSelf(ControlStep step);
   void Settle(ControlStep step);
@@ -93,6 +97,7 @@ class Decider {
 
   Register register_;
   std::deque<Wish> wishes_;
+  std::deque<Wish> after_leases_;  // each joins `wishes_` at its deadline
   uint64_t next_serial_ = 1;
   uint64_t proposed_serial_ = 0;
   int64_t step_wall_ms_ = 0;  // of the register's latest step

@@ -5,6 +5,7 @@
 #include "cluster/ring/import_changes.h"
 #include "cluster/ring/layout_changes.h"
 #include "cluster/ring/placement_rules.h"
+#include "cluster/ring/resolver_changes.h"
 #include "cluster/ring/strict_changes.h"
 
 namespace cartwheel {
@@ -43,6 +44,7 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
     case Wish::Kind::kKey: return WithKey(state, wish.key, author);
     case Wish::Kind::kMove: return WithAddresses(state, wish.addresses, author);
     case Wish::Kind::kToolNote: return WithToolNote(state, wish.note, flush_time, author);
+    case Wish::Kind::kResolver: return WithResolverChange(state, wish.resolver, author);
     case Wish::Kind::kFlush: break;
   }
   return WithFlush(state, wish.db, flush_time, author);
@@ -85,7 +87,9 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
       const auto is = [](uint8_t wanted, uint8_t in_force) {
         return wanted == 0 || wanted == in_force;
       };
-      return is(wish.settings.n, now.n) && is(wish.settings.r, now.r) &&
+      const uint8_t lease_ms = state.read_lease_ms.value_or(0);
+      return wish.settings.read_lease_ms.value_or(lease_ms) == lease_ms &&
+             is(wish.settings.n, now.n) && is(wish.settings.r, now.r) &&
              is(wish.settings.w, now.w) &&
              wish.settings.placement.value_or(now.placement) == now.placement;
     }
@@ -99,6 +103,7 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     case Wish::Kind::kLevel: return ring.hash() != wish.state_hash;
     case Wish::Kind::kKey: return !state.key_is_provisional;
     case Wish::Kind::kToolNote: return HasToolNote(state, wish.note);
+    case Wish::Kind::kResolver: return HasResolverChange(state, wish.resolver);
     case Wish::Kind::kFlush: break;
   }
   return false;

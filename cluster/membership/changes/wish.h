@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/resolver_change.h"
 #include "cluster/api/tool_note.h"
 #include "cluster/membership/control_step.h"
 #include "cluster/membership/own_ring.h"
@@ -38,7 +39,8 @@ struct Wish {
     kStrict,
     kLayout,
     kSites,
-    kSiteStep
+    kSiteStep,
+    kResolver
   } kind;
   uint64_t serial = 0;  // Decider numbers the wishes
   int64_t deadline_us = INT64_MAX;
@@ -61,9 +63,12 @@ struct Wish {
   SitesOperation sites = {};                 // kSites
   SiteStep site_step = SiteStep::kVote;      // kSiteStep
   LayoutChange layout = {};                  // kLayout
+  ResolverChange resolver = {};              // kResolver
 
   // Whether its client waits until the live members know of it.
-  bool must_spread() const { return kind == Kind::kFlush || kind == Kind::kToolNote; }
+  bool must_spread() const {
+    return kind == Kind::kFlush || kind == Kind::kToolNote || kind == Kind::kResolver;
+  }
 };
 
 // The next state, or why the ring refuses the wish. `flush_time` is a hybrid time, for kFlush.

@@ -69,6 +69,8 @@ void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
   ClusterState state = NewRing(ring, options_.settings, founder, step.now.wall_ms);
   state.context_key = options_.context_key;
   state.level = options_.release.highest_level;
+  if (options_.read_lease_ms != 0 && state.Has(Feature::kReadLeases))
+    state.read_lease_ms = options_.read_lease_ms;
   AddStrictDatabases(options_.strict, &state);
   decider_.Adopt(step, WithFirstSite(std::move(state), options_.site));
 }

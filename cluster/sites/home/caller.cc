@@ -4,7 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "cluster/requests/waiting/waiting_clients.h"
+#include "cluster/links/segment_sender.h"
+#include "cluster/programs/waiting/waiting_clients.h"
 #include "cluster/sites/home/coding.h"
 #include "cluster/sites/home/operations.h"
 

@@ -144,8 +144,13 @@ std::optional<ClientOp> DecodeOperation(std::string_view operation, Bytes bytes,
   } else {
     const auto waited_us =
         static_cast<int64_t>(std::min(in.Varint(), static_cast<uint64_t>(mono_us)));
-    op.operation = ProgramOperation{
-        std::move(key), std::move(bytes), r, w, {}, waited_us == 0 ? 0 : mono_us - waited_us + 1};
+    op.operation = ProgramOperation{std::move(key),
+                                    std::move(bytes),
+                                    r,
+                                    w,
+                                    0,
+                                    {},
+                                    waited_us == 0 ? 0 : mono_us - waited_us + 1};
   }
   return in.ok() && in.done() ? std::optional(std::move(op)) : std::nullopt;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "cluster/links/segment_sender.h"
 #include "cluster/sites/home/coding.h"
 #include "cluster/sites/home/operations.h"
 #include "cluster/sites/link/far_site.h"

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel::sites {
 

@@ -5,6 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "base/sort.h"
+#include "cluster/links/offers.h"
+#include "cluster/links/pulls.h"
 #include "cluster/messages/written.h"
 
 namespace cartwheel::sites {
@@ -162,7 +165,7 @@ void Descent::Ask(const NodeStep& step, TreeLevel level) {
   const auto first = unasked.end() - static_cast<ptrdiff_t>(std::min(unasked.size(), kMostEntries));
   Asked asked{level, {first, unasked.end()}};
   unasked.erase(first, unasked.end());
-  std::ranges::sort(asked.entries, {}, &TreeEntry::index);
+  Sort(&asked.entries, {}, &TreeEntry::index);
   const uint64_t request = context.NewOperation();
   step.Request(peer_, SiteQuestion{request, context.epoch(), level,
                                    EncodeQuestion(request, asked.entries, uses_.compressor)});

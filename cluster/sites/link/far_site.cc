@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/sort.h"
 #include "cluster/ring/sites.h"
 
 namespace cartwheel::sites {
@@ -18,8 +19,7 @@ void FarSite::Adopt(const Site& site) {
   status_ = site.status;
   takes_writes_ = TakesWrites(whole, site);
   members_ = MembersOfSite(whole, site.number);
-  std::ranges::sort(members_, {},
-                    [this](NodeId node) { return Random(node ^ context_->self()).Next(); });
+  Sort(&members_, {}, [this](NodeId node) { return Random(node ^ context_->self()).Next(); });
   ring_ = &context_->RingOf(site.number);
 }
 

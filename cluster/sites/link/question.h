@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "base/compression.h"
-#include "cluster/context/node_context.h"
 #include "cluster/repair/bucket_reads.h"
 #include "cluster/repair/merkle_tree.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel::sites {
 

@@ -7,6 +7,11 @@
 #include <string_view>
 #include <utility>
 
+#include "base/sort.h"
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/offers.h"
+#include "cluster/links/pulls.h"
+#include "cluster/links/segment_sender.h"
 #include "cluster/messages/written.h"
 #include "storage/cell.h"
 
@@ -143,7 +148,7 @@ void Queue::FollowSite() {
     std::ranges::move(line.unsent, std::back_inserter(parcels));
   }
   CODE_PROBE_IF(context_, "sites/writes-change-receiver", !parcels.empty());
-  std::ranges::stable_sort(parcels, {}, &Parcel::first_us);
+  StableSort(&parcels, {}, &Parcel::first_us);
   bytes_ = 0;
   for (Parcel& parcel : parcels) {
     Route(std::exchange(parcel.writes, {}), parcel.slot, parcel.first_us, parcel.last_us);

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/long_turns.h"
+#include "cluster/links/pulls.h"
 #include "cluster/strict/copy/near_source.h"
 
 namespace cartwheel::strict {

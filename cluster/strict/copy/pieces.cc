@@ -2,6 +2,10 @@
 
 #include <algorithm>
 
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/offers.h"
+#include "cluster/links/pulls.h"
+#include "cluster/links/segment_sender.h"
 #include "cluster/messages/written.h"
 #include "cluster/strict/copy/writes.h"
 #include "storage/bucket.h"

@@ -1,7 +1,7 @@
 #include "cluster/strict/copy/writes.h"
 
 #include "cluster/messages/written.h"
-#include "cluster/requests/rounds/round.h"
+#include "cluster/programs/shared/round.h"
 #include "storage/collection/edit.h"
 #include "storage/collection/patch.h"
 

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/links/long_turns.h"
 #include "cluster/strict/copy/copy.h"
 
 namespace cartwheel::strict {

@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "cluster/messages/written.h"
+#include "cluster/programs/home/ended_collections.h"
+#include "cluster/pubsub/expired_events.h"
 #include "cluster/repair/reaper.h"
-#include "cluster/requests/home/ended_collections.h"
 #include "cluster/strict/copy/writes.h"
 #include "storage/shown.h"
 
@@ -88,7 +89,7 @@ void Chores::Sweep(const KeyRef& key) {
     executor_->RunNow(RemovalOfExpiredFields(*context, {key.db, std::string(key.bytes)}).call,
                       &outcome);
     for (const auto& [of, name, event_class] : outcome.events)
-      context->expired_events.OnFieldsRemoved(step, of, name, event_class);
+      context->expired_events.PublishOwn(step, of, name, event_class);
     return;
   }
   if (object.elements || object.context.size() <= kLongContext) return;

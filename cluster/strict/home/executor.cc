@@ -6,8 +6,9 @@
 #include <utility>
 
 #include "cluster/messages/written.h"
-#include "cluster/requests/ranges/local_keys.h"
-#include "cluster/requests/ranges/script_keys.h"
+#include "cluster/pubsub/expired_events.h"
+#include "cluster/quorum/ranges/local_keys.h"
+#include "cluster/quorum/ranges/script_keys.h"
 #include "cluster/strict/copy/writes.h"
 #include "commands/keys/value_use.h"
 #include "commands/string_parts.h"

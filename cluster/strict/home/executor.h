@@ -1,5 +1,5 @@
 // Executor is the Runner's host at the home. It collects their writes for the round's batch. Most
-// run in place (cluster/requests/in_place/runner.h). The others run on copies of their keys, in
+// run in place (cluster/programs/in_place/runner.h). The others run on copies of their keys, in
 // slices if they are long. Nothing else writes meanwhile, so no key needs a second look.
 #pragma once
 
@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/requests/in_place/runner.h"
+#include "cluster/programs/in_place/runner.h"
 #include "cluster/strict/copy/copy.h"
 #include "cluster/strict/home/tickets.h"
 #include "commands/key_source.h"

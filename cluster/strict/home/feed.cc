@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/segment_sender.h"
 #include "cluster/strict/shared/bundle.h"
 
 namespace cartwheel::strict {

@@ -46,7 +46,7 @@ class Feed {
   FeedMark Mark();
   bool HasReached(const FeedMark& mark) const;
   uint8_t SitesWith(const FeedMark& mark) const;
-  // Most replicas of that site have all batches that are older than this, or than the tenure.
+  // Most replicas of that site have all batches that are older than this, or than the leadership.
   int64_t LagUs(uint8_t site) const;
   // Work on so many bytes may keep this node and its followers silent.
   void Allow(size_t bytes);

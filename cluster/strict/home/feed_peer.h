@@ -28,7 +28,7 @@ struct FeedPeer {
   };
   // Whether its process answers.
   struct Contact {
-    int64_t heard_us = 0;       // its last response, or the start of the tenure
+    int64_t heard_us = 0;       // its last response, or the start of the leadership
     int64_t busy_until_us = 0;  // a large value excuses it until then
     int64_t beat_us = 0;        // when the last heartbeat left
   };

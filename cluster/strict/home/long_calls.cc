@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/links/long_turns.h"
 #include "commands/keys/value_use.h"
 #include "commands/string_parts.h"
 
@@ -9,7 +10,7 @@ namespace cartwheel::strict {
 
 namespace {
 
-constexpr ptrdiff_t kMostTenuresOfCall = 4;
+constexpr ptrdiff_t kMostLeadershipsOfCall = 4;
 // One step of a call may take this many times as long as all its slices before.
 constexpr int64_t kStepPerSlices = 8;
 
@@ -40,14 +41,14 @@ void LongCalls::NoteBegun(const CallName& name) {
 
 bool LongCalls::IsHopeless(const CallName& name) {
   if (group_->now_us() > forget_us_) earlier_.clear();
-  return std::ranges::count(earlier_, name) >= kMostTenuresOfCall;
+  return std::ranges::count(earlier_, name) >= kMostLeadershipsOfCall;
 }
 
 bool LongCalls::Announce(const CallName& name, int64_t allowance_us) {
   const int64_t least_us = context_->long_turns.LeastUs();
-  const ptrdiff_t tenures = std::ranges::count(earlier_, name);
-  CHECK(tenures < kMostTenuresOfCall);
-  if (tenures > 0) allowance_us = std::max(allowance_us, least_us) << (2 * tenures);
+  const ptrdiff_t leaderships = std::ranges::count(earlier_, name);
+  CHECK(leaderships < kMostLeadershipsOfCall);
+  if (leaderships > 0) allowance_us = std::max(allowance_us, least_us) << (2 * leaderships);
   if (allowance_us < least_us) return true;
   NoteBegun(name);
   return context_->long_turns.Announce(executor_->step(), allowance_us);

@@ -1,5 +1,5 @@
 // LongCalls estimates how long a call may hold the home's loop, and announces that first
-// (cluster/context/long_turns.h). If an estimate is too low, the home loses its place, and the call
+// (cluster/links/long_turns.h). If an estimate is too low, the home loses its place, and the call
 // runs again. So a node allows more time whenever a call returns to it, and at last refuses it.
 #pragma once
 
@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/links/long_turns.h"
 #include "cluster/strict/home/executor.h"
 #include "cluster/strict/home/feed.h"
 
@@ -40,7 +41,7 @@ class LongCalls {
   Copy* const copy_;
   Feed* const feed_;
   Executor* const executor_;
-  // Long calls of this node's earlier tenures in this placement, once for each tenure.
+  // Long calls of this node's earlier leaderships in this placement, once for each leadership.
   std::vector<CallName> earlier_;
   int64_t forget_us_;      // by Group::now_us: after this time, none of them can return
   int64_t sliced_us_ = 0;  // in mono_us: when the slices began

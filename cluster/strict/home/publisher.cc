@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "cluster/pubsub/ring_subscriptions.h"
+
 namespace cartwheel::strict {
 
 namespace {
@@ -15,7 +17,7 @@ bool FitBatch(const std::vector<ScriptMessage>& messages) {
   return bytes <= kMostBytes;
 }
 
-void SpreadMessages(const NodeStep& step, std::string_view messages, Audience* audience) {
+void SpreadMessages(const NodeStep& step, std::string_view messages, RingSubscriptions* audience) {
   Reader in(messages);
   for (uint64_t id = in.Fixed64(); !in.done(); id += id != 0 ? 1 : 0) {
     const bool sharded = in.Byte() != 0;

@@ -11,21 +11,21 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/context/alarms.h"
+#include "cluster/shared/alarms.h"
 #include "cluster/strict/home/chores.h"
-#include "cluster/strict/home/inlet.h"
+#include "cluster/strict/home/lane_receiver.h"
 #include "cluster/strict/home/long_calls.h"
 
 namespace cartwheel::strict {
 
-using Inlets = std::map<NodeId, Inlet>;
+using LaneReceivers = std::map<NodeId, LaneReceiver>;
 
 class Service {
  public:
-  Service(const Group* group, Copy* copy, Feed* feed, Inlets* inlets, Progress* progress)
+  Service(const Group* group, Copy* copy, Feed* feed, LaneReceivers* receivers, Progress* progress)
       : group_(group),
         copy_(copy),
-        inlets_(inlets),
+        receivers_(receivers),
         progress_(progress),
         since_us_(group->now_us()),
         long_calls_(group, copy, feed, &executor_) {}
@@ -42,34 +42,34 @@ class Service {
   // Finishes a sliced call if it is done, and does some chores.
   void BeginRound();
   // Returns how many calls have got their replies. 0: the lane must wait for another round.
-  size_t RunNext(Inlet* inlet);
+  size_t RunNext(LaneReceiver* receiver);
   // Cancels the lane's tickets, and tells its coordinator.
-  void Reset(Inlet* inlet);
-  // Inlet::Close. The service must not be occupied, unless the lane has no pops.
-  void Close(Inlet* inlet, uint64_t next_run);
+  void Reset(LaneReceiver* receiver);
+  // LaneReceiver::Close. The service must not be occupied, unless the lane has no pops.
+  void Close(LaneReceiver* receiver, uint64_t next_run);
 
  private:
-  static CallName NextOf(const Inlet& inlet) {
-    return {inlet.node(), inlet.marks().run, inlet.marks().call};
+  static CallName NextOf(const LaneReceiver& receiver) {
+    return {receiver.node(), receiver.marks().run, receiver.marks().call};
   }
   bool AwaitsMend();
-  size_t RunCommands(Inlet* inlet, std::string_view calls);
+  size_t RunCommands(LaneReceiver* receiver, std::string_view calls);
   // These return false if the call must come again.
-  bool RunFirst(Inlet* inlet, std::string_view calls);
-  bool Run(Inlet* inlet, const LaneCall& call);
-  bool RunProgram(Inlet* inlet, const LaneCall& call);
-  bool RunOnKey(Inlet* inlet, const LaneCall& call);
-  bool RunScan(Inlet* inlet, const LaneCall& call);
-  bool RefuseDamaged(Inlet* inlet);
-  void LetWait(Inlet* inlet, const LaneCall& call, const ProgramCall& program);
-  void Reply(Inlet* inlet, ReplyKind kind, uint64_t number, ProgramOutcome* outcome);
-  void ReplyServed(Inlet* inlet, uint64_t ticket, std::string_view call);
+  bool RunFirst(LaneReceiver* receiver, std::string_view calls);
+  bool Run(LaneReceiver* receiver, const LaneCall& call);
+  bool RunProgram(LaneReceiver* receiver, const LaneCall& call);
+  bool RunOnKey(LaneReceiver* receiver, const LaneCall& call);
+  bool RunScan(LaneReceiver* receiver, const LaneCall& call);
+  bool RefuseDamaged(LaneReceiver* receiver);
+  void LetWait(LaneReceiver* receiver, const LaneCall& call, const ProgramCall& program);
+  void Reply(LaneReceiver* receiver, ReplyKind kind, uint64_t number, ProgramOutcome* outcome);
+  void ReplyServed(LaneReceiver* receiver, uint64_t ticket, std::string_view call);
   void ServeTickets();
   void RetryLater(const Waiting& waiting);
 
   const Group* const group_;
   Copy* const copy_;
-  Inlets* const inlets_;
+  LaneReceivers* const receivers_;
   Progress* const progress_;
   const int64_t since_us_;
   Tickets tickets_;

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cluster/requests/waiting/waiting_clients.h"
+#include "cluster/programs/waiting/waiting_clients.h"
 #include "commands/collections/put_back.h"
 
 namespace cartwheel::strict {
@@ -17,13 +17,13 @@ void Blocked::Start(const NodeStep& step, uint64_t client, ProgramOperation&& op
 
 void Blocked::Try(Waits::iterator wait) {
   auto& [ticket, own] = *wait;
-  own.try_call = lane_->Add({Errand::Kind::kTry, ticket},
+  own.try_call = lane_->Add({OpenCall::Kind::kTry, ticket},
                             {CallKind::kWait, ticket, own.since, own.operation.call});
 }
 
 void Blocked::Cancel(Waits::iterator wait, WaitEnd how) {
   auto& [ticket, own] = *wait;
-  if (!own.end) lane_->Add({Errand::Kind::kCancel, ticket}, {CallKind::kCancel, ticket});
+  if (!own.end) lane_->Add({OpenCall::Kind::kCancel, ticket}, {CallKind::kCancel, ticket});
   if (!own.end || how == WaitEnd::kGone) own.end = how;
 }
 
@@ -37,7 +37,7 @@ void Blocked::EndAll() {
 }
 
 void Blocked::Renew() {
-  if (!waits_.empty()) lane_->Add({Errand::Kind::kReset}, {CallKind::kReset});
+  if (!waits_.empty()) lane_->Add({OpenCall::Kind::kReset}, {CallKind::kReset});
 }
 
 void Blocked::Tell(const NodeStep& step, Wait* wait, Result&& result, uint64_t after) {
@@ -89,7 +89,7 @@ void Blocked::OnNews(const NodeStep& step, const LaneReply& reply, uint64_t afte
     lane_->HoldReceipt();
     if (own.client == kNobody || own.end == WaitEnd::kGone) {
       CODE_PROBE(group_, "strict/pop-of-gone-client-put-back");
-      lane_->Add({Errand::Kind::kInsistent},
+      lane_->Add({OpenCall::Kind::kInsistent},
                  {CallKind::kPutBack, 0, 0, CallThatPutsBack(own.operation.call, reply.text)});
       outcome.reply = ReplyOfEndedWait(WaitEnd::kGone, {});
     }

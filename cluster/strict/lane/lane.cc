@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/requests/in_place/batch_coding.h"
+#include "cluster/programs/in_place/batch_coding.h"
 #include "cluster/strict/shared/far_lane.h"
 
 namespace cartwheel::strict {
@@ -32,22 +32,23 @@ void Lane::CheckInvariants() const {
 
 // --- calls ---
 
-uint64_t Lane::Add(const Errand& errand, const LaneCall& call) {
+uint64_t Lane::Add(const OpenCall& open_call, const LaneCall& call) {
   call.AppendTo(&gathered_);
   if (call.kind == CallKind::kPutBack) last_put_back_ = floor_ + open_.size();
-  Note(errand);
+  Note(open_call);
   return floor_ + open_.size() - 1;
 }
 
-void Lane::Add(const Errand& errand, const CommandRun& run, const CommandRun::Command& command) {
+void Lane::Add(const OpenCall& open_call, const CommandRun& run,
+               const CommandRun::Command& command) {
   AppendCommand(run, command, &gathered_);
   if (command.NamesScript()) AddScriptName(run.WordsOf(command)[1], &gathered_scripts_);
-  Note(errand);
+  Note(open_call);
   open_.back().may_repeat = command.Has(CommandRun::kMayRepeat);
 }
 
-void Lane::Note(const Errand& errand) {
-  open_.push_back({errand, gathered_.size()});
+void Lane::Note(const OpenCall& open_call) {
+  open_.push_back({open_call, gathered_.size()});
   ++gathered_count_;
   if (gathered_.size() >= kMostParcelBytes) Seal();
 }
@@ -63,14 +64,14 @@ void Lane::Seal() {
   gathered_.clear();
 }
 
-Errand Lane::Pop(bool repeats) {
+OpenCall Lane::Pop(bool repeats) {
   const Open open = open_.front();
   Parcel& parcel = parcels_.front();
   if (repeats) {
     gathered_.append(parcel.calls.view().substr(parcel.offset, open.end - parcel.offset));
     CODE_PROBE_IF(group_, "strict/put-back-repeated", floor_ <= last_put_back_);
     if (floor_ <= last_put_back_) last_put_back_ = floor_ + open_.size();
-    Note(open.errand);
+    Note(open.open_call);
   }
   open_.pop_front();
   parcel.offset = open.end;
@@ -81,7 +82,7 @@ Errand Lane::Pop(bool repeats) {
     }
     parcels_.pop_front();
   }
-  return open.errand;
+  return open.open_call;
 }
 
 // A new home lacks the reply of the first open call, which is a read. All such reads come again, so
@@ -97,7 +98,7 @@ void Lane::RepeatReads() {
       if (!std::exchange(open.may_repeat, false)) continue;
       gathered_.append(parcel.calls.view().substr(from, open.end - from));
       for (const std::string& sha : parcel.scripts) AddScriptName(sha, &gathered_scripts_);
-      Note(std::exchange(open.errand, {}));
+      Note(std::exchange(open.open_call, {}));
       open_.back().may_repeat = true;
     }
   }
@@ -117,9 +118,9 @@ void Lane::FailFirst(const NodeStep& step) {
   CHECK(!parcels_.empty());
   sent_scripts_.Forget();
   const bool may_have_run = parcels_.front().sent_us != 0;
-  const bool insists = open_.front().errand.kind == Errand::Kind::kInsistent;
-  const Errand errand = Pop(insists);
-  if (!insists) caller_->OnFailure(step, errand, may_have_run);
+  const bool insists = open_.front().open_call.kind == OpenCall::Kind::kInsistent;
+  const OpenCall open_call = Pop(insists);
+  if (!insists) caller_->OnFailure(step, open_call, may_have_run);
 }
 
 void Lane::FailAll(const NodeStep& step) {
@@ -183,11 +184,11 @@ void Lane::TakeReply(const NodeStep& step, const LaneReply& reply, uint64_t afte
   if (reply.number != floor_ || parcels_.empty()) return;  // it has failed before
   last_answered_ = reply.number;
   if (reply.kind == ReplyKind::kAgain && open_.front().may_repeat) RepeatReads();
-  const Errand errand = Pop(false);
+  const OpenCall open_call = Pop(false);
   // Any other read must not come again: later writes of its client may have run.
   if (reply.kind == ReplyKind::kNotKept || reply.kind == ReplyKind::kAgain)
-    return caller_->OnFailure(step, errand, true);
-  caller_->OnReply(step, &errand, reply, after);
+    return caller_->OnFailure(step, open_call, true);
+  caller_->OnReply(step, &open_call, reply, after);
 }
 
 void Lane::TakeReceipts(const NodeStep& step, const Proof& proof) {
@@ -219,7 +220,7 @@ void Lane::Settle(const NodeStep& step) {
   const int64_t sent_us = group_->context()->SentBeforeUs(step.now);
   while (!held_.empty() && held_.front().until_us <= sent_us && held_.front().after == 0)
     held_.pop_front();
-  if (held_.size() != before) Add({Errand::Kind::kInsistent}, {});
+  if (held_.size() != before) Add({OpenCall::Kind::kInsistent}, {});
   for (Held& held : held_) {
     if (held.after == 0) continue;
     if (group_->IsStored(held.after)) held.after = 0;

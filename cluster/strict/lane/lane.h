@@ -9,14 +9,14 @@
 #include <string>
 
 #include "cluster/api/run.h"
-#include "cluster/requests/in_place/script_texts.h"
+#include "cluster/programs/in_place/script_texts.h"
 #include "cluster/strict/shared/calls.h"
 #include "cluster/strict/shared/group.h"
 
 namespace cartwheel::strict {
 
 // What the caller keeps with a call.
-struct Errand {
+struct OpenCall {
   enum class Kind : uint8_t {
     kCommand,
     kProgram,
@@ -38,10 +38,10 @@ struct Errand {
 
 class Caller {
  public:
-  // `errand` is nullptr if the reply answers no call.
-  virtual void OnReply(const NodeStep& step, const Errand* errand, const LaneReply& reply,
+  // `open_call` is nullptr if the reply answers no call.
+  virtual void OnReply(const NodeStep& step, const OpenCall* open_call, const LaneReply& reply,
                        uint64_t after) = 0;
-  virtual void OnFailure(const NodeStep& step, const Errand& errand, bool may_have_run) = 0;
+  virtual void OnFailure(const NodeStep& step, const OpenCall& open_call, bool may_have_run) = 0;
   // The home has none of this lane's tickets. With `is_closed`, receipts may be lost, too.
   virtual void OnNewHome(const NodeStep& step, bool is_closed) = 0;
 
@@ -62,8 +62,8 @@ class Lane {
       : group_(group), caller_(caller), run_(group->context()->replica.births()->era()) {}
 
   // Returns the call's number. A call of the kind kInsistent comes again until it has run.
-  uint64_t Add(const Errand& errand, const LaneCall& call);
-  void Add(const Errand& errand, const CommandRun& run, const CommandRun::Command& command);
+  uint64_t Add(const OpenCall& open_call, const LaneCall& call);
+  void Add(const OpenCall& open_call, const CommandRun& run, const CommandRun::Command& command);
   // Within OnReply: the home must keep this receipt until its replies have left this node.
   void HoldReceipt() { holds_receipt_ = true; }
 
@@ -91,7 +91,7 @@ class Lane {
 
  private:
   struct Open {
-    Errand errand;
+    OpenCall open_call;
     size_t end = 0;           // in its parcel
     bool may_repeat = false;  // CommandRun::kMayRepeat
   };
@@ -118,9 +118,9 @@ class Lane {
   };
 
   void Seal();
-  void Note(const Errand& errand);
+  void Note(const OpenCall& open_call);
   // Takes the first open call out. With `repeats`, it becomes a new call.
-  Errand Pop(bool repeats);
+  OpenCall Pop(bool repeats);
   void RepeatReads();
   Bytes WithScriptTexts(const NodeStep& step, const Parcel& parcel);
   void FailFirst(const NodeStep& step);

@@ -1,6 +1,6 @@
 // The calls of a lane, and their replies.
 //
-//   call  := command                      of cluster/requests/in_place/batch_coding.h
+//   call  := command                      of cluster/programs/in_place/batch_coding.h
 //          | kind:byte first:varint second:varint text:bytes
 //   reply := kind:byte number:varint changed:byte figures text:bytes more:bytes
 //   figures := error:varint 0                   for kError
@@ -13,7 +13,7 @@
 
 #include "base/coding.h"
 #include "base/status.h"
-#include "cluster/requests/in_place/batch_coding.h"
+#include "cluster/programs/in_place/batch_coding.h"
 #include "commands/execution.h"
 
 namespace cartwheel::strict {

@@ -2,6 +2,8 @@
 // (docs/internals/transfers.md).
 #pragma once
 
+#include "cluster/links/link_gauge.h"
+#include "cluster/links/segment_sender.h"
 #include "cluster/strict/shared/group.h"
 
 namespace cartwheel::strict {

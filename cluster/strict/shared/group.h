@@ -9,8 +9,8 @@
 #include <deque>
 
 #include "base/compression.h"
-#include "cluster/context/node_context.h"
 #include "cluster/ring/sites.h"
+#include "cluster/shared/node_context.h"
 #include "cluster/strict/shared/call_name.h"
 #include "cluster/strict/shared/tail.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/context/node_context.h"
+#include "cluster/shared/node_context.h"
 
 namespace cartwheel::strict {
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/context/node_step.h"
+#include "cluster/shared/node_step.h"
 
 namespace cartwheel::strict {
 

@@ -29,10 +29,6 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation
   using enum SwitchStep;
   const ClusterState& state = context_->whole();
   const StrictMode mode = state.StrictModeOf(operation.db);
-  const auto is_closed = [](const auto& one) { return one.second.mode != StrictMode::kOn; };
-  if (switch_ || state.layouts.closed || std::ranges::any_of(state.strict, is_closed))
-    return NoSwitch("another switch is under way: try again when it has ended");
-  if (operation.together) return PlanLayout(operation.db, *operation.together, operation.force);
   if (mode == StrictMode::kOn && operation.on) {
     if (!operation.force) return std::deque<Stage>();
     return std::deque<Stage>{ForceCheck::kMayHelp, StrictMode::kOn};
@@ -49,10 +45,10 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation
                            kLearn};
 }
 
-Result<std::deque<SwitchDriver::Stage>> SwitchDriver::PlanLayout(uint32_t db, bool together,
-                                                                 bool flushes) const {
+Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const LayoutOperation& operation) const {
   using enum SwitchStep;
   using enum LayoutChange::Kind;
+  const auto [db, together, flushes] = operation;
   const ClusterState& state = context_->whole();
   if (state.settings.keys.together.Contains(db) == together && !flushes) return std::deque<Stage>();
   if (const auto may = MayChangeLayout(state, db, together); !may)
@@ -65,19 +61,36 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::PlanLayout(uint32_t db, bo
   return stages;
 }
 
-void SwitchDriver::Start(const NodeStep& step, uint64_t client, const StrictOperation& operation) {
-  Result<std::deque<Stage>> stages = Plan(operation);
+template <typename Operation>
+void SwitchDriver::Begin(const NodeStep& step, uint64_t client, const Operation& operation) {
+  const ClusterState& state = context_->whole();
+  const auto is_closed = [](const auto& one) { return one.second.mode != StrictMode::kOn; };
+  Result<std::deque<Stage>> stages =
+      NoSwitch("another switch is under way: try again when it has ended");
+  if (!switch_ && !state.layouts.closed && std::ranges::none_of(state.strict, is_closed))
+    stages = Plan(operation);
   if (!stages) return step.effects->answers.push_back({client, 0, std::move(stages.error())});
-  if (operation.on && operation.force) stages->emplace_back(ForceCheck::kServes);
-  switch_ = {client, operation, *std::move(stages), context_->epoch(), common_->now_us};
+  switch_ = {client,         operation.db, operation, *std::move(stages), context_->epoch(),
+             common_->now_us};
+  const StrictOperation* const asked = switch_->strict();
+  if (asked != nullptr && asked->on && asked->force)
+    switch_->stages.emplace_back(ForceCheck::kServes);
   evicting_ = 0;
+}
+
+void SwitchDriver::Start(const NodeStep& step, uint64_t client, const StrictOperation& operation) {
+  Begin(step, client, operation);
+}
+
+void SwitchDriver::Start(const NodeStep& step, uint64_t client, const LayoutOperation& operation) {
+  Begin(step, client, operation);
 }
 
 void SwitchDriver::OnResponse(const NodeStep& /*step*/, NodeId from,
                               const SwitchResponse& response) {
   if (!switch_ || response.request != switch_->request) return;
   switch_->heard_us[from] = common_->now_us;
-  if (response.evicts && switch_->operation.on) evicting_ = from;
+  if (response.evicts && switch_->strict() != nullptr && switch_->strict()->on) evicting_ = from;
   if (response.is_done) switch_->figures[from] = response.figure;
 }
 
@@ -86,7 +99,7 @@ bool SwitchDriver::IsLate() const {
 }
 
 Result<bool> SwitchDriver::Decide(const NodeStep& step, StrictMode mode) {
-  const uint32_t db = switch_->operation.db;
+  const uint32_t db = switch_->db;
   if (context_->epoch() == switch_->epoch) {
     if (IsLate())
       return NoSwitch("the members have not decided in time: see DYN.STRICT for the outcome");
@@ -101,7 +114,7 @@ Result<bool> SwitchDriver::Decide(const NodeStep& step, StrictMode mode) {
 }
 
 Result<bool> SwitchDriver::Decide(const NodeStep& step, LayoutChange::Kind kind) {
-  const uint32_t db = switch_->operation.db;
+  const uint32_t db = switch_->db;
   // The context may not have adopted a decision of this step yet.
   const ClusterState& state = membership_->state();
   // FORCE may make another state of the same epoch.
@@ -117,7 +130,7 @@ Result<bool> SwitchDriver::Decide(const NodeStep& step, LayoutChange::Kind kind)
       kind == LayoutChange::Kind::kClose
           ? state.epoch == switch_->epoch + 1 && state.layouts.closed == db
           : state.layouts.HasChangedAfter(db, switch_->epoch) &&
-                state.settings.keys.together.Contains(db) == switch_->operation.together;
+                state.settings.keys.together.Contains(db) == switch_->layout()->together;
   if (!is_decided) return NoSwitch("another change of the ring came between: try again");
   CODE_PROBE_IF(context_, "strict/layout-changed", kind != LayoutChange::Kind::kClose);
   switch_->epoch = state.epoch;
@@ -127,7 +140,7 @@ Result<bool> SwitchDriver::Decide(const NodeStep& step, LayoutChange::Kind kind)
 
 Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSelf ask_self) {
   constexpr int64_t kLongestPreparationUs = 3'600'000'000;
-  const uint32_t db = switch_->operation.db;
+  const uint32_t db = switch_->db;
   if (switch_->request == 0) switch_->request = context_->NewOperation();
   const bool asks = common_->now_us >= switch_->ask_us;
   if (asks) switch_->ask_us = common_->now_us + kSwitchPollUs;
@@ -157,7 +170,7 @@ Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSel
     return NoSwitch("another change of the ring came between: try again");
   const bool prepares = asked == SwitchStep::kPrepare ||
                         (asked == SwitchStep::kFindKey && !context_->state->layouts.closed);
-  if (awaited == 0 && switch_->operation.together) return JudgeLayout(step, asked);
+  if (awaited == 0 && switch_->layout() != nullptr) return JudgeLayout(step, asked);
   const bool is_late =
       prepares ? common_->now_us > switch_->since_us + kLongestPreparationUs : IsLate();
   if (!is_late) return awaited == 0 ? Judge(asked) : false;
@@ -171,7 +184,7 @@ Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSel
 
 Result<bool> SwitchDriver::Judge(SwitchStep asked) {
   constexpr int kMostComparisons = 4;
-  const StrictOperation& operation = switch_->operation;
+  const StrictOperation& operation = *switch_->strict();
   std::set<uint64_t> figures;
   // After ON, the other sites copy from the home. After OFF, all that they hold would merge.
   const uint16_t slot = context_->SlotOf({operation.db, {}});
@@ -208,13 +221,13 @@ Result<bool> SwitchDriver::Judge(SwitchStep asked) {
 }
 
 Result<bool> SwitchDriver::JudgeLayout(const NodeStep& step, SwitchStep asked) {
-  const uint32_t db = switch_->operation.db;
+  const uint32_t db = switch_->db;
   const bool is_closed = context_->state->layouts.closed == db;
   if (!is_closed) switch_->since_us = common_->now_us;
   const auto [node, figure] =
       *std::ranges::max_element(switch_->figures, {}, [](const auto& one) { return one.second; });
   if (figure == 0) return true;
-  if (asked == SwitchStep::kTellMode && db == 0 && switch_->operation.together == false) {
+  if (asked == SwitchStep::kTellMode && db == 0 && !switch_->layout()->together) {
     return NoSwitch(
         fmt::format("node {} has `redis-mode standalone`, which needs database 0 together: spread "
                     "another database, or restart such nodes with `redis-mode both`",
@@ -241,7 +254,7 @@ void SwitchDriver::End(const NodeStep& step, const Result<void>& result) {
   answer.id = switch_->client;
   answer.result = Done{};
   if (!result) answer.result = result.error();
-  if (!result) asked_us_[switch_->operation.db] = INT64_MIN / 2;
+  if (!result) asked_us_[switch_->db] = INT64_MIN / 2;
   switch_.reset();
 }
 
@@ -281,7 +294,7 @@ void SwitchDriver::Work(const NodeStep& step, AskSelf ask_self, Check check_forc
     const Result<bool> is_over = mode != nullptr     ? Decide(step, *mode)
                                  : layout != nullptr ? Decide(step, *layout)
                                  : check != nullptr
-                                     ? check_force(switch_->operation.db, *check, &switch_->wait)
+                                     ? check_force(switch_->db, *check, &switch_->wait)
                                      : Survey(step, std::get<SwitchStep>(stage), ask_self);
     if (!is_over) return End(step, tl::unexpected(is_over.error()));
     if (!*is_over) return;

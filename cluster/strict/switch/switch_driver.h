@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <variant>
 
 #include "cluster/membership/membership.h"
 #include "cluster/strict/shared/group.h"
@@ -33,6 +34,7 @@ class SwitchDriver {
 
   bool IsIdle() const { return !switch_; }
   void Start(const NodeStep& step, uint64_t client, const StrictOperation& operation);
+  void Start(const NodeStep& step, uint64_t client, const LayoutOperation& operation);
   void OnResponse(const NodeStep& step, NodeId from, const SwitchResponse& response);
   // Some driver is at work on the database.
   void NoteAsked(uint32_t db) { asked_us_[db] = common_->now_us; }
@@ -43,7 +45,8 @@ class SwitchDriver {
   using Stage = std::variant<SwitchStep, StrictMode, ForceCheck, LayoutChange::Kind>;
   struct Switch {
     uint64_t client = 0;
-    StrictOperation operation;
+    uint32_t db = 0;
+    std::variant<StrictOperation, LayoutOperation> operation;
     std::deque<Stage> stages;
     uint64_t epoch = 0;
     int64_t since_us = 0;  // of the database's present mode
@@ -55,10 +58,15 @@ class SwitchDriver {
     std::map<NodeId, uint64_t> figures = {};
     int comparisons = 0;
     ForceWait wait = {};
+
+    const StrictOperation* strict() const { return std::get_if<StrictOperation>(&operation); }
+    const LayoutOperation* layout() const { return std::get_if<LayoutOperation>(&operation); }
   };
 
   Result<std::deque<Stage>> Plan(const StrictOperation& operation) const;
-  Result<std::deque<Stage>> PlanLayout(uint32_t db, bool together, bool flushes) const;
+  Result<std::deque<Stage>> Plan(const LayoutOperation& operation) const;
+  template <typename Operation>
+  void Begin(const NodeStep& step, uint64_t client, const Operation& operation);
   // Returns true if the stage is over.
   Result<bool> Decide(const NodeStep& step, StrictMode mode);
   Result<bool> Decide(const NodeStep& step, LayoutChange::Kind kind);

@@ -1,30 +1,17 @@
 #include "commands/json/path/matcher.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
 #include "commands/json/document/items.h"
+#include "commands/json/path/pattern.h"
 
 namespace cartwheel {
 namespace {
-
-// At worst RE2 runs the whole program for each byte, but it skips most of a class such as \pL.
-// So without a count such as {9}, the pattern's length gives a closer bound.
-uint64_t StepsForEachByte(const RE2& regex) {
-  constexpr uint64_t kStepsOfALetter = 16;
-  const std::string& pattern = regex.pattern();
-  const auto counts = [](char a, char b) { return a == '{' && IsJsonDigit(b); };
-  if (std::ranges::adjacent_find(pattern, counts) != pattern.end()) return regex.ProgramSize();
-  return std::min<uint64_t>(regex.ProgramSize(), kStepsOfALetter * pattern.size());
-}
 
 class JsonMatcher {
  public:
@@ -121,14 +108,16 @@ class JsonMatcher {
     const size_t left = Evaluate(filter.operands[0], current, &a);
     const size_t right = Evaluate(filter.operands[1], current, &b);
     const bool both = left == 1 && right == 1;
-    const auto equal = [&] { return both ? document_->Equal(a, b, false) : left + right == 0; };
+    // As in RedisJSON, and unlike RFC 9535: a missing value equals nothing, not even another one.
+    const auto equal = [&] { return both && document_->Equal(a, b, false); };
+    const auto ties = [&] { return !IsJsonContainer(a.part.json) && equal(); };
     switch (filter.kind) {
       case Kind::kEqual: return equal();
       case Kind::kUnequal: return !equal();
       case Kind::kLess: return both && Less(a, b);
       case Kind::kGreater: return both && Less(b, a);
-      case Kind::kLessOrEqual: return equal() || (both && Less(a, b));
-      case Kind::kGreaterOrEqual: return equal() || (both && Less(b, a));
+      case Kind::kLessOrEqual: return ties() || (both && Less(a, b));
+      case Kind::kGreaterOrEqual: return ties() || (both && Less(b, a));
       default: return both && Matches(a, b, filter.operands[1].kind == Kind::kLiteral);
     }
   }
@@ -141,53 +130,36 @@ class JsonMatcher {
   bool Less(const JsonNode& a, const JsonNode& b) {
     if (a.type() != b.type()) return false;
     if (a.type() == JsonType::kString) return StringOf(a, &left_) < StringOf(b, &right_);
+    if (a.type() == JsonType::kBoolean) return a.part.json == "false" && b.part.json == "true";
     if (a.type() != JsonType::kNumber) return false;
     const JsonNumber one = ReadJsonNumber(a.part.json);
     const JsonNumber other = ReadJsonNumber(b.part.json);
     return one.integer && other.integer ? one.integer < other.integer : one.real < other.real;
   }
 
-  const RE2& Compiled(std::string_view pattern) {
+  const JsonPattern& Compiled(std::string_view source) {
     constexpr size_t kMostKept = 32;
-    constexpr size_t kMostPatternBytes = 4096;
-    constexpr int64_t kMostMemoryBytes = 512 << 10;
-    constexpr uint64_t kFailureWork = 2'000'000;
-    for (const auto& regex : regexes_) {
-      if (regex->pattern() == pattern) return *regex;
+    for (const JsonPattern& pattern : patterns_) {
+      if (pattern.source() == source) return pattern;
     }
-    if (pattern.size() > kMostPatternBytes)
-      budget_->Fail("ERR a regular expression may have at most 4096 bytes");
-    if (regexes_.size() == kMostKept) regexes_.pop_back();
-    RE2::Options options(RE2::Quiet);
-    options.set_max_mem(kMostMemoryBytes);
-    const RE2& regex = *regexes_.emplace_back(std::make_unique<RE2>(std::string(pattern), options));
-    budget_->Spend(regex.ok() ? kCommandWork * (pattern.size() + regex.ProgramSize())
-                              : kFailureWork);
-    return regex;
+    if (patterns_.size() == kMostKept) patterns_.pop_back();
+    return patterns_.emplace_back(source, budget_);
   }
 
   // A broken pattern in the path is an error. One in the document matches nothing.
   bool Matches(const JsonNode& subject, const JsonNode& pattern, bool is_literal) {
     if (subject.type() != JsonType::kString || pattern.type() != JsonType::kString) return false;
-    const RE2& regex = Compiled(StringOf(pattern, &right_));
-    if (!regex.ok()) {
-      if (!is_literal) return false;
-      budget_->Fail(std::string("ERR invalid regular expression: ").append(Shown(regex.error())));
-    }
-    // RE2 cannot pause.
-    constexpr uint64_t kMostSteps = 50'000'000;
-    const std::string_view text = StringOf(subject, &left_);
-    const uint64_t steps = text.size() * StepsForEachByte(regex);
-    if (steps > kMostSteps) budget_->Fail("ERR a string is too long for this regular expression");
-    budget_->Spend(kReadElementWork + steps);
-    return RE2::PartialMatch({text.data(), text.size()}, regex);
+    const JsonPattern& regex = Compiled(StringOf(pattern, &right_));
+    if (regex.error().empty()) return regex.IsFoundIn(StringOf(subject, &left_));
+    if (is_literal) budget_->Fail("ERR invalid regular expression: " + regex.error());
+    return false;
   }
 
   JsonDocument* const document_;
   JsonBudget* const budget_;
   const JsonNode& root_;
   std::map<const JsonFilter*, std::pair<size_t, JsonNode>> from_root_;  // alike for all children
-  std::vector<std::unique_ptr<RE2>> regexes_;
+  std::vector<JsonPattern> patterns_;
   size_t reversed_ = 0;  // the items that slices with a negative step hold just now
   std::string left_;     // room for the operands of a comparison
   std::string right_;

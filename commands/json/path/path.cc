@@ -71,14 +71,18 @@ class JsonPathParser {
     return json;
   }
 
-  // A pattern keeps the escapes that JSON does not know, such as \d.
+  // A pattern keeps its escapes if JSON does not know one, such as \d, or if one is \b.
   std::string Quoted(bool is_pattern = false) {
     size_t end = 1;
-    while (end < rest_.size() && rest_[end] != rest_[0]) end += rest_[end] == '\\' ? 2 : 1;
+    bool has_boundary = false;
+    while (end < rest_.size() && rest_[end] != rest_[0]) {
+      has_boundary = has_boundary || (is_pattern && rest_.substr(end).starts_with("\\b"));
+      end += rest_[end] == '\\' ? 2 : 1;
+    }
     if (end >= rest_.size()) Fail("a closing quote");
     const std::string_view escaped = InsideQuotes(TakeBytes(end + 1));
     std::string bytes;
-    if (AppendUnescaped(escaped, &bytes)) return AsJson(bytes);
+    if (!has_boundary && AppendUnescaped(escaped, &bytes)) return AsJson(bytes);
     if (!is_pattern) Fail("a string with the escapes of JSON");
     return AsJson(escaped);
   }

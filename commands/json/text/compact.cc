@@ -13,38 +13,30 @@
 
 #include "base/hash.h"
 #include "commands/json/text/pieces.h"
+#include "commands/json/text/refusal.h"
 #include "commands/json/text/scan.h"
 #include "values/json_printing.h"
 
 namespace cartwheel {
 namespace {
 
-// In the order of JsonFault.
-constexpr std::string_view kJsonFaultLines[] = {
-    "",
-    "ERR invalid JSON: expected one value, with strings in double quotes and all brackets closed",
-    "ERR invalid JSON: the text is not UTF-8",
-    "ERR invalid JSON: a string has a wrong escape, a control character, or no end",
-    "ERR invalid JSON: a number is malformed or out of range",
-    kJsonTooDeep,
-    "OOM not enough memory to parse this JSON"};
-
 // Passes once over a text whose grammar is right. It copies the parts that are compact already.
 class JsonCompactor {
  public:
   JsonCompactor(std::string_view text, WorkMeter* meter) : text_(text), meter_(meter) {}
 
-  JsonFault Run() {
+  // Returns false for a fault that the grammar does not show.
+  bool Run() {
     constexpr size_t kPieceBytes = 32 << 10;
     result_.json.reserve(text_.size());
-    for (size_t at = 0; at < text_.size() && fault_ == JsonFault::kNone;) {
+    for (size_t at = 0; at < text_.size() && is_right_;) {
       const size_t begin = at;
       const size_t end = std::min(text_.size(), at + kPieceBytes);
       while (at < end) at = Token(at);
       Spend(meter_, 2 * kJsonByteWork * (at - begin));
     }
     Omit(text_.size(), text_.size());
-    return result_.depth > kMostJsonDepth ? JsonFault::kDepth : fault_;
+    return is_right_ && result_.depth <= kMostJsonDepth;
   }
   CompactText Take() { return std::move(result_); }
 
@@ -84,7 +76,7 @@ class JsonCompactor {
   size_t Blanks(size_t begin) {
     // Some versions of simdjson accept a byte order mark, or a NUL behind a scalar.
     const char byte = text_[begin];
-    if (byte != ' ' && byte != '\n' && byte != '\t' && byte != '\r') fault_ = JsonFault::kSyntax;
+    if (byte != ' ' && byte != '\n' && byte != '\t' && byte != '\r') is_right_ = false;
     size_t end = begin + 1;
     while (end < text_.size() && text_[end] == ' ') ++end;
     Omit(begin, end);
@@ -99,8 +91,7 @@ class JsonCompactor {
     }
     const size_t end = EndOfJsonString(text_, begin);
     room_.clear();
-    if (!AppendUnescaped(InsideQuotes(text_.substr(begin, end - begin)), &room_))
-      fault_ = JsonFault::kString;
+    if (!AppendUnescaped(InsideQuotes(text_.substr(begin, end - begin)), &room_)) is_right_ = false;
     last_string_ = room_;
     Omit(begin, end);
     AppendJsonString(room_, &result_.json);
@@ -125,7 +116,7 @@ class JsonCompactor {
     const std::string_view number = text_.substr(begin, end - begin);
     if (!has_exponent && (has_point ? IsShortest(number) : IsKeptInteger(number))) return end;
     const double real = number == "-0" ? -0.0 : ReadJsonNumber(number).real;
-    if (!std::isfinite(real)) fault_ = JsonFault::kNumber;
+    if (!std::isfinite(real)) is_right_ = false;
     Omit(begin, end);
     AppendJsonDouble(real, &result_.json);
     return end;
@@ -194,7 +185,7 @@ class JsonCompactor {
   const std::string_view text_;
   WorkMeter* const meter_;
   CompactText result_;
-  JsonFault fault_ = JsonFault::kNone;
+  bool is_right_ = true;
   size_t copied_ = 0;  // the result stands for the text before this index
   absl::InlinedVector<Open, 16> open_;
   absl::InlinedVector<uint64_t, 64> names_;  // the hashes of the names in the open objects
@@ -204,13 +195,13 @@ class JsonCompactor {
 
 }  // namespace
 
-tl::expected<CompactText, std::string_view> ParseJson(std::string_view text, WorkMeter* meter) {
-  using Failure = tl::unexpected<std::string_view>;
-  JsonFault fault = CheckJsonInPieces(text, meter);
+tl::expected<CompactText, std::string> ParseJson(std::string_view text, WorkMeter* meter) {
   JsonCompactor compactor(text, meter);
-  if (fault == JsonFault::kNone) fault = compactor.Run();
-  if (fault != JsonFault::kNone) return Failure(kJsonFaultLines[static_cast<size_t>(fault)]);
-  return compactor.Take();
+  if (CheckJsonInPieces(text, meter) && compactor.Run()) return compactor.Take();
+  std::string line = WhyNoJson(text, meter);
+  // A library refuses a right text only for lack of memory.
+  if (line.empty()) line = "OOM not enough memory to parse this JSON";
+  return tl::make_unexpected(std::move(line));
 }
 
 }  // namespace cartwheel

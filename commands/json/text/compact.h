@@ -24,6 +24,6 @@ struct CompactText {
 };
 
 // The error is a whole line. The meter may pause, and may be nullptr.
-tl::expected<CompactText, std::string_view> ParseJson(std::string_view text, WorkMeter* meter);
+tl::expected<CompactText, std::string> ParseJson(std::string_view text, WorkMeter* meter);
 
 }  // namespace cartwheel

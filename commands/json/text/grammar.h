@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <string_view>
 
 namespace cartwheel {
@@ -14,8 +13,7 @@ namespace cartwheel {
 // How many objects and arrays may enclose a value.
 inline constexpr size_t kMostJsonDepth = 128;
 
-enum class JsonFault : uint8_t { kNone, kSyntax, kUtf8, kString, kNumber, kDepth, kMemory };
-
-JsonFault CheckJsonGrammar(std::string_view text);
+// refusal.h says why a text has not.
+bool HasJsonGrammar(std::string_view text);
 
 }  // namespace cartwheel

@@ -21,12 +21,8 @@ std::string WithShortNumbers(std::string_view text) {
   return shorter;
 }
 
-JsonFault CheckJsonPiece(std::string_view piece) {
-  if (piece.empty()) return JsonFault::kSyntax;
-  const JsonFault fault = CheckJsonGrammar(piece);
-  // Later versions of simdjson have another error for a long integer.
-  if (fault != JsonFault::kNumber && fault != JsonFault::kSyntax) return fault;
-  return CheckJsonGrammar(WithShortNumbers(piece));
+bool CheckJsonPiece(std::string_view piece) {
+  return !piece.empty() && (HasJsonGrammar(piece) || HasJsonGrammar(WithShortNumbers(piece)));
 }
 
 // `open` has the brackets that are open at the cut.
@@ -44,7 +40,7 @@ std::string EndOfJsonPiece(std::string_view open) {
 
 }  // namespace
 
-JsonFault CheckJsonInPieces(std::string_view text, WorkMeter* meter, size_t piece_bytes) {
+bool CheckJsonInPieces(std::string_view text, WorkMeter* meter, size_t piece_bytes) {
   if (text.size() <= piece_bytes) return CheckJsonPiece(text);
   // A right text has fewer tokens between two commas.
   constexpr size_t kMostTokens = 8 * kMostJsonDepth;
@@ -56,17 +52,17 @@ JsonFault CheckJsonInPieces(std::string_view text, WorkMeter* meter, size_t piec
     const char byte = text[at];
     if (byte == ' ' || byte == '\n' || byte == '\t' || byte == '\r') continue;
     if (at > 0 && IsJsonDigit(byte) && IsJsonDigit(text[at - 1])) continue;
-    if (++tokens > kMostTokens) return JsonFault::kSyntax;
+    if (++tokens > kMostTokens) return false;
     if (byte == '"') at = EndOfJsonString(text, at) - 1;
     if (byte == '[' || byte == '{') open.push_back(byte);
-    if (open.size() > kMostJsonDepth) return JsonFault::kDepth;
+    if (open.size() > kMostJsonDepth) return false;
     if (open.empty()) continue;
     if (byte == ']' || byte == '}') open.pop_back();
     if (byte != ',') continue;
     tokens = 0;
     if (at - begin < piece_bytes) continue;
     piece.append(text, begin, at - begin).append(EndOfJsonPiece(open));
-    if (const JsonFault fault = CheckJsonPiece(piece); fault != JsonFault::kNone) return fault;
+    if (!CheckJsonPiece(piece)) return false;
     Spend(meter, 2 * kJsonByteWork * piece.size());
     piece = StartOfJsonPiece(open);
     begin = at;

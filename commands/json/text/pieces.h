@@ -12,8 +12,8 @@
 
 namespace cartwheel {
 
-// Accepts numbers of any size. The meter may pause, and may be nullptr.
-JsonFault CheckJsonInPieces(std::string_view text, WorkMeter* meter,
-                            size_t piece_bytes = 128 << 10);
+// Returns whether the grammar is right. Accepts numbers of any size. The meter may pause, and may
+// be nullptr.
+bool CheckJsonInPieces(std::string_view text, WorkMeter* meter, size_t piece_bytes = 128 << 10);
 
 }  // namespace cartwheel

@@ -14,7 +14,8 @@ from redisvl.extensions.cache.llm import SemanticCache
 from redisvl.extensions.message_history import SemanticMessageHistory
 from redisvl.extensions.router import Route, SemanticRouter
 from redisvl.index import AsyncSearchIndex, SearchIndex
-from redisvl.query import CountQuery, FilterQuery, HybridQuery, RangeQuery, TextQuery, VectorQuery
+from redisvl.query import (AggregateHybridQuery, CountQuery, FilterQuery, HybridQuery, RangeQuery,
+                           TextQuery, VectorQuery)
 from redisvl.query.filter import Geo, GeoRadius, Num, Tag, Text
 from redisvl.utils.vectorize import CustomVectorizer
 
@@ -68,6 +69,11 @@ class Parts:
         self.finds("cb", FilterQuery(Text("about") != "spare wheel", sort_by="about"))
         self.finds("c", FilterQuery(Geo("shop") == GeoRadius(2.3, 48.9, 20, "km")))
         check.assertEqual(self.reader.query(CountQuery(cheap)), 2)
+        self.finds("ba", TextQuery("wheel lamp", "about", stopwords=None))
+        for alpha, names in ((1.0, "abc"), (0.1, "cab")):
+            hybrid = AggregateHybridQuery("bell", "about", WHEEL, "embedding", alpha=alpha,
+                                          return_fields=["name"], stopwords=None)
+            check.assertEqual([row["name"] for row in self.reader.query(hybrid)], list(names))
 
     def change(self):
         self.writer.load([part("d", 5, "wheel, lamp and bell")], id_field="name")
@@ -134,6 +140,24 @@ class History:
         check.assertEqual(self.reader.get_relevant("lamp"), [message])
 
 
+class Router:
+    def __init__(self):
+        routes = [Route(name="repairs", references=["wheel", "bent wheel"], distance_threshold=0.4),
+                  Route(name="lights", references=["lamp"], distance_threshold=0.35)]
+        self.writer = SemanticRouter("topics", routes, vectorizer=MODEL, redis_url=URLS[0])
+        self.reader = SemanticRouter("topics", routes, vectorizer=MODEL, redis_url=URLS[1])
+
+    def read(self):
+        check.assertEqual(self.reader("My wheel wobbles.").name, "repairs")
+        check.assertIsNone(self.reader("Is the bell loud?").name)
+        both = self.reader.route_many("a lamp on the wheel", max_k=2)
+        check.assertEqual({match.name for match in both}, {"repairs", "lights"})
+
+    def change(self):
+        self.writer.add_route_references("lights", ["bell"])
+        check.assertEqual(self.reader("Is the bell loud?").name, "lights")
+
+
 async def check_other_connections(schema):
     async with AsyncSearchIndex(schema, redis_url=URLS[1]) as index:
         check.assertEqual(await index.query(CountQuery("*")), 3)
@@ -142,21 +166,27 @@ async def check_other_connections(schema):
         check.assertEqual(index.query(CountQuery("*")), 3)
 
 
-def check_refusals(index):
-    """These uses need ranking or aggregation. Each error must name what the server lacks."""
-    with check.assertRaisesRegex(Exception, "SCORER|WITHSCORES"):
-        index.query(TextQuery("wheel", "about", stopwords=None))
+def check_refusal(index):
+    """HybridQuery sends Redis 8.4's command. The error must name it."""
     with check.assertRaisesRegex(Exception, "(?i)FT.HYBRID"):
         index.query(HybridQuery("wheel", "about", WHEEL, "embedding", stopwords=None))
-    router = SemanticRouter("topics", [Route(name="repairs", references=["wheel"])],
-                            vectorizer=MODEL, redis_url=URLS[0])
-    with check.assertRaisesRegex(Exception, "(?i)FT.AGGREGATE"):
-        router("a bent wheel")
+
+
+def check_pagination():
+    schema = {"index": {"name": "spokes", "prefix": "spoke"},
+              "fields": [{"name": "number", "type": "numeric"}]}
+    writer, reader = (SearchIndex.from_dict(schema, redis_url=url) for url in URLS)
+    writer.create()
+    writer.load([{"number": number} for number in range(20_000)], batch_size=1000)
+    pages = reader.paginate(FilterQuery("*", ["number"], sort_by="number"), page_size=900)
+    check.assertEqual([int(hit["number"]) for page in pages for hit in page], list(range(20_000)))
+    writer.delete(drop=False)
 
 
 def main():
-    uses = [Parts(), Caches(), History()]
-    check_refusals(uses[0].reader)
+    uses = [Parts(), Caches(), History(), Router()]
+    check_refusal(uses[0].reader)
+    check_pagination()
     asyncio.run(check_other_connections(uses[0].reader.schema))
 
     def read():

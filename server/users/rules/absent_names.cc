@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/text.h"
+#include "server/users/rules/database_rule.h"
 
 namespace cartwheel {
 namespace {
@@ -20,9 +21,7 @@ constexpr std::string_view kLaterNames =
     "@array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen "
     "armget armset arnext arop arring arscan arseek arset client|import-source "
     "clusterscan cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations "
-    "cluster|migrateslots cluster|migration cluster|slot-stats cluster|syncslots commandlog "
-    "commandlog|get commandlog|help commandlog|len commandlog|reset hotkeys "
-    "hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop increx "
+    "cluster|migrateslots cluster|migration cluster|syncslots "
     "sentinel|config sentinel|debug sentinel|failover sentinel|flushconfig "
     "sentinel|get-primary-addr-by-name sentinel|info-cache sentinel|is-master-down-by-addr "
     "sentinel|is-primary-down-by-addr sentinel|monitor sentinel|pending-scripts "
@@ -32,7 +31,9 @@ constexpr std::string_view kLaterNames =
 
 // Cartwheel has these, but its earlier releases do not.
 constexpr std::string_view kAddedNames =
-    "client|capa delex digest script|show xackdel xdelex xnack";
+    "cluster|slot-stats commandlog commandlog|get commandlog|help commandlog|len commandlog|reset "
+    "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop "
+    "client|capa delex digest increx script|show xackdel xdelex xnack";
 
 // The modules that come with Redis 8.
 constexpr std::string_view kModuleNames =
@@ -54,6 +55,18 @@ constexpr std::string_view kModuleNames =
     "ts.create ts.createrule ts.decrby ts.del ts.deleterule ts.get ts.incrby ts.info ts.madd "
     "ts.mget ts.mrange ts.mrevrange ts.queryindex ts.range ts.revrange";
 
+// What Redis 8.10 and 8.12 and Valkey 9.2 have added, with their modules and release candidates.
+constexpr std::string_view kNewestNames =
+    "@pathhash acl|delrole acl|digest acl|getrole acl|roles acl|setrole backup backup|abort "
+    "backup|cleanup backup|help backup|list backup|seal backup|start backup|status bitconvert "
+    "bitrangeintarray bitroarop bless bless|clear bless|get bless|help bless|scan bless|set "
+    "blmovem bzmove config|info ft.aliaslist himport himport|discard himport|discardall "
+    "himport|help himport|prepare himport|set json.numpowby lmovem phcard phdel phdelprefix "
+    "phexists phget phgetall phlongest phmget phmset phpathcount phpathdel phpathexists phpathscan "
+    "phprefixes phscan phset saddex sdiffcard sexpire sexpireat sexpiretime spersist spexpire "
+    "spexpireat spexpiretime spttl sttl sunioncard ts.nrange ts.nrevrange ts.querylabels ts.read "
+    "zmove zmovemember";
+
 bool ListsName(std::string_view names, std::string_view name) {
   if (name.empty() || name.find(' ') != std::string_view::npos) return false;
   for (size_t at = names.find(name); at != std::string_view::npos; at = names.find(name, at + 1)) {
@@ -64,30 +77,42 @@ bool ListsName(std::string_view names, std::string_view name) {
   return false;
 }
 
-}  // namespace
-
-bool IsAbsentName(std::string_view name) { return ListsName(kAbsentNames, name); }
-
-bool IsForeignName(std::string_view name) {
-  if (ListsName(kAddedNames, name)) return true;
-  if (ListsName(kLaterNames, name) || ListsName(kModuleNames, name)) return true;
+// A command without subcommands may have any first argument.
+bool ListsRule(std::string_view names, std::string_view name) {
+  if (ListsName(names, name)) return true;
   const size_t bar = name.find('|');
   if (bar == std::string_view::npos || bar + 1 == name.size() || name.starts_with('@')) {
     return false;
   }
-  // A command without subcommands may have any first argument.
   const std::string_view command = name.substr(0, bar);
   const std::string first_of_container = " " + std::string(command) + "|";
-  return IsForeignName(command) && kLaterNames.find(first_of_container) == std::string_view::npos;
+  return ListsName(names, command) && names.find(first_of_container) == std::string_view::npos;
 }
 
-std::string_view FirstForeignRule(std::string_view stored) {
+}  // namespace
+
+bool IsAbsentName(std::string_view name) { return ListsName(kAbsentNames, name); }
+
+std::optional<Feature> FeatureOfForeignName(std::string_view name) {
+  if (ListsRule(kAddedNames, name) || ListsRule(kLaterNames, name) ||
+      ListsRule(kModuleNames, name)) {
+    return Feature::kForeignRules;
+  }
+  if (ListsRule(kNewestNames, name)) return Feature::kNewestFiles;
+  return std::nullopt;
+}
+
+std::optional<ForeignRule> FirstRuleAbove(uint32_t level, std::string_view stored) {
   for (std::string_view rule : SplitAt(stored, " \n")) {
+    if (DatabaseRule::Binds(rule) && !Has(level, Feature::kDatabaseRules)) {
+      return ForeignRule{rule, Feature::kDatabaseRules};
+    }
     if (!rule.starts_with('+') && !rule.starts_with('-')) continue;
     if (rule.ends_with(')')) rule.remove_suffix(1);
-    if (IsForeignName(rule.substr(1))) return rule;
+    const std::optional<Feature> needed = FeatureOfForeignName(rule.substr(1));
+    if (needed && !Has(level, *needed)) return ForeignRule{rule, *needed};
   }
-  return {};
+  return std::nullopt;
 }
 
 }  // namespace cartwheel

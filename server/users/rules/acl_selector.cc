@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/glob.h"
+#include "base/glob_prefix.h"
 #include "base/text.h"
 #include "server/table/command_categories.h"
 #include "server/users/rules/absent_names.h"
@@ -35,16 +36,6 @@ bool MatchesWhole(std::string_view pattern, std::string_view text) {
   return GlobMatch(pattern, text).Go(&steps) == GlobMatch::Outcome::kMatches;
 }
 
-// False if the last star may be escaped, or lie in an unclosed class.
-bool EndsWithWildcard(std::string_view pattern) {
-  const size_t open = pattern.rfind('[');
-  const size_t close = pattern.find(']', open);
-  if (open != pattern.npos &&
-      (close == pattern.npos || pattern[close - 1] == '\\' || pattern[close - 1] == '-'))
-    return false;
-  return pattern.ends_with('*') && !pattern.ends_with("\\*");
-}
-
 void AppendRule(std::string_view prefix, std::string_view rest, std::string* text) {
   text->append(text->empty() ? "" : " ").append(prefix).append(rest);
 }
@@ -68,7 +59,7 @@ std::span<const std::string_view> ChannelsOf(const Command& command,
 }  // namespace
 
 bool CoversPrefix(std::string_view pattern, std::string_view prefix) {
-  return EndsWithWildcard(pattern) && MatchesWhole(pattern, prefix);
+  return GlobCoversPrefix(pattern, prefix);
 }
 
 bool HasBlank(std::string_view text) {
@@ -93,9 +84,9 @@ std::string_view Selector::Apply(std::string_view rule, const RuleSettings& sett
   } else if (is("allcommands") || is("+@all") || is("nocommands") || is("-@all")) {
     SetAllCommands(is("allcommands") || is("+@all"));
   } else if (is("alldbs")) {
-    return {};  // Valkey writes it for every user
-  } else if (is("resetdbs") || EqualsIgnoreCase(rule.substr(0, 3), "db=")) {
-    return "A user cannot be bound to databases here: use patterns of keys";
+    databases_ = {};
+  } else if (DatabaseRule::Binds(rule)) {
+    return databases_.Apply(rule);
   } else if (rule[0] == '~' || rule[0] == '%') {
     return AddKeyPattern(rule);
   } else if (rule[0] == '&') {
@@ -250,32 +241,61 @@ uint8_t Selector::AccessToAllKeys() const {
 }
 
 bool Selector::AllowsEverything() const {
-  return all_commands_ && command_rules_.empty() && all_keys_ && all_channels_;
+  return all_commands_ && command_rules_.empty() && all_keys_ && all_channels_ &&
+         databases_.allows_all();
+}
+
+bool Selector::AllowsIn(const Command& command, uint32_t db) const {
+  return databases_.Allows(db) && AllowsCommand(command, {});
 }
 
 void Selector::AddReadPatterns(const Command& command, std::span<const std::string_view> words,
-                               std::vector<std::string>* patterns) const {
-  if (!AllowsCommand(command, words)) return;
+                               uint32_t db, std::vector<std::string>* patterns) const {
+  if (!databases_.Allows(db) || !AllowsCommand(command, words)) return;
   if (all_keys_) patterns->emplace_back("*");
   for (const KeyPattern& own : key_patterns_) {
     if ((own.access & kReads) != 0) patterns->push_back(own.pattern);
   }
 }
 
-bool Selector::AllowsWritesUnder(const Command& command, const std::string& prefix) const {
+bool Selector::AllowsRead(const Command& command, uint32_t db, std::string_view key) const {
+  return AllowsIn(command, db) && AllowsKey({key, kReadsKey});
+}
+
+bool Selector::AllowsWritesUnder(const Command& command, uint32_t db,
+                                 const std::string& prefix) const {
   const auto covers = [&prefix](const KeyPattern& own) {
     return (own.access & kWrites) != 0 && CoversPrefix(own.pattern, prefix);
   };
-  return AllowsCommand(command, {}) && (all_keys_ || std::ranges::any_of(key_patterns_, covers));
+  return AllowsIn(command, db) && (all_keys_ || std::ranges::any_of(key_patterns_, covers));
+}
+
+// The channels of keyspace events belong to their database.
+[[gnu::noinline]] std::optional<Denial> Selector::CheckDatabases(
+    const Command& command, std::span<const std::string_view> words, uint32_t db) const {
+  if (const std::optional<size_t> word = databases_.RefusedWord(command, words, db)) {
+    return Denial{Denial::Kind::kDatabase, *word, *word == 0 ? command.name : words[*word]};
+  }
+  for (const std::string_view channel : ChannelsOf(command, words)) {
+    const std::optional<uint32_t> of_events = DatabaseOfEvents(channel);
+    if (of_events && !databases_.Allows(*of_events)) {
+      return Denial{Denial::Kind::kDatabase, 0, channel};
+    }
+  }
+  return std::nullopt;
 }
 
 std::optional<Denial> Selector::Check(const Command& command,
-                                      std::span<const std::string_view> words,
-                                      const UsedKeys& keys) const {
+                                      std::span<const std::string_view> words, const UsedKeys& keys,
+                                      uint32_t db) const {
+  if (!databases_.allows_all()) [[unlikely]] {
+    if (const auto denial = CheckDatabases(command, words, db)) return denial;
+  }
   if (!AllowsCommand(command, words)) return Denial{Denial::Kind::kCommand, 0, command.name};
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!AllowsKey(keys[i])) return Denial{Denial::Kind::kKey, i, keys[i].name};
   }
+  if ((command.flags & (kPubSub | kMovableKeys)) == 0) return std::nullopt;
   const auto channels = ChannelsOf(command, words);
   for (size_t i = 0; i < channels.size(); ++i) {
     if (AllowsChannel(channels[i], command.name == "psubscribe")) continue;
@@ -311,6 +331,8 @@ std::string Selector::Describe() const {
   std::string text = Keys();
   if (!all_channels_) AppendRule("", "resetchannels", &text);
   if (all_channels_ || !channels_.empty()) AppendRule("", Channels(), &text);
+  // Without `alldbs`, Redis and earlier releases can read the text.
+  if (!databases_.allows_all()) AppendRule("", databases_.Text(), &text);
   AppendRule("", Commands(), &text);
   return text;
 }

@@ -1,5 +1,5 @@
-// Selector: one set of rights to commands, keys and channels, made by Redis's ACL rules. A user may
-// run a command if one of its selectors allows all of it.
+// Selector: one set of rights to commands, keys, channels and databases, made by ACL rules. A user
+// may run a command if one of its selectors allows all of it.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 
 #include "server/table/command_keys.h"
 #include "server/table/command_table.h"
+#include "server/users/rules/database_rule.h"
 
 namespace cartwheel {
 
@@ -27,11 +28,11 @@ struct RuleSettings {
 
 // Why a command is refused. Of several selectors, the one that gets furthest gives the reason.
 struct Denial {
-  enum class Kind : uint8_t { kCommand, kKey, kChannel, kSortPattern };
+  enum class Kind : uint8_t { kDatabase, kCommand, kKey, kChannel, kSortPattern };
 
   Kind kind = Kind::kCommand;
   size_t index = 0;         // among the command's keys or words
-  std::string_view object;  // the name of the command, key, channel or option
+  std::string_view object;  // the name of the command, key, channel, database or option
 };
 
 class Selector {
@@ -41,19 +42,24 @@ class Selector {
   // Returns the reason if the rule is wrong, else an empty string.
   std::string_view Apply(std::string_view rule, const RuleSettings& settings);
 
-  // `keys` are those of the words.
+  // `keys` are those of the words. `db` is the client's database.
   std::optional<Denial> Check(const Command& command, std::span<const std::string_view> words,
-                              const UsedKeys& keys) const;
+                              const UsedKeys& keys, uint32_t db) const;
   // A pattern of PSUBSCRIBE must equal one of the selector's.
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
   bool AllowsEverything() const;
-  // For a command that finds its keys by itself. If the selector allows it, adds the patterns of
-  // the keys that it may read.
-  void AddReadPatterns(const Command& command, std::span<const std::string_view> words,
+  // Whether the command may show what happens in the database.
+  bool AllowsIn(const Command& command, uint32_t db) const;
+  // For a command that finds its keys by itself. If the selector allows it in the database, adds
+  // the patterns of the keys that it may read.
+  void AddReadPatterns(const Command& command, std::span<const std::string_view> words, uint32_t db,
                        std::vector<std::string>* patterns) const;
+  // The same for one key that such a command has found.
+  bool AllowsRead(const Command& command, uint32_t db, std::string_view key) const;
   // Whether one pattern lets the command write every key that begins with the prefix.
-  bool AllowsWritesUnder(const Command& command, const std::string& prefix) const;
+  bool AllowsWritesUnder(const Command& command, uint32_t db, const std::string& prefix) const;
 
+  const DatabaseRule& databases() const { return databases_; }
   // These return rules, separated by blanks.
   std::string Commands() const;
   std::string Keys() const;
@@ -88,6 +94,8 @@ class Selector {
   bool AllowsCommand(const Command& command, std::span<const std::string_view> words) const;
   bool AllowsKey(const UsedKey& key) const;
   uint8_t AccessToAllKeys() const;
+  std::optional<Denial> CheckDatabases(const Command& command,
+                                       std::span<const std::string_view> words, uint32_t db) const;
 
   bool all_commands_ = false;               // before the first rule
   std::vector<CommandRule> command_rules_;  // in order, without those that no longer matter
@@ -99,6 +107,7 @@ class Selector {
   bool all_channels_;
   std::vector<std::string> channels_;  // in the order of their rules
   std::set<std::string, std::less<>> channel_set_;
+  DatabaseRule databases_;
 };
 
 // Whether the pattern surely matches every key that begins with the prefix.

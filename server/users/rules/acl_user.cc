@@ -31,6 +31,9 @@ std::string WithoutPasswords(std::string_view rule) {
 
 }  // namespace
 
+User::User(std::string name, const RuleSettings& settings)
+    : name_(std::move(name)), selectors_{Selector(settings)} {}
+
 std::string HashOfPassword(std::string_view password) {
   const auto digest = Sha256(password);
   return Hex({reinterpret_cast<const char*>(digest.data()), digest.size()});
@@ -62,6 +65,8 @@ std::optional<BadRule> User::Apply(std::span<const std::string_view> words,
     follows_password = rule.starts_with('>') || rule.starts_with('<');
   }
   has_all_rights_ = std::ranges::any_of(selectors_, &Selector::AllowsEverything);
+  has_database_rules_ =
+      !std::ranges::all_of(selectors_, &DatabaseRule::allows_all, &Selector::databases);
   script_rights_ = has_all_rights_ ? "" : Rights('\n');
   return std::nullopt;
 }
@@ -123,12 +128,12 @@ std::string_view User::AddSelector(std::string_view rules, const RuleSettings& s
   return {};
 }
 
-std::optional<Denial> User::Check(const Command& command,
-                                  std::span<const std::string_view> words) const {
+std::optional<Denial> User::Check(const Command& command, std::span<const std::string_view> words,
+                                  uint32_t db) const {
   const UsedKeys keys = KeysUsedBy(command, words);
   std::optional<Denial> furthest;
   for (const Selector& selector : selectors_) {
-    const std::optional<Denial> denial = selector.Check(command, words, keys);
+    const std::optional<Denial> denial = selector.Check(command, words, keys, db);
     if (!denial) return std::nullopt;
     if (!furthest ||
         std::tie(denial->kind, denial->index) > std::tie(furthest->kind, furthest->index)) {
@@ -136,6 +141,21 @@ std::optional<Denial> User::Check(const Command& command,
     }
   }
   return furthest;
+}
+
+bool User::MayMonitor(uint32_t db) const {
+  if (!has_database_rules_) return true;
+  const Command& monitor = *FindCommand("monitor");
+  return std::ranges::any_of(
+      selectors_, [&](const Selector& selector) { return selector.AllowsIn(monitor, db); });
+}
+
+bool User::MayHearEvents(uint32_t db, std::string_view subscribed, bool is_pattern) const {
+  if (!has_database_rules_) return true;
+  const Command& subscribe = *FindCommand(is_pattern ? "psubscribe" : "subscribe");
+  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
+    return selector.AllowsIn(subscribe, db) && selector.AllowsChannel(subscribed, is_pattern);
+  });
 }
 
 bool User::AllowsChannel(std::string_view name, bool is_pattern) const {

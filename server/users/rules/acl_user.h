@@ -36,8 +36,7 @@ struct BadRule {
 class User {
  public:
   // A new user is off, and may do nothing.
-  User(std::string name, const RuleSettings& settings)
-      : name_(std::move(name)), selectors_{Selector(settings)} {}
+  User(std::string name, const RuleSettings& settings);
   // Reads the text of Stored() or script_rights(). After a wrong rule, the user may do nothing.
   static User FromStored(std::string name, std::string_view text);
 
@@ -47,8 +46,13 @@ class User {
   std::optional<BadRule> Apply(std::span<const std::string_view> words,
                                const RuleSettings& settings, bool is_logged = false);
 
-  std::optional<Denial> Check(const Command& command,
-                              std::span<const std::string_view> words) const;
+  // `db` is the database in which the command would run.
+  std::optional<Denial> Check(const Command& command, std::span<const std::string_view> words,
+                              uint32_t db) const;
+  // Whether MONITOR may show the user the commands of a database.
+  bool MayMonitor(uint32_t db) const;
+  // Whether the user's subscription to a channel or pattern gets the keyspace events of a database.
+  bool MayHearEvents(uint32_t db, std::string_view subscribed, bool is_pattern) const;
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
   bool Accepts(std::string_view password_hash) const;
 
@@ -56,6 +60,8 @@ class User {
   bool is_on() const { return is_on_; }
   bool needs_no_password() const { return no_password_; }
   bool has_all_rights() const { return has_all_rights_; }
+  // Whether any selector lacks a database.
+  bool has_database_rules() const { return has_database_rules_; }
   // The rights without the passwords, for the node that runs a script. Empty with all rights.
   const std::string& script_rights() const { return script_rights_; }
   const std::vector<std::string>& password_hashes() const { return password_hashes_; }
@@ -82,6 +88,7 @@ class User {
   std::vector<std::string> password_hashes_;
   std::vector<Selector> selectors_;
   bool has_all_rights_ = false;
+  bool has_database_rules_ = false;
   std::string script_rights_ = "-@all";
 };
 

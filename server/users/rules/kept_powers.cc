@@ -23,6 +23,7 @@ constexpr std::string_view kDenialsOfJoining =
 
 constexpr SamePower kSamePowers[] = {
     {"dyn.backup", "-bgsave -psync -save -sync"},
+    {"dyn.conflicts", "-scan"},
     {"dyn.del", "-del -unlink"},
     {"dyn.get", "-get"},
     {"dyn.import", "-replicaof -slaveof"},
@@ -32,6 +33,7 @@ constexpr SamePower kSamePowers[] = {
     {"dyn.put", "-set"},
     {"dyn.remove", "-cluster -cluster|forget"},
     {"dyn.replace", kDenialsOfJoining},
+    {"dyn.resolver", "-function -function|load"},
     {"dyn.restore-part", "-restore"},
     {"dyn.restore-siblings", "-restore"},
     {"dyn.settings", "-config -config|set"},
@@ -53,7 +55,9 @@ void FindKeptPowers(const Selector& selector, KeptPowers* found) {
   const auto has = [&rules](std::string_view rule) { return std::ranges::count(rules, rule) > 0; };
   for (const SamePower& power : kSamePowers) {
     const Command* const ours = FindCommand(power.ours);
-    if (ours == nullptr || selector.Check(*ours, std::span(&power.ours, 1), {})) continue;
+    if (ours == nullptr ||
+        selector.Check(*ours, std::span(&power.ours, 1), {}, selector.databases().First()))
+      continue;
     if (has("+" + std::string(power.ours))) continue;
     for (const std::string_view denial : SplitAt(power.denials, " ")) {
       if (!has(denial)) continue;

@@ -92,10 +92,12 @@ uint64_t LargeWrites::WaitingBytes() const {
 }
 
 uint64_t LargeWrites::SequenceOf(uint64_t log_sequence) const {
-  const auto step = std::find_if(steps_.rbegin(), steps_.rend(), [log_sequence](const Step& s) {
-    return s.log_sequence <= log_sequence;
-  });
-  return step == steps_.rend() ? 0 : step->sequence + (log_sequence - step->log_sequence);
+  // Nearly always the last step fits, and std::find_if takes longer to begin.
+  for (auto step = steps_.rbegin(); step != steps_.rend(); ++step) {
+    if (step->log_sequence <= log_sequence)
+      return step->sequence + (log_sequence - step->log_sequence);
+  }
+  return 0;
 }
 
 std::optional<LargeImageReader::Whole> LargeImageReader::Add(std::string_view part) {

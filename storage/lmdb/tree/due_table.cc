@@ -9,8 +9,9 @@
 namespace cartwheel {
 namespace {
 
-// Raise this when the keys or DueOf change. The table then begins anew.
-constexpr uint8_t kDueFormat = 2;
+// Raise this when the keys or DueOf change. The table then begins anew. Compressed records keep
+// results of DueOf, too (tree_compression.h).
+constexpr uint8_t kDueFormat = 3;
 constexpr std::string_view kSealKey = "\xff";
 constexpr std::string_view kJournalKey = "\xfe";
 constexpr std::string_view kCountKey = "\xfd";
@@ -79,6 +80,8 @@ void DueTable::NoteChanges(const Position& position, const DueTimes& before, con
   }
 }
 
+void DueTable::Sort(std::vector<Change>* changes) { std::ranges::stable_sort(*changes, {}, KeyIn); }
+
 int DueTable::Apply(MDB_txn* txn, std::span<const Change> changes) const {
   WrittenTable table(txn, table_);
   for (const Change& change : changes) {
@@ -126,7 +129,7 @@ int DueTable::ReadJournal(MDB_txn* txn, std::vector<Change>* changes) const {
       std::memcpy(&changes->emplace_back(), part.data(), sizeof(Change));
     }
   }
-  std::ranges::stable_sort(*changes, {}, KeyIn);
+  Sort(changes);
   return error == MDB_NOTFOUND ? 0 : error;
 }
 

@@ -50,10 +50,12 @@ class DueTable {
 
   static void NoteChanges(const Position& position, const DueTimes& before, const DueTimes& after,
                           std::vector<Change>* changes);
+  // By their keys. Those of one key keep their order.
+  static void Sort(std::vector<Change>* changes);
   // Applying changes again does no harm.
   int Apply(MDB_txn* txn, std::span<const Change> changes) const;
   int AddToJournal(MDB_txn* txn, std::span<const Change> changes) const;
-  // Sorts the changes by their keys. Those of one key keep their order.
+  // Sorts the changes.
   int ReadJournal(MDB_txn* txn, std::vector<Change>* changes) const;
   int DropJournal(MDB_txn* txn) const;
   int AddToCounts(MDB_txn* txn, const ExpiryChanges& changes) const;

@@ -6,9 +6,6 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "storage/collection/paged_record.h"
-#include "storage/lmdb/tree/tree_compression.h"
-#include "storage/object_outline.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -44,15 +41,6 @@ int64_t WallSeconds() {
 // A time far ahead is that of a wrong clock.
 bool HasRested(int64_t written_s, int64_t now_s, std::chrono::seconds rest_time) {
   return written_s <= now_s - rest_time.count() || written_s >= now_s + rest_time.count();
-}
-
-// The hybrid time of its last write. 0 if the record is damaged or holds no value.
-uint64_t LatestTimeOf(std::string_view image) {
-  if (IsPaged(image)) return PagedHeadOf(image).value_or(PagedHead()).latest;
-  const auto record = ReadOutline(image);
-  Object object;
-  const bool has_value = record && record->has_value && DecodeOutline(record->outline, &object);
-  return has_value ? object.LatestTime() : 0;
 }
 
 // Under a PageGuard. Looks at the next rows from `first` on. Returns where it has stopped, unless
@@ -121,8 +109,8 @@ int PlainTable::Begin() {
   return error == MDB_NOTFOUND ? 0 : error;
 }
 
-bool PlainTable::HasChangedLately(std::string_view stored) const {
-  return !HasRested(static_cast<int64_t>(LatestTimeOf(stored) >> 16) / 1000, now_s_, rest_time_);
+bool PlainTable::HasChangedLately(const ReplacedRecord& old) const {
+  return !HasRested(old.written_s(), now_s_, rest_time_);
 }
 
 int PlainTable::TryToAdd(const Tree::RowName& name, size_t bytes, bool* stays_plain) {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 
 namespace cartwheel {
@@ -23,8 +24,7 @@ class PlainTable {
   PlainTable(MDB_txn* txn, MDB_dbi meta, std::chrono::seconds rest_time);
 
   int Begin();
-  // Whether the key whose stored record this is has changed lately. It has a readable outline.
-  bool HasChangedLately(std::string_view stored) const;
+  bool HasChangedLately(const ReplacedRecord& old) const;
   // Notes the row and sets *stays_plain, unless too many bytes are plain already.
   int TryToAdd(const Tree::RowName& name, size_t bytes, bool* stays_plain);
   int Forget(const Tree::RowName& name);

@@ -140,6 +140,8 @@ class Tree {
   // Brings the records' pages into the page cache, as far as they can be read. A scan that stops at
   // a bound has met the next record, so that comes too. Any thread.
   void ReadAhead(const Stretch& stretch);
+  // Whether the page cache has all of the file. False for a file of over `most_bytes`. Any thread.
+  bool IsAllInMemory(uint64_t most_bytes) const;
 
   // The checkpoint thread.
   enum class BatchOutcome { kDone, kMapFull, kDiskFull };  // nothing was changed unless kDone
@@ -153,6 +155,7 @@ class Tree {
     bool indexes = true;  // false: the index of due times begins anew when the file is next opened
     const PagesByPosition* pages = nullptr;  // of the paged records; the new pages are written
     std::chrono::seconds rest_time{};        // a record that has changed sooner may stay plain
+    bool notes_times = false;                // of the collections that it compresses
   };
   // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
   // transaction. It is on the disk when this returns. before_commit may be empty.

@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <utility>
 
 #include "base/coding.h"
 #include "base/compression.h"
+#include "storage/collection/paged_record.h"
+#include "storage/object_outline.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -58,13 +61,22 @@ std::string_view Shorter(std::string_view plain, std::string_view compressed) {
   return RoomInTree(compressed.size()) <= RoomInTree(plain.size()) / 8 * 7 ? compressed : plain;
 }
 
-}  // namespace
+int64_t SecondOf(uint64_t hybrid_time) { return static_cast<int64_t>(hybrid_time >> 16) / 1000; }
 
-bool MayCompressRecord(std::string_view image) {
-  return MayGain(image) && !HasOutline(image) && !IsPaged(image) && !IsCompressed(image);
+std::string TimesOf(const Object& object, const RecordView& record, std::string_view image) {
+  std::string times;
+  PutVarint(&times, record.has_value ? static_cast<uint64_t>(SecondOf(object.LatestTime())) : 0);
+  size_t needed = times.size();
+  const DueTimes due = DueOf(image);
+  for (const DueKind kind : kDueKinds) {
+    PutVarint(&times, due[kind] == kNotDue ? 0 : static_cast<uint64_t>(due[kind] / kDueStepMs));
+    if (due[kind] != kNotDue) needed = times.size();
+  }
+  times.resize(needed);
+  return times;
 }
 
-std::string_view CompressRecord(std::string_view image) {
+std::string_view CompressObjectIn(std::string_view image, bool notes_times) {
   if (!MayCompressRecord(image)) return image;
   // A new checksum would hide damage.
   const auto record = ReadIntact(image);
@@ -73,15 +85,28 @@ std::string_view CompressRecord(std::string_view image) {
   const std::string outline = object.elements ? "" : OutlineOf(object);
   const auto shared =
       static_cast<size_t>(std::ranges::mismatch(outline, record->object).in1 - outline.begin());
+  const std::string times = object.elements && notes_times ? TimesOf(object, *record, image) : "";
 
   CompressionRoom& room = OwnCompressionRoom();
   room.object.clear();
   PutVarint(&room.object, image.size());
-  PutVarint(&room.object, shared);
-  room.object.append(room.compressor.Compress(record->object.substr(shared)));
+  PutVarint(&room.object, shared + times.size());
+  room.object.append(times).append(room.compressor.Compress(record->object.substr(shared)));
   room.stored.clear();
   AppendRecordOfBytes(*record, kRecordIsCompressed, outline, room.object, &room.stored);
   return Shorter(image, room.stored);
+}
+
+}  // namespace
+
+bool MayCompressRecord(std::string_view image) {
+  return MayGain(image) && !HasOutline(image) && !IsPaged(image) && !IsCompressed(image);
+}
+
+std::string_view CompressRecord(std::string_view image) { return CompressObjectIn(image, false); }
+
+std::string_view CompressRecordWithTimes(std::string_view image) {
+  return CompressObjectIn(image, true);
 }
 
 std::string_view CompressPage(std::string_view page) {
@@ -94,7 +119,8 @@ bool ExpandRecord(std::string_view stored, std::string* image) {
   if (!record) return false;
   Reader in(record->object);
   const uint64_t plain_bytes = in.Varint();
-  const uint64_t shared = in.Varint();
+  uint64_t shared = in.Varint();
+  if (!HasOutline(stored)) in.Raw(std::exchange(shared, 0));  // its times
   if (!in.ok() || plain_bytes > kMostCompressedBytes || shared > record->outline.size()) {
     return false;
   }
@@ -110,6 +136,38 @@ bool ExpandRecord(std::string_view stored, std::string* image) {
 std::string_view WithOutline(std::string_view stored, std::string* room) {
   const bool needs_room = IsCompressed(stored) && !HasOutline(stored);
   return needs_room && ExpandRecord(stored, room) ? *room : stored;
+}
+
+ReplacedRecord::ReplacedRecord(std::string_view stored, std::string* room) {
+  const auto record =
+      IsCompressed(stored) && !HasOutline(stored) ? ReadIntact(stored) : std::nullopt;
+  if (record) {
+    Reader in(record->object);
+    in.Varint();
+    times_ = in.Bytes();
+  }
+  if (times_.empty()) outlined_ = WithOutline(stored, room);
+}
+
+DueTimes ReplacedRecord::due() const {
+  if (times_.empty()) return DueOf(outlined_);
+  DueTimes due;
+  Reader in(times_);
+  in.Varint();
+  for (const DueKind kind : kDueKinds) {
+    const uint64_t step = in.done() ? 0 : in.Varint();
+    if (step != 0) due[kind] = static_cast<int64_t>(step * kDueStepMs);
+  }
+  return due;
+}
+
+int64_t ReplacedRecord::written_s() const {
+  if (!times_.empty()) return static_cast<int64_t>(Reader(times_).Varint());
+  if (IsPaged(outlined_)) return SecondOf(PagedHeadOf(outlined_).value_or(PagedHead()).latest);
+  const auto record = ReadOutline(outlined_);
+  Object object;
+  const bool has_value = record && record->has_value && DecodeOutline(record->outline, &object);
+  return has_value ? SecondOf(object.LatestTime()) : 0;
 }
 
 bool ExpandPage(std::string_view stored, std::string* page) {

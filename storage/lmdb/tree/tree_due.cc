@@ -41,7 +41,7 @@ std::optional<Position> CollectDue(MDB_cursor* cursor, Position first,
     const bool is_late = move == MDB_NEXT && std::chrono::steady_clock::now() >= until;
     if (is_late || found->size() >= kMostIndexed) return first;
     DueTable::NoteChanges(first, {}, times, found);
-    if (CountsAsExpiring(head, times) && !IsHint(first)) ++(*counts)[{head.db, first.slot}];
+    if (!IsHint(first)) NoteInCounts(first, head, times, 1, counts);
   }
   // The scrub reports the damage. The rest of this slot is out of reach.
   if (first.slot + 1U >= kSlotCount) return std::nullopt;

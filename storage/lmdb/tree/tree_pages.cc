@@ -46,7 +46,7 @@ bool KeepsChanging(MDB_txn* txn, MDB_dbi records, const PlainTable& plain,
   MDB_val stored = {};
   std::string room;
   return mdb_get(txn, records, &key, &stored) == 0 &&
-         plain.HasChangedLately(WithOutline(ViewOf(stored), &room));
+         plain.HasChangedLately({ViewOf(stored), &room});
 }
 
 }  // namespace

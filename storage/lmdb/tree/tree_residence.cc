@@ -9,12 +9,15 @@
 // In a branch, the first six bytes of a node are the number of a child, and the first key is empty.
 // In a leaf, `number` is the length of the value. A large value begins behind the head of the page
 // that `data` names.
+#include <absl/cleanup/cleanup.h>
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <utility>
 
 #include "storage/lmdb/tree/tree_handles.h"
 #include "storage/record.h"
@@ -41,6 +44,21 @@ Number NumberAt(const char* bytes) {
   Number number = 0;
   std::memcpy(&number, bytes, sizeof(number));
   return number;
+}
+
+// Bytes outside any map count as in memory. The read that follows reports the damage.
+bool AreInMemory(std::string_view bytes, size_t page_bytes) {
+  constexpr size_t kPagesAtOnce = 1024;
+  std::array<unsigned char, kPagesAtOnce> states;  // NOLINT: mincore fills them
+  const char* const end = bytes.data() + bytes.size();
+  const char* page = bytes.data() - reinterpret_cast<uintptr_t>(bytes.data()) % page_bytes;
+  for (; page < end; page += kPagesAtOnce * page_bytes) {
+    const size_t pages = std::min(kPagesAtOnce, (end - page + page_bytes - 1) / page_bytes);
+    if (mincore(const_cast<char*>(page), pages * page_bytes, states.data()) != 0) return true;
+    const auto is_absent = [](unsigned char state) { return (state & 1U) == 0; };
+    if (std::any_of(states.begin(), states.begin() + pages, is_absent)) return false;
+  }
+  return true;
 }
 
 // Use it under a PageGuard: a damaged page may lead anywhere.
@@ -106,19 +124,7 @@ class PageSearch {
     return IsInMemory(image.substr(0, 1)) && IsInMemory(PartWithin(image, reach));
   }
 
-  // Bytes outside the map count as in memory. The read that follows reports the damage.
-  bool IsInMemory(std::string_view bytes) const {
-    constexpr size_t kPagesAtOnce = 1024;
-    std::array<unsigned char, kPagesAtOnce> states;  // NOLINT: mincore fills them
-    const char* const end = bytes.data() + bytes.size();
-    for (const char* page = PageOf(bytes.data()); page < end; page += kPagesAtOnce * page_bytes_) {
-      const size_t pages = std::min(kPagesAtOnce, (end - page + page_bytes_ - 1) / page_bytes_);
-      if (mincore(const_cast<char*>(page), pages * page_bytes_, states.data()) != 0) return true;
-      const auto is_absent = [](unsigned char state) { return (state & 1U) == 0; };
-      if (std::any_of(states.begin(), states.begin() + pages, is_absent)) return false;
-    }
-    return true;
-  }
+  bool IsInMemory(std::string_view bytes) const { return AreInMemory(bytes, page_bytes_); }
 
   std::string_view key_;
   size_t name_bytes_;
@@ -160,8 +166,32 @@ bool Tree::IsInPageCache(const Position& position, Reach reach) {
 
 bool Tree::IsPageCold(const Position& position, uint64_t page) {
   const PageTable::Key key = PageTable::KeyOf(position, page, 0);
-  return !IsRowInMemory(PageTable::kName, {key.data(), key.size()}, PageTable::kNameBytes,
-                        Reach::kAll);
+  const auto finds = [&](size_t name_bytes) {
+    return IsRowInMemory(PageTable::kName, {key.data(), key.size()}, name_bytes, Reach::kAll);
+  };
+  // LMDB seeks the whole key, whose checksum is 0. If the row is the first of its leaf, that search
+  // passes through the leaf before it.
+  return !finds(PageTable::kNameBytes) || !finds(key.size());
+}
+
+// It opens and maps the file once more: LMDB hides its map, and needs its descriptor's offset.
+bool Tree::IsAllInMemory(uint64_t most_bytes) const {
+  const int file = open(handles_->path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return false;
+  const absl::Cleanup closes = [file] { close(file); };
+  const auto bytes = static_cast<size_t>(lseek(file, 0, SEEK_END));
+  if (bytes > most_bytes) return false;
+  void* const map = mmap(nullptr, bytes, PROT_READ, MAP_SHARED, file, 0);
+  if (map == MAP_FAILED) return false;
+  const absl::Cleanup unmaps = [=] { munmap(map, bytes); };
+  const std::string_view all(static_cast<const char*>(map), bytes);
+  // A page that one transaction both took and freed leaves a hole.
+  for (off_t first = 0, end = 0; first >= 0 && std::cmp_less(first, bytes);
+       first = lseek(file, end, SEEK_DATA)) {
+    end = lseek(file, first, SEEK_HOLE);
+    if (end <= first || !AreInMemory(all.substr(first, end - first), getpagesize())) return false;
+  }
+  return true;
 }
 
 size_t SearchablePageBytes(MDB_env* env) {

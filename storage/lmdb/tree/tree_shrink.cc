@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "base/sort.h"
 #include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 
@@ -53,7 +54,7 @@ std::vector<TreeCopy::Table> Tree::Handles::AllTables() const {
                                          {"due", due.table()},
                                          {PageTable::kName, pages.pages(), nullptr, of_pages},
                                          {PageTable::kLooseName, pages.loose()}};
-  std::ranges::sort(tables, {}, &TreeCopy::Table::handle);
+  Sort(&tables, {}, &TreeCopy::Table::handle);
   return tables;
 }
 

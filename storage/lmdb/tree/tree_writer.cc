@@ -75,6 +75,7 @@ class BatchWriter {
 
   int Begin(const Tree::Batch& batch) {
     page_changes_ = batch.pages;
+    if (batch.notes_times) compress_ = CompressRecordWithTimes;
     int error = mdb_txn_begin(env_, nullptr, 0, &txn_);
     if (error == 0) error = mdb_cursor_open(txn_, databases_.data, &data_cursor_);
     if (error == 0) error = mdb_cursor_open(txn_, databases_.hints, &hints_cursor_);
@@ -96,6 +97,7 @@ class BatchWriter {
     if (due == nullptr) return 0;
     CHECK(!is_last || !state->has_journal);
     state->has_journal = state->has_journal || (!is_last && !due_changes_.empty());
+    if (is_last) DueTable::Sort(&due_changes_);
     int error = is_last ? due->Apply(txn_, due_changes_) : due->AddToJournal(txn_, due_changes_);
     if (error == 0) error = due->AddToCounts(txn_, expiries_);
     return error == 0 ? due->Seal(txn_, *state) : error;
@@ -121,6 +123,7 @@ class BatchWriter {
   std::optional<LeafWriter> leaves_;
   std::optional<PlainTable> plain_;
   const PagesByPosition* page_changes_ = nullptr;
+  std::string_view (*compress_)(std::string_view) = CompressRecord;
   bool leaves_loose_ = false;
   std::vector<DueTable::Change> due_changes_;
   ExpiryChanges expiries_;
@@ -138,10 +141,10 @@ int BatchWriter::Write(const Position& position, const Image& image) {
   const bool existed = error == 0;
   if (error != 0 && error != MDB_NOTFOUND) return error;
   if (!existed && image.empty()) return 0;
-  const std::string_view outlined = existed ? WithOutline(ViewOf(old), &old_room_) : "";
+  const ReplacedRecord replaced(existed ? ViewOf(old) : "", &old_room_);
   // A hint is soon gone.
   bool stays_plain = !databases_.compresses || hint || !MayCompressRecord(image.view());
-  if (!stays_plain && existed && plain_ && plain_->HasChangedLately(outlined)) {
+  if (!stays_plain && existed && plain_ && plain_->HasChangedLately(replaced)) {
     error = plain_->TryToAdd({position}, image.view().size(), &stays_plain);
     if (error != 0) return error;
   }
@@ -150,13 +153,13 @@ int BatchWriter::Write(const Position& position, const Image& image) {
     const RecordHead after = HeadOf(image.view());
     error = leaves_->Replace(position, before, after);
     if (error == 0 && databases_.due != nullptr) {
-      const DueTimes was_due = DueOf(outlined);
+      const DueTimes was_due = replaced.due();
       const DueTimes due = DueOf(image.view());
       DueTable::NoteChanges(position, was_due, due, &due_changes_);
       const bool is_indexed = !databases_.unindexed || position < *databases_.unindexed;
       ExpiryChanges& counts = is_indexed ? expiries_ : unindexed_expiries_;
-      if (CountsAsExpiring(before, was_due)) --counts[{before.db, position.slot}];
-      if (CountsAsExpiring(after, due)) ++counts[{after.db, position.slot}];
+      NoteInCounts(position, before, was_due, -1, &counts);
+      NoteInCounts(position, after, due, 1, &counts);
     }
     if (error != 0) return error;
   }
@@ -169,8 +172,7 @@ int BatchWriter::Write(const Position& position, const Image& image) {
     if (error != 0) return error;
   }
   if (image.empty()) return EraseRowAt(cursor, encoded.view());
-  return PutRowAt(cursor, encoded.view(),
-                  stays_plain ? image.view() : CompressRecord(image.view()));
+  return PutRowAt(cursor, encoded.view(), stays_plain ? image.view() : compress_(image.view()));
 }
 
 int BatchWriter::WriteMark(const LogMark& mark) {

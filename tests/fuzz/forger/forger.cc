@@ -80,6 +80,7 @@ void Forger::Hear(std::string_view frame, bool is_own) {
       if (!message.object.empty()) Note(std::string(message.object), kMostHeard, &objects_);
     }
     if constexpr (std::is_same_v<Message, MissesRequest>) misses_asked_ = message.stamp;
+    if constexpr (std::is_same_v<Message, LeaseRequest>) lease_asked_ = message.stamp;
     if constexpr (std::is_same_v<Message, TreeRequest>) tree_entries_ = message.entries;
     if constexpr (std::is_same_v<Message, SerialRequest>) serial_asked_ = message;
     if constexpr (std::is_same_v<Message, CallsRequest>) marks_ = message.marks;

@@ -60,6 +60,12 @@ class Forger {
   void Fill(MatchesRequest* m);
   void Fill(MatchesResponse* m);
   void Fill(IndexesNotice* m);
+  void Fill(LeaseRequest* m);
+  void Fill(LeaseResponse* m);
+  void Fill(LeaseReturn* m);
+  void Fill(RevokeRequest* m);
+  void Fill(RevokeResponse* m);
+  void Fill(UsesNotice* m);
   void Fill(MintRequest* m);
   void Fill(MintResponse* m);
   void Fill(MergeRequest* m);
@@ -228,6 +234,7 @@ class Forger {
   std::string_view Names();
   std::string_view Receipts();
   std::string_view Pops();
+  std::string_view Holders();
   std::string_view EncodedState();
   uint64_t AnyBucket();
   std::string_view TreeEntries(TreeLevel level);
@@ -250,6 +257,7 @@ class Forger {
   std::deque<uint64_t> hashes_;
   std::deque<std::string> objects_;
   Stamp misses_asked_;        // of the last MissesRequest
+  Stamp lease_asked_;         // of the last LeaseRequest
   std::string tree_entries_;  // of the last comparison
   // The latest of a strict database.
   HomeBallot home_ballot_;

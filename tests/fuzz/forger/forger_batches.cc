@@ -3,7 +3,7 @@
 
 #include "base/coding.h"
 #include "cluster/messages/far_key.h"
-#include "cluster/requests/writes/batched_put.h"
+#include "cluster/quorum/writes/batched_put.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/edit.h"
 #include "storage/record.h"
@@ -43,17 +43,21 @@ void Forger::Fill(BatchResponse* m) {
 }
 
 void Forger::Fill(MintsRequest* m) {
+  const bool deletes = Chance(1, 4);
   std::string puts;
   for (uint64_t left = Chance(1, 256) ? MintsRequest::kMostPuts + 1 : random_.Below(6); left > 0;
        --left) {
-    BatchedPut{Db(), Chance(1, 4) ? Signed() : 0, Key(), Bytes()}.AppendTo(&puts);
+    BatchedPut{Db(), Chance(1, 4) ? Signed() : 0, Key(), deletes ? EncodedObject() : Bytes()}
+        .AppendTo(&puts);
   }
   *m = {Mostly(Request() % MintsRequest::kLastRequest + 1),
         Epoch(),
         Flag(),
         Flag() ? 500'000 : Signed(),
         SentNow(),
-        KeepEncoded(std::move(puts))};
+        KeepEncoded(std::move(puts)),
+        Flag(),
+        deletes};
 }
 
 // A head is an object without the last bytes of its value.
@@ -63,7 +67,7 @@ void Forger::Fill(MintsResponse* m) {
     const std::string_view object = Chance(1, 4) ? std::string_view() : EncodedObject();
     PutBytes(&heads, object.substr(0, object.size() - std::min(object.size(), Small<size_t>(8))));
   }
-  *m = {Request(), Placement(), KeepEncoded(std::move(heads))};
+  *m = {Request(), Placement(), KeepEncoded(std::move(heads)), Flag(), Holders()};
 }
 
 void Forger::Fill(ValuesRequest* m) {

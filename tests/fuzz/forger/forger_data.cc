@@ -37,6 +37,8 @@ void Forger::Fill(MintRequest* m) {
 }
 void Forger::Fill(MintResponse* m) {
   *m = {Request(), Small(MintStatus::kPrepared), Flag(), Placement(), EncodedObject(), Bytes()};
+  m->may_be_stale = Flag();
+  m->holders = Holders();
 }
 void Forger::Fill(MergeRequest* m) {
   m->request = Flag() ? 0 : Request();
@@ -49,8 +51,21 @@ void Forger::Fill(MergeRequest* m) {
   m->db = Db();
   m->key = Key();
   m->object = EncodedObject();
+  m->wants_report = Flag();
+  m->is_plain = Flag();
 }
-void Forger::Fill(MergeResponse* m) { *m = {Request(), Flag(), Placement()}; }
+void Forger::Fill(MergeResponse* m) {
+  *m = {Request(), Flag(), Placement()};
+  m->behind = Flag();
+  m->holders = Holders();
+  if (Flag()) return;
+  std::string report;
+  PutVarint(&report, Db());
+  PutBytes(&report, Key());
+  PutBytes(&report, EncodedContext());
+  PutBytes(&report, Flag() ? std::string_view() : Bytes());
+  m->report = KeepEncoded(std::move(report));
+}
 // A larger answer may take longer than a play waits.
 void Forger::Fill(LargeAnswer* m) { *m = {Request(), static_cast<uint32_t>(Number() % (4 << 20))}; }
 void Forger::Fill(CompareRequest* m) { *m = {Epoch(), Number(), Node(), Db(), Key()}; }
@@ -113,6 +128,10 @@ void Forger::Fill(SameResponse* m) {
   std::string same;
   for (uint64_t count = Mostly(1) % 4; count > 0; --count) same.push_back(Flag() ? 1 : 0);
   *m = {Request(), Placement(), Keep(std::move(same))};
+  if (Flag()) return;
+  ValuesResponse others;
+  Fill(&others);
+  m->others = others.versions;
 }
 void Forger::Fill(ConfirmRequest* m) {
   const bool has_sums = Flag();
@@ -199,6 +218,7 @@ void Forger::Fill(WritesRequest* m) {
   *m = {Request(),  Epoch(), Flag() ? 0 : Node(), SentNow(), KeepEncoded(std::move(writes)),
         Receipts(), Pops()};
   m->is_plain = Flag();
+  m->answer_to = Chance(1, 4) ? Node() : 0;
 }
 
 void Forger::Fill(ScanRequest* m) {
@@ -438,7 +458,7 @@ void Forger::Fill(TransferRequest* m) {
 void Forger::Fill(TransferResponse* m) {
   *m = {Request(), Small(TransferStatus::kLater), Flag(), Chance(1, 4), Place(), Objects()};
 }
-// A batch of objects (cluster/context/object_batch.h).
+// A batch of objects (cluster/links/object_batch.h).
 std::string_view Forger::Objects() {
   std::string objects;
   for (uint64_t count = random_.Below(4); count > 0; --count) {

@@ -15,6 +15,8 @@ void Forger::Fill(MatchesRequest* m) {
   question.partitions = Key();
   question.words = {Flag() ? "*" : std::string(Key())};
   if (Flag()) question.readable.emplace(1, std::string(Key()));
+  question.asks_for_counts = Flag();
+  if (Flag()) question.basis = {1.0 + Small(9), std::vector<double>(Small<size_t>(3), 0.5)};
   *m = {Request(), Epoch(), KeepEncoded(question.Encode())};
 }
 
@@ -24,6 +26,7 @@ void Forger::Fill(MatchesResponse* m) {
   for (int left = Small(4); left > 0; --left) {
     matches.tallies[Small<uint32_t>(64)] = {Number(), Number(), Number()};
     matches.hits.push_back({{std::string(Key()), std::string(Key())}, {}, {}, {}});
+    if (Flag()) matches.counts.push_back({{Small<uint32_t>(64), Number()}});
   }
   *m = {Request(), static_cast<MatchesStatus>(random_.Below(6)), KeepEncoded(matches.Encode())};
 }

@@ -60,6 +60,7 @@ WorldOptions CacheRun::DrawWorld() {
   world.tombstone_min_age_ms = random_.Chance(1, 2) ? 10'000 : 600'000;
   world.evicts = random_.Chance(1, 5) ? Evicts::kExpiring : Evicts::kAll;
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   ShapePlacement(options_.seed, &world);
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;

@@ -5,6 +5,7 @@
 
 #include "base/decimal.h"
 #include "base/hash.h"
+#include "cluster/replica/unreplaced.h"
 #include "storage/record.h"
 #include "storage/shown.h"
 
@@ -64,6 +65,7 @@ void Checker::Begin(uint64_t id, size_t key, const ClientOp& op, int64_t now_us,
     pending.type = put->context ? Type::kPut : Type::kPlainPut;
     if (put->context) pending.given = *put->context;
     pending.kind = put->kind;
+    pending.met_loss = lacks_data_();
     pending.bytes_matter = put->kind == Kind::kValue;
     pending.bytes_hash = Hash64(put->bytes);
     if (pending.bytes_matter) state.values[pending.bytes_hash].given = put->context;
@@ -142,6 +144,7 @@ void Checker::CheckRead(const KeyState& state, const Object& object, const Opera
     if (strict && version->strictly_covered_us < op.began_us) {
       Fail("a read returned what an acknowledged write had covered: " + Describe(state, *version));
     }
+    if (strict) CheckNotOverwritten(state, sibling, *version, op.began_us);
   }
   if (!strict) return;
   for (const size_t index : state.unseen_acknowledged) {
@@ -179,7 +182,9 @@ void Checker::EndPut(const Operation& op, const PutAnswer& answer, int64_t now_u
   ++counts_.acknowledged_writes;
   KeyState& state = keys_[op.key];
   const bool plain = op.type == Type::kPlainPut;
-  const auto found = MintedSince(state, op.began_us, [&](const Version& version) {
+  const bool met_loss = op.met_loss || op.began_us <= lost_us_ || lacks_data_();
+  if (plain && writes_overlap_ && !op.sloppy && !met_loss) Overwrite(&state, op.began_us, now_us);
+  auto found = MintedSince(state, op.began_us, [&](const Version& version) {
     if (version.rewritten) return false;
     const bool value_fits =
         version.dead || (version.sibling.kind == op.kind &&
@@ -187,6 +192,10 @@ void Checker::EndPut(const Operation& op, const PutAnswer& answer, int64_t now_u
     const bool context_fits = plain || (answer.context.Contains(version.sibling.dot) &&
                                         !op.given.Contains(version.sibling.dot));
     return value_fits && context_fits;
+  });
+  // If the put has a second version, the answer is about that one.
+  std::erase_if(found, [&](size_t index) {
+    return state.by_operation.contains(SecondOperationOf(state.versions[index].sibling.operation));
   });
   if (found.empty() && !plain && answer.context == op.given) {
     EndReplacedPut(op, &state, now_us);
@@ -205,16 +214,53 @@ void Checker::EndPut(const Operation& op, const PutAnswer& answer, int64_t now_u
     }
     return;
   }
+  // A long context may also gain versions that some write has replaced, or a twin of theirs.
+  constexpr size_t kLongGivenEntries = 16;
+  const auto is_replaced = [&state](const Version& version) {
+    return state.by_operation.at(version.sibling.operation).size() > 1 ||
+           std::ranges::any_of(state.versions, [&version](const Version& by) {
+             return &by != &version && by.cover.Contains(version.sibling.dot);
+           });
+  };
+  const auto only_gains_replaced = [&](const CausalContext& expected) {
+    if (op.given.size() <= kLongGivenEntries || !answer.context.Covers(expected)) return false;
+    return std::ranges::all_of(state.uncovered, [&](size_t index) {
+      const Dot& dot = state.versions[index].sibling.dot;
+      return expected.Contains(dot) || !answer.context.Contains(dot) ||
+             is_replaced(state.versions[index]);
+    });
+  };
   for (const size_t index : found) {
     CausalContext expected = op.given;
     expected.Add(state.versions[index].sibling.dot);
-    if (expected != answer.context) continue;
+    if (expected != answer.context && !only_gains_replaced(expected)) continue;
     state.versions[index].cover = op.given;
+    CoverFirstVersion(state, &state.versions[index]);
     Acknowledge(&state, index, now_us, op.sloppy);
     return;
   }
   Fail("the answer's context is not what was given and the new dot: " +
        Describe(state, state.versions[found.front()]));
+}
+
+// The checker does not take the minter's word for what the put replaces.
+void Checker::Overwrite(KeyState* state, int64_t began_us, int64_t now_us) {
+  std::erase_if(state->not_overwritten, [&](size_t index) {
+    const Version& old = state->versions[index];
+    if (old.acknowledged_us >= began_us) return !old.acknowledged;
+    for (const size_t twin : state->by_operation.at(old.sibling.operation)) {
+      int64_t& overwritten_us = state->versions[twin].overwritten_us;
+      overwritten_us = std::min(overwritten_us, now_us);
+    }
+    return true;
+  });
+}
+
+void Checker::CheckNotOverwritten(const KeyState& state, const Sibling& sibling,
+                                  const Version& version, int64_t began_us) {
+  if (sibling.kind != Kind::kValue || version.overwritten_us >= began_us) return;
+  Fail("a value stays beside the put that has overwritten it, and returns when that expires: " +
+       Describe(state, version));
 }
 
 // The put was minted twice. Another write replaced it before its second minter heard of it.
@@ -274,6 +320,7 @@ void Checker::Acknowledge(KeyState* state, size_t index, int64_t now_us, bool sl
   version.sloppy = sloppy;
   version.covers = covers;
   Cover(state, index, now_us);
+  if (!sloppy) state->not_overwritten.push_back(index);
   if (!sloppy && version.covered_us == INT64_MAX) state->unseen_acknowledged.push_back(index);
 }
 
@@ -338,6 +385,9 @@ void Checker::Lost(int64_t since_us, int64_t now_us) {
       // A candidate for an acknowledged delete was minted shortly before the answer.
       return version.may_be_acknowledged && version.minted_us >= since_us - kLongestAnswerUs;
     };
+    for (Version& version : state.versions) {
+      if (version.overwritten_us >= since_us) version.overwritten_us = INT64_MAX;
+    }
     if (std::none_of(state.versions.begin(), state.versions.end(), is_lost)) continue;
     state.uncovered.clear();
     for (size_t i = 0; i < state.versions.size(); ++i) {
@@ -401,6 +451,7 @@ void Checker::Final(size_t key, const Object& object) {
     if (version.covered_us != INT64_MAX) {
       Fail("at the end, what an acknowledged write covered is back: " + Describe(state, version));
     }
+    CheckNotOverwritten(state, sibling, version, INT64_MAX);
     mark_safe(it->second);
     if (sibling.kind == Kind::kTombstone || !HasCoveredTwin(state, sibling)) continue;
     ++counts_.twins_back;

@@ -4,8 +4,12 @@
 // per operation. The rules are:
 //   - A dot has one value, and the node that it names is its minter.
 //   - Every value comes from a client's write.
-//   - The answer to a DYN.PUT holds exactly the given context and the put's own dot.
+//   - The answer to a DYN.PUT holds the given context and the put's own dot. Only a long one may
+//     gain more: versions that are replaced.
 //   - If an acknowledged write covers a version, later reads and the final copies lack it.
+//   - A plain put replaces every write that was acknowledged before it began, also one that its
+//     minter lacked. Otherwise that value would return after the put's expiry. This needs 2W > N,
+//     no fallback, and no replica that has lost data and not got it back.
 //   - Every later read has an acknowledged write in its context, unless an acknowledged write
 //     covers it. This needs R + W > N. It also needs all answers to both operations to come from
 //     replicas. A replica that lost its tail must have caught up.
@@ -46,6 +50,12 @@ class Checker {
 
   // Adds a key that the clients will use, and returns its number.
   size_t AddKey(const Key& key, const Position& position);
+
+  // Whether any two write quorums share a replica: 2W > N.
+  void set_writes_overlap(bool overlap) { writes_overlap_ = overlap; }
+
+  // `lacks_data` returns whether some node has yet to get back what its disk has lost.
+  void set_lacks_data(std::function<bool()> lacks_data) { lacks_data_ = std::move(lacks_data); }
 
   // Clients write the key by INCR alone.
   void CountExactly(size_t key) { keys_[key].exact = true; }
@@ -142,6 +152,8 @@ class Checker {
     int64_t covered_us = INT64_MAX;  // when an acknowledged write covered it
     // The same for a write that needed no fallback. A read of R replicas cannot miss that write.
     int64_t strictly_covered_us = INT64_MAX;
+    // When a plain put was acknowledged that began after this write's acknowledgement.
+    int64_t overwritten_us = INT64_MAX;
   };
   struct WrittenValue {
     std::optional<CausalContext> given;  // the context of its write, if that had one
@@ -179,6 +191,7 @@ class Checker {
     std::vector<CountedIncr> counted;
     std::vector<size_t> uncovered;  // versions that no acknowledged write covers
     std::vector<size_t> unseen_acknowledged;
+    std::vector<size_t> not_overwritten;  // acknowledged without a fallback
     std::optional<size_t> group;
     uint64_t last_hash = 0;  // of the bytes of the newest version at the end
   };
@@ -190,7 +203,8 @@ class Checker {
     Kind kind = Kind::kValue;
     uint64_t bytes_hash = 0;
     bool bytes_matter = false;
-    bool sloppy = false;  // it was answered with the help of fallbacks
+    bool met_loss = false;  // a put that began while a node lacked data
+    bool sloppy = false;    // it was answered with the help of fallbacks
     CausalContext given;
     std::vector<std::string> words;  // of a program
     // For a program over the keys of a group. If it writes, `bytes_hash` is the hash of its value.
@@ -205,12 +219,16 @@ class Checker {
   const Version* Find(const KeyState& state, const Dot& dot) const;
   void Meet(KeyState* state, uint64_t node, const Object& object, const Sibling& sibling,
             const CausalContext* given, int64_t now_us);
+  static void CoverFirstVersion(const KeyState& state, Version* version);
   static bool WasOriginReplaced(const KeyState& state, const Sibling& copy);
   void MeetAgain(const KeyState& state, const Sibling& sibling, Version* known);
   bool KnownValue(const KeyState& state, std::string_view bytes) const;
   void CheckRead(const KeyState& state, const Object& object, const Operation& op);
   void CheckNumber(const KeyState& state, const Object& object, int64_t least);
   void EndPut(const Operation& op, const PutAnswer& answer, int64_t now_us);
+  static void Overwrite(KeyState* state, int64_t began_us, int64_t now_us);
+  void CheckNotOverwritten(const KeyState& state, const Sibling& sibling, const Version& version,
+                           int64_t began_us);
   void EndReplacedPut(const Operation& op, KeyState* state, int64_t now_us);
   void EndProgram(const Operation& op, const std::string& reply, int64_t now_us);
   void EndReplace(const Operation& op, int64_t now_us);
@@ -248,6 +266,8 @@ class Checker {
   static bool HasCoveredTwin(const KeyState& state, const Sibling& sibling);
 
   const bool tombstones_go_;
+  bool writes_overlap_ = false;
+  std::function<bool()> lacks_data_ = [] { return false; };
   std::function<int64_t(size_t key)> ripe_ms_;
   int64_t lost_us_ = -1;  // when a disk last lost acknowledged writes
   std::vector<KeyState> keys_;

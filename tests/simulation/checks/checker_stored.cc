@@ -4,6 +4,7 @@
 
 #include "base/decimal.h"
 #include "base/hash.h"
+#include "cluster/replica/unreplaced.h"
 #include "storage/collection/chunks.h"
 #include "storage/record.h"
 #include "tests/simulation/checks/checker.h"
@@ -88,10 +89,12 @@ void Checker::Meet(KeyState* state, uint64_t node, const Object& object, const S
       written.operation = sibling.operation;
       written.time = sibling.time;
     }
-    version.rewritten = written.operation != sibling.operation;
+    const bool is_second = sibling.operation == SecondOperationOf(written.operation);
+    version.rewritten = written.operation != sibling.operation && !is_second;
     if (!version.rewritten && written.given) version.cover = *written.given;
   }
   if (given != nullptr) version.cover = *given;
+  CoverFirstVersion(*state, &version);
   if (sibling.dot.actor.node != node) {
     Fail("a dot of another node that it never minted: " + Describe(*state, version));
   }
@@ -104,6 +107,13 @@ void Checker::Meet(KeyState* state, uint64_t node, const Object& object, const S
   twins.push_back(state->versions.size());
   state->uncovered.push_back(state->versions.size());
   state->versions.push_back(std::move(version));
+}
+
+// If this is the second version of a put, it also replaces the first.
+void Checker::CoverFirstVersion(const KeyState& state, Version* version) {
+  const auto first = state.by_operation.find(version->sibling.operation - kToSecondOperation);
+  if (first == state.by_operation.end()) return;
+  for (const size_t twin : first->second) version->cover.Add(state.versions[twin].sibling.dot);
 }
 
 // Some write must have seen the origin, or a twin of it, and have made no copy of it.

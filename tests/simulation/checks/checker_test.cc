@@ -94,6 +94,19 @@ TEST_F(CheckerTest, PassesWritesReadsAndACleanEnd) {
   EXPECT_EQ(checker_.counts().acknowledged_writes, 3U);
 }
 
+TEST_F(CheckerTest, FindsAValueThatAPlainPutLeavesBehind) {
+  checker_.set_writes_overlap(true);
+  Object object;
+  Put(&object, {}, At(kNode1, 1), "old");
+  const uint64_t id = BeginPut(std::nullopt, "new");
+  const Object stale = DeltaOf({}, Version(At(kNode2, 1), "new"));
+  Store(kNode2, stale);
+  Answered(id, PutAnswer{});
+  MergeInto(&object, stale);
+  Read(object);
+  ExpectFailure("stays beside the put that has overwritten it");
+}
+
 TEST_F(CheckerTest, FindsALostWrite) {
   Object object;
   Put(&object, {}, At(kNode1, 1), "one");

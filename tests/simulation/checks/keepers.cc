@@ -24,13 +24,13 @@ bool Replaces(const Object& object, const Object& other) {
 
 }  // namespace
 
-std::optional<std::string> Keepers::Judge(int node, const Position& place,
-                                          std::string_view image) const {
+std::optional<std::string> Keepers::Judge(int node, const Position& place, std::string_view image) {
   const auto record = ParseRecord(image);
   const Object object = ObjectIn(image);
   const Position key = PositionOf(record->db, record->key, world_->keys());
   const bool kept = IsHint(place) || !world_->node(node).ring().Holds(key.slot, World::IdOf(node));
   const auto wrong = kept ? JudgeKept(node, key, object) : JudgeDead(key, object);
+  if (!wrong && !kept && !HoldsValue(object)) reaped_[{node, key}] = object.context;
   if (!wrong) return std::nullopt;
   return "node " + std::to_string(node + 1) + " gave up " + (IsHint(place) ? "a hint" : "a copy") +
          " of " + std::string(record->key) + ", " + world_->describer().Of(object) + ", while " +
@@ -58,7 +58,9 @@ std::optional<std::string> Keepers::JudgeBy(const Ring& ring, const Position& ke
     for (const NodeId id : replicas) {
       const int replica = world_->IndexOf(id);
       const bool has = ObjectIn(world_->engine(replica).OnDisk(key)).context.Covers(object.context);
-      keepers += has || world_->MayHaveLost(replica) ? 1 : 0;
+      const auto reaped = reaped_.find({replica, key});
+      const bool has_reaped = reaped != reaped_.end() && reaped->second == object.context;
+      keepers += has || has_reaped || world_->MayHaveLost(replica) ? 1 : 0;
     }
     if (keepers < std::min<size_t>(ring.w(), replicas.size())) {
       return "only " + std::to_string(keepers) + " of the replicas had it on disk";

@@ -5,11 +5,14 @@
 //   - A dead version may go when no disk has a version that it replaces, which could come back.
 //     This includes hints, and the disks of nodes that are down.
 // If a node knows that it may have lost data, it counts as having the copy. Its peers repair it.
+// So does one that has rightly dropped that dead version: it will not store it again.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "storage/object.h"
 #include "tests/simulation/world/world.h"
@@ -21,7 +24,7 @@ class Keepers {
   explicit Keepers(World* world) : world_(world) {}
 
   // Returns why the node must not drop this record from its disk now, or nothing if it may.
-  std::optional<std::string> Judge(int node, const Position& place, std::string_view image) const;
+  std::optional<std::string> Judge(int node, const Position& place, std::string_view image);
 
  private:
   std::optional<std::string> JudgeKept(int node, const Position& key, const Object& object) const;
@@ -30,6 +33,7 @@ class Keepers {
   std::optional<std::string> JudgeDead(const Position& key, const Object& object) const;
 
   World* world_;
+  std::map<std::pair<int, Position>, CausalContext> reaped_;  // the latest, by node and key
 };
 
 }  // namespace cartwheel::sim

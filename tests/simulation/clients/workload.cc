@@ -52,6 +52,12 @@ Workload::Workload(World* world, Checker* checker, uint32_t ops_per_second, uint
       random_(seed),
       mean_gap_us_(1'000'000 / static_cast<int64_t>(ops_per_second)),
       grace_us_(kGraceUs + grace_us) {
+  checker_->set_lacks_data([world] {
+    for (int node = 0; node < world->size(); ++node) {
+      if (!world->IsOut(node) && world->MayHaveLost(node)) return true;
+    }
+    return false;
+  });
   const size_t shared = 2 + random_.Below(8);
   for (size_t i = 0; i < shared; ++i) {
     AddKey(static_cast<uint32_t>(random_.Below(3)), "shared:" + std::to_string(i), Use::kShared);

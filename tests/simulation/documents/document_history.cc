@@ -1,9 +1,9 @@
 #include "tests/simulation/documents/document_history.h"
 
-#include <re2/re2.h>
-
 #include <utility>
 
+#include "base/decimal.h"
+#include "commands/json/path/pattern.h"
 #include "tests/simulation/programs.h"
 
 namespace cartwheel::sim {
@@ -22,7 +22,8 @@ ProgramOperation DocumentHistory::DrawChange(Random* random) {
   const std::string number = std::to_string(size());
   if (setting_.is_filter) {
     return Add(Change::kInsertion, number,
-               {"bf.insert", name, "capacity", "3", "error", "0.000001", "items", number});
+               {"bf.insert", name, "capacity", setting_.has_buffers ? "100" : "3", "error",
+                setting_.has_buffers ? "1e-12" : "0.000001", "items", number});
   }
   const auto quoted = [](const std::string& text) { return '"' + text + '"'; };
   switch (requests_.empty() ? 0 : random->Below(7)) {
@@ -88,11 +89,17 @@ std::optional<std::string> DocumentHistory::Judge(size_t number, const std::stri
 
 std::optional<std::string> DocumentHistory::JudgeDocument(size_t number, const std::string& text,
                                                           Promise promise) {
-  static const RE2 kForm(
-      R"re(\{"g":(\d+),"n":(\d+),"l":\[0(?:,"\d+")*\],"o":\{(?:"\w+":0(?:,"\w+":0)*)?\}\})re");
+  JsonBudget budget(nullptr);
+  const JsonPattern form(
+      R"re(^\{"g":\d+,"n":\d+,"l":\[0(,"\d+")*\],"o":\{("\w+":0(,"\w+":0)*)?\}\}$)re", &budget);
+  if (!form.IsFoundIn(text)) return "is no JSON that was written";
+  const auto number_of = [&](std::string_view name) {
+    const size_t begin = text.find(name) + name.size();
+    return ParseInteger(text.substr(begin, text.find(',', begin) - begin)).value_or(-1);
+  };
   Request& own = requests_[number];
-  int count = 0;
-  if (!RE2::FullMatch(text, kForm, &own.generation, &count)) return "is no JSON that was written";
+  own.generation = static_cast<int>(number_of(R"("g":)"));
+  const int64_t count = number_of(R"("n":)");
   int least = 0;
   int most = 0;
   for (const Request& write : requests_) {

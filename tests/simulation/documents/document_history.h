@@ -21,8 +21,9 @@ class DocumentHistory {
   struct Setting {
     Key key;
     bool is_filter = false;
-    bool is_deleted = false;  // clients delete the key, and let it expire
-    bool may_vanish = false;  // by those, a flush or an eviction
+    bool has_buffers = false;  // the filter is large enough for them, and flushes them often
+    bool is_deleted = false;   // clients delete the key, and let it expire
+    bool may_vanish = false;   // by those, a flush or an eviction
   };
   // What a reply must show of the writes that were answered before its request.
   enum class Promise : uint8_t { kNothing, kSureWrites, kAllWrites };

@@ -77,6 +77,7 @@ WorldOptions DocumentRun::DrawWorld() {
   world.settings.partitions = 16;
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + static_cast<int>(random_.Below(4));
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   world.seed = random_.Next();
   if (random_.Chance(1, 2)) world.tombstone_min_age_ms = 1500;
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed / 4);
@@ -133,6 +134,7 @@ DocumentHistory* DocumentRun::DrawKey() {
   DocumentHistory::Setting setting{.key = {random_.Chance(1, 3) ? kFlushedDb : other_db,
                                            "doc" + std::to_string(histories_.size())},
                                    .is_filter = random_.Chance(1, 3),
+                                   .has_buffers = options_.seed / 4 % 2 != 0,
                                    .is_deleted = random_.Chance(1, 2)};
   setting.may_vanish =
       setting.is_deleted || setting.key.db == kFlushedDb || layout_ == Layout::kEvicting;

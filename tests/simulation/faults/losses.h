@@ -1,7 +1,7 @@
 // Losses: decides which node's disk may lose data next. Cartwheel promises to keep acknowledged
 // writes while one disk at a time loses data (W - 1 = 1 of the copies). So these rules apply:
 //   - A disk may lose data only when every other node that lost data is whole again. A whole node
-//     is up, has compared its data (cluster/context/catch_up.h) and has its damaged record back.
+//     is up, has compared its data (cluster/shared/catch_up.h) and has its damaged record back.
 //   - While a removed node's data is still on its way to others, no disk may lose data. A slot may
 //     have only one copy then.
 //   - While there are hints or left-overs, no other disk may lose data. No comparison covers them.

@@ -13,6 +13,7 @@ namespace {
 constexpr uint64_t kFirstUpgradeCommand = uint64_t{1} << 61;
 
 Release FirstReleaseOf(Upgrades::Way way) {
+  if (way == Upgrades::Way::kFromLevel3) return kLevel3Release;
   if (way == Upgrades::Way::kFromLevel2) return kLevel2Release;
   return way == Upgrades::Way::kFromLevel1 ? kLevel1Release : kLevel0Release;
 }
@@ -21,6 +22,7 @@ Release FirstReleaseOf(Upgrades::Way way) {
 
 Upgrades::Way Upgrades::WayOf(uint64_t seed) {
   const uint64_t rest = seed % 7;  // the world's settings follow from smaller divisors
+  if (rest == 0 || rest == 5) return Way::kFromLevel3;
   if (rest < 3) return Way::kThroughLevel1;
   if (rest == 3) return Way::kFromLevel1;
   return rest == 4 ? Way::kFromLevel2 : Way::kFromLevel0;

@@ -27,6 +27,7 @@ class Upgrades {
     kFromLevel0,
     kFromLevel1,
     kFromLevel2,
+    kFromLevel3,
     kThroughLevel1,  // from level 0, with three releases in the ring
   };
   // The way of a simulation's seed.

@@ -6,7 +6,7 @@
 namespace cartwheel::sim {
 
 void KeyHistory::NoteWrite(const std::string& text, bool replaces, bool is_acknowledged) {
-  writes_[text] = {replaces, is_acknowledged};
+  writes_.emplace(text, Write{writes_.size(), replaces, is_acknowledged});
   has_unknown_ = has_unknown_ || !is_acknowledged;
   if (is_acknowledged) expected_ = replaces ? text : expected_ + text;
 }
@@ -14,6 +14,7 @@ void KeyHistory::NoteWrite(const std::string& text, bool replaces, bool is_ackno
 std::optional<std::string> KeyHistory::Judge(std::string_view value, ReadPromise promise) const {
   std::set<std::string> seen;
   std::string acknowledged;
+  size_t latest = 0;
   bool may_lack_first = promise == ReadPromise::kLatestOrMiss;
   while (!value.empty()) {
     const std::string text(value.substr(0, std::min(value.find(','), value.size()) + 1));
@@ -21,7 +22,9 @@ std::optional<std::string> KeyHistory::Judge(std::string_view value, ReadPromise
     const auto found = writes_.find(text);
     if (found == writes_.end()) return text + " is no earlier write";
     if (!seen.insert(text).second) return text + " has run twice";
+    latest = std::max(latest, found->second.number);
     if (found->second.is_acknowledged) {
+      if (found->second.number < latest) return text + " has run behind a later write";
       acknowledged += text;
     } else if (found->second.replaces) {
       may_lack_first = true;

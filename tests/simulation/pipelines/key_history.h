@@ -22,12 +22,13 @@ enum class ReadPromise : uint8_t {
 class KeyHistory {
  public:
   void NoteWrite(const std::string& text, bool replaces, bool is_acknowledged);
-  // Says what is wrong with the value. With any promise, it may show no later write, and none
-  // twice.
+  // Says what is wrong with the value. With any promise, it may show no later write, none
+  // twice, and no acknowledged write behind a later one.
   std::optional<std::string> Judge(std::string_view value, ReadPromise promise) const;
 
  private:
   struct Write {
+    size_t number = 0;  // in the connection's order
     bool replaces = false;
     bool is_acknowledged = false;
   };

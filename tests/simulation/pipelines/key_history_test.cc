@@ -19,6 +19,15 @@ TEST(KeyHistory, NoReadMayShowALaterWriteOrOneTwice) {
   EXPECT_EQ(history.Judge("1,11,11,", ReadPromise::kNothing), "11, has run twice");
 }
 
+TEST(KeyHistory, OnlyAWriteWithAnUnknownOutcomeMayRunBehindALaterOne) {
+  KeyHistory history = SetAndAppended();
+  history.NoteWrite("12,", false, false);
+  history.NoteWrite("13,", false, true);
+  EXPECT_FALSE(history.Judge("1,11,13,12,", ReadPromise::kNothing));
+  EXPECT_EQ(history.Judge("1,13,11,", ReadPromise::kNothing), "11, has run behind a later write");
+  EXPECT_EQ(history.Judge("1,12,11,", ReadPromise::kNothing), "11, has run behind a later write");
+}
+
 TEST(KeyHistory, OnlyACacheMayLoseTheFirstWrites) {
   const KeyHistory history = SetAndAppended();
   EXPECT_FALSE(history.Judge("1,11,", ReadPromise::kAll));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "tests/simulation/programs.h"
@@ -18,7 +19,7 @@ std::string PipelineClient::DrawKey(uint64_t tag) {
 
 CallWords PipelineClient::DrawCall(std::vector<Access>* accesses) {
   using Texts = std::vector<std::string>;
-  const uint64_t tag = tag_ + (random_.Chance(1, 5) ? 1 : 0);
+  const uint64_t tag = tag_ + (!streams() && random_.Chance(1, 5) ? 1 : 0);
   const std::string key = DrawKey(tag);
   const std::string other = DrawKey(tag);
   const auto read = [accesses](const std::string& name) {
@@ -35,6 +36,12 @@ CallWords PipelineClient::DrawCall(std::vector<Access>* accesses) {
       "return {redis.call('append', ARGV[1], ARGV[2]), redis.call('get', ARGV[3])}";
   // A braced list is evaluated from left to right, so the accesses have the order of the words.
   const uint64_t choice = random_.Below(16);
+  if (streams()) {
+    if (choice < 2) return {Texts{"set", key, write(true), "keepttl"}};
+    if (choice < 6) return {Texts{"append", key, write(false)}};
+    if (choice < 10) return {Texts{"append", key, write(false)}, Texts{"get", read(other)}};
+    return {Texts{"eval", kWriting, "1", other, key, write(false), read(key)}};
+  }
   if (choice < 5) return {Texts{"get", read(key)}};
   if (choice < 9) return {Texts{"append", key, write(false)}};
   if (choice < 11) return {Texts{"set", key, write(true)}};
@@ -45,12 +52,25 @@ CallWords PipelineClient::DrawCall(std::vector<Access>* accesses) {
   return {Texts{"get", read(key)}, Texts{"get", read(other)}};
 }
 
+bool PipelineClient::HasMore() const {
+  return streams() ? shared_->world->now_us() < setting_.streams_until_us : pipelines_left_ > 0;
+}
+
+bool PipelineClient::MayBegin() const {
+  if (!HasMore()) return false;
+  if (!streams()) return open_.empty();
+  const World& world = *shared_->world;
+  return world.now_us() >= next_us_ && world.TakesInput(setting_.node) &&
+         world.node(setting_.node).ready();
+}
+
 void PipelineClient::Begin() {
   World* const world = shared_->world;
-  accesses_.assign(2 + random_.Below(10), {});
+  OpenPipeline& pipeline = open_.emplace_back();
+  pipeline.accesses.resize(streams() ? 1 + random_.Below(2) : 2 + random_.Below(10));
   std::vector<CallWords> calls;
-  calls.reserve(accesses_.size());
-  for (std::vector<Access>& accesses : accesses_) {
+  calls.reserve(pipeline.accesses.size());
+  for (std::vector<Access>& accesses : pipeline.accesses) {
     calls.push_back(DrawCall(&accesses));
     if (!world->is_traced()) continue;
     for (const auto& words : calls.back()) {
@@ -59,23 +79,38 @@ void PipelineClient::Begin() {
     }
   }
   shared_->counts.operations += calls.size();
-  sent_ = std::make_unique<SentPipeline>(world, setting_.node, setting_.db, std::move(calls),
-                                         shared_->next_id);
+  pipeline.sent = std::make_unique<SentPipeline>(world, setting_.node, setting_.db,
+                                                 std::move(calls), shared_->next_id);
   shared_->next_id += SentPipeline::kMostIds;
+  if (!streams()) {
+    --pipelines_left_;
+    return;
+  }
+  const uint64_t most_pause_us = random_.Chance(1, 2) ? 1'000 : 30'000;
+  next_us_ = world->now_us() + static_cast<int64_t>(random_.Below(most_pause_us));
+  world->Call(next_us_, [] {});
 }
 
 void PipelineClient::Advance() {
   if (is_over_) return;
-  if (sent_ == nullptr) Begin();
-  sent_->Advance();
-  if (!sent_->IsDone()) return;
-  if (sent_->was_sloppy()) {
+  if (MayBegin()) Begin();
+  if (!open_.empty()) open_.back().sent->Advance();
+  for (; !open_.empty() && open_.front().sent->IsDone(); open_.pop_front()) Finish(open_.front());
+  is_over_ = is_over_ || (open_.empty() && !HasMore());
+}
+
+bool PipelineClient::OnAnswer(const Answer& answer) {
+  return std::ranges::any_of(
+      open_, [&](const OpenPipeline& pipeline) { return pipeline.sent->OnAnswer(answer); });
+}
+
+void PipelineClient::Finish(const OpenPipeline& pipeline) {
+  if (pipeline.sent->was_sloppy()) {
     ++shared_->counts.sloppy;
     setting_.promise = ReadPromise::kNothing;
   }
-  const SentPipeline::Results results = std::exchange(sent_, nullptr)->Finish();
-  for (size_t i = 0; i < results.size(); ++i) Judge(accesses_[i], results[i]);
-  if (--pipelines_left_ == 0) is_over_ = true;
+  const SentPipeline::Results results = pipeline.sent->Finish();
+  for (size_t i = 0; i < results.size(); ++i) Judge(pipeline.accesses[i], results[i]);
 }
 
 void PipelineClient::Judge(const std::vector<Access>& accesses,

@@ -47,13 +47,17 @@ class PipelineRun : public WorldObserver {
   ReadPromise Promise() const;
   void AddSecondSite();
   void AimAtHome(const Delivery& delivery, Fields fields);
-  void AddClient();
+  void AimAtReturn(const Delivery& delivery);
+  void Strike(int node);
+  void AddStreams();
+  void AddClient(int node, int64_t streams_until_us = 0);
   void Work(int64_t us);
 
   const SimulationOptions& options_;
   Random random_;
   const RingKind kind_ = static_cast<RingKind>(options_.seed % 4);
   const bool kills_homes_ = random_.Chance(IsCache() ? 1 : 3, 4);
+  const bool troubles_returns_ = !IsCache() && options_.seed / 4 % 2 == 0;
   const WorldOptions shape_ = DrawWorld();
   const FaultSet faults_ = DrawFaults();
   World world_{shape_, this};
@@ -63,6 +67,7 @@ class PipelineRun : public WorldObserver {
   uint64_t last_order_ = 0;  // the ids up to this one are the operator's
   bool has_home_site_ = false;
   int64_t next_kill_us_ = 0;
+  int64_t next_strike_us_ = 0;
 };
 
 WorldOptions PipelineRun::DrawWorld() {
@@ -72,6 +77,7 @@ WorldOptions PipelineRun::DrawWorld() {
   world.spares = 1;
   world.settings.partitions = 16;
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   ShapePlacement(options_.seed, &world);
   if (kind_ == RingKind::kTwoSites) ShapeSites(2, 3, &world);
   if (kind_ == RingKind::kStrictRing) world.strict = {kUnshardedDb, kUnshardedDb};
@@ -98,6 +104,7 @@ FaultSet PipelineRun::DrawFaults() {
   draw({FaultKind::kDuplicate});
   if (kind_ != RingKind::kTwoSites) draw({FaultKind::kJoin, FaultKind::kLeave});
   if (!IsCache()) draw({FaultKind::kCrash, FaultKind::kRestart});
+  if (troubles_returns_) faults.Add(FaultKind::kRestart);
   if (random_.Chance(1, 2)) return faults;
   draw({FaultKind::kDelay, FaultKind::kOneWayCut, FaultKind::kTwoWayCut, FaultKind::kClog,
         FaultKind::kPause});
@@ -109,7 +116,8 @@ FaultSet PipelineRun::DrawFaults() {
 ReadPromise PipelineRun::Promise() const {
   if (kind_ == RingKind::kStrictRing) return ReadPromise::kStrict;
   // A cache's node loses its memory, and the next may die before that is refilled.
-  if (!HomesAgree(faults_) || (IsCache() && kills_homes_)) return ReadPromise::kNothing;
+  if (IsCache() && kills_homes_) return ReadPromise::kNothing;
+  if (!HomesAgree(faults_) || troubles_returns_) return ReadPromise::kNothing;
   return IsCache() ? ReadPromise::kLatestOrMiss : ReadPromise::kAll;
 }
 
@@ -156,11 +164,41 @@ void PipelineRun::AimAtHome(const Delivery& delivery, Fields fields) {
   });
 }
 
-void PipelineRun::AddClient() {
-  const auto node = static_cast<int>(random_.Below(world_.size()));
+// The sender of such a notice hands its slots over, or takes them back.
+void PipelineRun::AimAtReturn(const Delivery& delivery) {
+  if (world_.now_us() < next_strike_us_ || !delivery.Is(DutyNotice::kType)) return;
+  next_strike_us_ = world_.now_us() + kSecond;
+  const auto victim = static_cast<int>(random_.Below(world_.size()));
+  const int64_t after_us = Within(random_.Chance(1, 2) ? 3 * kMs : 600 * kMs);
+  world_.Call(world_.now_us(), [this] { AddStreams(); });
+  world_.Call(world_.now_us() + after_us, [this, victim] { Strike(victim); });
+}
+
+// The node hangs, dies, or does one after the other.
+void PipelineRun::Strike(int node) {
+  if (next_strike_us_ == INT64_MAX || !world_.IsUp(node)) return;
+  const int64_t pause_us = random_.Chance(2, 3) ? Within(1200 * kMs) : 0;
+  if (pause_us > 0) {
+    world_.hits().Count(FaultKind::kPause);
+    world_.Pause(node, world_.now_us() + pause_us);
+    if (random_.Chance(1, 3)) return;
+  }
+  world_.Call(world_.now_us() + Within(pause_us + 150 * kMs), [this, node] {
+    if (next_strike_us_ == INT64_MAX || !world_.IsUp(node)) return;
+    world_.hits().Count(FaultKind::kCrash);
+    world_.Crash(node, Loss::kNothing);
+  });
+}
+
+void PipelineRun::AddStreams() {
+  for (int node = 0; node < world_.size(); ++node) AddClient(node, world_.now_us() + kSecond);
+}
+
+void PipelineRun::AddClient(int node, int64_t streams_until_us) {
   if (!world_.IsUp(node) || !world_.node(node).ready()) return;
   const uint32_t db = kind_ == RingKind::kStrictRing || random_.Chance(1, 3) ? kUnshardedDb : 0;
-  const PipelineClient::Setting setting{node, db, Promise(), kills_homes_ || !faults_.empty()};
+  const bool may_fail = kills_homes_ || troubles_returns_ || !faults_.empty();
+  const PipelineClient::Setting setting{node, db, Promise(), may_fail, streams_until_us};
   PipelineClient& client = clients_.emplace_back(&shared_, setting, random_.Next());
   if (!IsCache()) return;
   const Position victim = world_.node(node).Place(client.AnyKey());
@@ -202,16 +240,20 @@ SimulationResult PipelineRun::Play() {
   for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
   Work(10 * kSecond);
   if (kind_ == RingKind::kTwoSites) AddSecondSite();
-  if (kills_homes_) world_.set_on_frame(std::bind_front(&PipelineRun::AimAtHome, this));
+  world_.set_on_frame([this](const Delivery& delivery, Fields fields) {
+    if (kills_homes_) AimAtHome(delivery, fields);
+    if (troubles_returns_) AimAtReturn(delivery);
+  });
   nemesis_.set_longest_downtime_us(random_.Chance(2, 3) ? 400 * kMs : 4 * kSecond);
   nemesis_.Begin();
   const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
   while (IsWell() && world_.now_us() < end_us) {
-    AddClient();
+    const auto node = static_cast<int>(random_.Below(world_.size()));
+    AddClient(node, random_.Chance(1, 30) ? world_.now_us() + Within(kSecond) : 0);
     // Most clients come so soon that they meet the one before.
     Work(1 + Within(random_.Chance(2, 3) ? 3 * kMs : 20 * kSecond / options_.ops_per_second));
   }
-  next_kill_us_ = INT64_MAX;
+  next_kill_us_ = next_strike_us_ = INT64_MAX;
   Work(2 * kMs);  // a planned kill may be due
   nemesis_.Stop();
   for (int second = 0; second < 60 && IsWell() && !clients_.empty(); ++second) Work(kSecond);

@@ -13,15 +13,18 @@
 #include <vector>
 
 #include "base/decimal.h"
+#include "cluster/api/read_lease.h"
 #include "tests/simulation/cache/cache_simulation.h"
 #include "tests/simulation/documents/document_simulation.h"
 #include "tests/simulation/field_simulation.h"
 #include "tests/simulation/forced_simulation.h"
 #include "tests/simulation/layout_simulation.h"
+#include "tests/simulation/leases/lease_simulation.h"
 #include "tests/simulation/pipelines/pipeline_simulation.h"
 #include "tests/simulation/program/probe_counts.h"
 #include "tests/simulation/program/probe_names.h"
 #include "tests/simulation/search/search_simulation.h"
+#include "tests/simulation/siblings/sibling_simulation.h"
 #include "tests/simulation/simulation.h"
 #include "tests/simulation/sites/site_simulation.h"
 #include "tests/simulation/strict/strict_simulation.h"
@@ -38,7 +41,8 @@ constexpr Mode kModes[] = {{"--cache", SimulateCache},     {"--fields", Simulate
                            {"--forced", SimulateForced},   {"--pipelines", SimulatePipelines},
                            {"--sites", SimulateSites},     {"--strict", SimulateStrict},
                            {"--layouts", SimulateLayouts}, {"--documents", SimulateDocuments},
-                           {"--search", SimulateSearch}};
+                           {"--search", SimulateSearch},   {"--siblings", SimulateSiblings},
+                           {"--leases", SimulateLeases}};
 
 struct Arguments {
   SimulationOptions one;
@@ -57,8 +61,8 @@ constexpr std::string_view kUsage =
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
     "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
-    "              [--documents] [--search] [--no-runs]\n"
-    "              [--trace] [--probes] [--reaches PROBE]...\n";
+    "              [--documents] [--search] [--siblings] [--leases] [--read-lease MS]\n"
+    "              [--no-runs] [--cells] [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {
   Mutant mutant;
@@ -72,6 +76,7 @@ constexpr MutantName kMutants[] = {{Mutant::kAckBeforeStored, "ack-before-stored
                                    {Mutant::kTimesApart, "times-apart"},
                                    {Mutant::kHalfABatch, "half-a-batch"},
                                    {Mutant::kNotConfirmed, "not-confirmed"},
+                                   {Mutant::kNothingReported, "nothing-reported"},
                                    {Mutant::kNobodyWoken, "nobody-woken"},
                                    {Mutant::kLostLogUnnoticed, "lost-log-unnoticed"},
                                    {Mutant::kEvictionUnnoted, "eviction-unnoted"},
@@ -142,10 +147,21 @@ std::string NameOf(const Cell& cell) {
          std::string(kRoleNames[static_cast<size_t>(cell.role)]);
 }
 
+// In the order of the matrix, so that a script can play that cell by cell.
+[[noreturn]] void ListCells() {
+  for (const FaultKind change : kCellChanges) {
+    for (const FaultKind fault : kCellFaults) {
+      for (const Role role : kCellRoles) fmt::print("{}\n", NameOf({change, fault, role}));
+    }
+  }
+  std::exit(0);
+}
+
 Arguments Parse(int argc, char** argv) {
   Arguments arguments;
   for (int i = 1; i < argc; ++i) {
     const std::string_view flag = argv[i];
+    if (flag == "--cells") ListCells();
     if (flag == "--trace") {
       arguments.one.trace = [](const std::string& line) { std::puts(line.c_str()); };
       continue;
@@ -194,6 +210,8 @@ Arguments Parse(int argc, char** argv) {
       arguments.most_failures = number;
     } else if (flag == "--nodes" && number >= 1 && number <= 15) {
       arguments.one.nodes = static_cast<int>(number);
+    } else if (flag == "--read-lease" && ParseReadLease(value)) {
+      arguments.one.read_lease_ms = static_cast<uint8_t>(number);
     } else if (flag == "--seconds") {
       arguments.one.seconds = static_cast<int64_t>(number);
     } else if (flag == "--ops-per-second" && number > 0 && number <= 100'000) {
@@ -228,6 +246,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
                      std::to_string(one.ops_per_second) + " --faults " + arguments.faults;
   if (!arguments.mutant.empty()) line += " --mutant " + arguments.mutant;
   if (arguments.mode != nullptr) line += " " + std::string(arguments.mode->flag);
+  if (one.read_lease_ms != 0) line += " --read-lease " + std::to_string(one.read_lease_ms);
   if (one.cold) line += " --cold";
   if (one.upgrade) line += " --upgrade";
   if (!one.runs) line += " --no-runs";

@@ -16,7 +16,7 @@ namespace cartwheel::sim {
 SearchOperation CreationOfIndex(uint32_t db, bool on_json);
 
 struct DrawnQuery {
-  enum class Order : uint8_t { kByKey, kRising, kFalling, kNearest };
+  enum class Order : uint8_t { kByKey, kRising, kFalling, kNearest, kByScore };
 
   bool on_json = false;
   int least = 0;  // of the number
@@ -24,10 +24,13 @@ struct DrawnQuery {
   Order order = Order::kByKey;
   size_t offset = 0;
   size_t limit = 10'000;
-  bool is_restricted = false;  // to the keys that end in a digit below 5
+  bool is_restricted = false;   // to the keys that end in a digit below 5
+  bool is_aggregation = false;  // that gives the same hits
 
   static DrawnQuery Draw(Random* random);
   SearchOperation Operation(uint32_t db) const;
+  // Reads the rows of an aggregation's reply as hits.
+  SearchFindings HitsOf(SearchFindings findings) const;
 };
 
 class SearchReference {
@@ -45,6 +48,7 @@ class SearchReference {
     bool is_written = false;   // a write is open
     bool is_in_doubt = false;  // each version may come back
     bool may_vanish = false;
+    bool is_bare = false;  // at rest: the key exists, but its indexed fields have expired
 
     bool is_json() const { return key.starts_with("json"); }
     // The command that writes the last version.
@@ -54,6 +58,9 @@ class SearchReference {
   // Says what is wrong with the findings of a query that ran between the two times.
   std::optional<std::string> Judge(const DrawnQuery& query, int64_t from_us, int64_t until_us,
                                    const SearchFindings& findings) const;
+  // The same for the scores. It needs a ring at rest, and one version of each document.
+  std::optional<std::string> JudgeScores(const DrawnQuery& query,
+                                         const SearchFindings& findings) const;
 
   std::deque<Document> documents;
 };

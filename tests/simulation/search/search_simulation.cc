@@ -74,6 +74,7 @@ class SearchRun : public WorldObserver {
   std::array<Document*, 8> in_use_ = {};
   std::map<uint64_t, Then> open_;
   bool is_final_ = false;
+  bool knows_counts_ = false;  // the replicas agree, and the reference has what they have
   Checker::Counts counts_;
   std::optional<std::string> failure_;
 };
@@ -85,6 +86,7 @@ WorldOptions SearchRun::DrawWorld() {
   if (options_.nodes != 0) world.nodes = options_.nodes;
   world.spares = 2;
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   world.seed = random_.Next();
   world.mode = static_cast<RedisMode>(random_.Below(3));
   if (random_.Chance(1, 2)) world.programs.slice_work = 4000;
@@ -168,7 +170,7 @@ void SearchRun::Write(int node) {
     std::vector<std::string> expiry{"pexpire", key.bytes, std::to_string(life_ms)};
     // If one indexed field expired alone, a concurrent version of it could show beside the others.
     if (!document->is_json() && random_.Chance(1, 2))
-      expiry = {"hpexpire", key.bytes, std::to_string(life_ms), "fields", "3", "n", "t", "v"};
+      expiry = {"hpexpire", key.bytes, std::to_string(life_ms), "fields", "4", "n", "t", "v", "w"};
     program = MakeTransaction(key, {words, expiry});
     document->versions.push_back({.from_us = world_.now_us() + life_ms * kMs - kClockMarginUs});
     document->is_in_doubt =
@@ -217,7 +219,9 @@ void SearchRun::Query(int node, const DrawnQuery& query) {
       ++counts_.reads;
       const bool is_sloppy = answer.sloppy && !is_strict_ && !is_final_;
       counts_.sloppy += is_sloppy ? 1 : 0;
-      wrong = reference_.Judge(query, is_sloppy ? 0 : from_us, world_.now_us(), *found->findings);
+      wrong = reference_.Judge(query, is_sloppy ? 0 : from_us, world_.now_us(),
+                               query.HitsOf(*found->findings));
+      if (!wrong && knows_counts_) wrong = reference_.JudgeScores(query, *found->findings);
     } else if (is_final_ || faults_.empty()) {
       wrong = fmt::format("fails with result {} {}", answer.result.index(),
                           found != nullptr ? found->findings->error : "");
@@ -281,6 +285,7 @@ void SearchRun::QueryAll() {
     if (world_.IsOut(node)) continue;
     if (world_.node(node).Indexes().size() != 2) failure_ = "a node does not know the indexes";
     for (const bool on_json : {false, true}) Query(node, {.on_json = on_json});
+    Query(node, {.on_json = random_.Chance(1, 2), .order = DrawnQuery::Order::kByScore});
     for (int i = 0; i < 4; ++i) Query(node, DrawnQuery::Draw(&random_));
     AwaitAnswers();
   }
@@ -293,7 +298,10 @@ void SearchRun::CheckAtRest() {
   for (Document& document : reference_.documents) {
     const Key key{kSearchedDb, document.key};
     const std::string get = document.is_json() ? "json.get" : "hget";
-    Ask(node, MakeTransaction(key, {{get, key.bytes, "n"}, {get, key.bytes, "t"}}),
+    const std::string lasting = document.is_json() ? "n" : "x";
+    Ask(node,
+        MakeTransaction(key,
+                        {{get, key.bytes, "n"}, {get, key.bytes, "t"}, {get, key.bytes, lasting}}),
         [this, &document](const Answer& answer) {
           const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
           if (ran == nullptr) return void(failure_ = "a read of the ring at rest has failed");
@@ -301,11 +309,13 @@ void SearchRun::CheckAtRest() {
           // Under a wrong clock, an expiry may lie far ahead.
           const bool may_expire = document.is_in_doubt && faults_.Has(FaultKind::kClockJump);
           document = {.key = document.key, .may_vanish = may_expire};
+          document.is_bare = texts[0] == "(nil)" && texts[2] != "(nil)";
           if (texts[0] != "(nil)")
             document.versions = {{std::stoi(texts[0]), texts[1][texts[1].size() / 2]}};
         });
   }
   AwaitAnswers();
+  knows_counts_ = layout_ != Layout::kEvicting;
   QueryAll();
   // A flush spares the writes of a clock that ran ahead.
   if (faults_.Has(FaultKind::kClockJump)) return;

@@ -1,9 +1,11 @@
 // Stories of search: what must not fail, what must fail aloud, and what a strict database shows.
 #include <gtest/gtest.h>
 
+#include <set>
 #include <string>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/messages/messages.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/search/reference.h"
@@ -53,6 +55,29 @@ class SearchedRing : public SmallWorld {
     return options;
   }
 };
+
+TEST(RingSearch, ACursorGivesEachRowOnceThroughAllNodesWhileOneHangs) {
+  using Verb = SearchOperation::Verb;
+  SearchedRing ring(5);
+  SearchOperation operation{.verb = Verb::kAggregate, .name = "hash"};
+  operation.words = {"*", "LOAD", "1", "@__key", "WITHCURSOR", "COUNT", "3"};
+  std::multiset<std::string> keys;
+  for (int turn = 0; operation.words[0] != "0"; ++turn) {
+    // The cursor's node then gets the same call several times.
+    if (turn == 6)
+      ring.world.Pause(0, ring.world.now_us() + NodeOptions().replica_timeout_ms * 500);
+    const std::string reply = SearchedRing::FindingsOf(ring.Ask(turn % 5, {0, operation})).reply;
+    ASSERT_FALSE(reply.empty()) << turn;
+    const std::vector<std::string_view> lines = SplitAt(reply, "\r\n");
+    for (const std::string_view line : lines) {
+      if (line.starts_with("hash")) keys.emplace(line);
+    }
+    operation.verb = Verb::kReadCursor;
+    operation.words = {std::string(lines.back().substr(1))};
+  }
+  EXPECT_EQ(keys.size(), SearchedRing::kDocuments);
+  EXPECT_EQ(std::set(keys.begin(), keys.end()).size(), SearchedRing::kDocuments);
+}
 
 TEST(RingSearch, NoQueryFailsIfANodeDiesOrHangs) {
   for (const int variant : {0, 1, 2, 3}) {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "cluster/context/timeouts.h"
 #include "cluster/messages/site_messages.h"
+#include "cluster/shared/timeouts.h"
 #include "tests/simulation/sites/two_sites.h"
 #include "tests/times.h"
 

@@ -118,6 +118,7 @@ WorldOptions SiteRun::DrawWorld() {
   if (!is_calm_ && random_.Chance(1, 3)) world.site_buffer_bytes = 2000;
   if (random_.Chance(1, 3)) world.max_read_us = 2 * kMs;
   world.mutant = options_.mutant;
+  world.read_lease_ms = options_.read_lease_ms;
   ShapePlacement(options_.seed, &world);
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;

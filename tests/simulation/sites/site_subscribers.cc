@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cluster/context/audience.h"
+#include "cluster/pubsub/ring_subscriptions.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
@@ -24,7 +24,7 @@ void SiteSubscribers::Act(int node) {
 
 void SiteSubscribers::Toggle(int node, Subscription kind, const std::string& name) {
   auto& listeners = processes_[node].listeners;
-  Audience* const audience = world_->node(node).audience();
+  RingSubscriptions* const audience = world_->node(node).audience();
   const bool joins = listeners.erase({kind, name}) == 0;
   audience->SetOwnCount(kind, name, joins ? 1 : 0);
   ++last_id_;
@@ -34,7 +34,8 @@ void SiteSubscribers::Toggle(int node, Subscription kind, const std::string& nam
 
 void SiteSubscribers::Send(int node, bool sharded, const std::string& channel) {
   const std::string text = std::to_string(messages_.size());
-  messages_.push_back({node, processes_[node].life, world_->now_us()});
+  messages_.push_back(
+      {node, processes_[node].life, world_->now_us(), world_->hits().Of(FaultKind::kDelay)});
   EventOperation twin{{}, "twin", text};
   for (const auto& [other, process] : processes_) {
     if (other == node || !world_->node(node).IsAlive(World::IdOf(other))) continue;
@@ -94,9 +95,13 @@ uint64_t SiteSubscribers::ExcusesOf(int from, int to) {
 }
 
 void SiteSubscribers::CheckOldMessages() {
-  // By then the origin has repeated the message, and has noticed if that link is dead.
-  const int64_t old_us = world_->now_us() - 6 * kSecond;
-  for (; checked_ < messages_.size() && messages_[checked_].sent_us < old_us; ++checked_) {
+  // By then the origin has repeated the message, and has noticed if that link is dead. Delayed
+  // frames hold up both the last acknowledgement and the repeat.
+  const auto is_old = [this](const Message& message) {
+    const bool met_delays = world_->hits().Of(FaultKind::kDelay) != message.delays;
+    return world_->now_us() - message.sent_us > (met_delays ? 12 : 6) * kSecond;
+  };
+  for (; checked_ < messages_.size() && is_old(messages_[checked_]); ++checked_) {
     const Message& message = messages_[checked_];
     for (const int node : message.have_twin) {
       if (message.have_message.contains(node) ||

@@ -46,6 +46,7 @@ class SiteSubscribers {
     int origin;
     uint64_t life;
     int64_t sent_us;
+    uint64_t delays;                       // of all frames until then
     std::map<int, uint64_t> excuses = {};  // ExcusesOf each node with a listener, at that time
     std::set<int> have_twin = {};
     std::set<int> have_message = {};

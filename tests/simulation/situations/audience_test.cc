@@ -1,11 +1,10 @@
 // Standalone nodes know each other's subscribers, whatever has happened to them and their links.
-#include "cluster/context/audience.h"
-
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
+#include "cluster/pubsub/ring_subscriptions.h"
 #include "tests/simulation/world/small_world.h"
 
 namespace cartwheel::sim {
@@ -20,11 +19,11 @@ class AudienceTest : public testing::Test {
     options.settings.keys.together = {0, 15};
     return options;
   }
-  Audience& At(int node) const { return *ring_.world.node(node).audience(); }
+  RingSubscriptions& At(int node) const { return *ring_.world.node(node).audience(); }
   void Share(int node) { ring_.Ask(node, {0, AudienceOperation{}}); }
   uint64_t ClientsKnownTo(int node) const {
     uint64_t sum = 0;
-    for (const Audience::Counts* counts : At(node).CountsOfPeers(Subscription::kChannel)) {
+    for (const RingSubscriptions::Counts* counts : At(node).CountsOfPeers(Subscription::kChannel)) {
       for (const auto& [name, clients] : *counts) sum += clients;
     }
     return sum;

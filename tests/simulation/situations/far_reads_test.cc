@@ -51,6 +51,17 @@ class ReadsFromAfar : public testing::Test {
     Write(value);
     world_.set_tamper({});
   }
+  // Reads repair only versions that can no longer be on their way.
+  void LetWritesAge() {
+    ring_.Run(NodeOptions().replica_timeout_ms);
+    sent_.clear();
+  }
+  void WriteLongAgoWithout(int node, const std::string& value) {
+    Lose(MergeRequest::kType, node);
+    Write(value);
+    LetWritesAge();
+    world_.set_tamper({});
+  }
   void Begin(size_t count = 1, uint8_t r = 0, bool peeks = false) {
     const ClientOp op{0, ReadOperation{.key = {0, "key"}, .r = r, .peeks = peeks}};
     ring_.BeginAll(reader_, std::vector<ClientOp>(count, op));
@@ -103,7 +114,7 @@ TEST_F(ReadsFromAfar, NoValueCrossesZones) {
 }
 
 TEST_F(ReadsFromAfar, AnotherHashBringsItsValueAndARepair) {
-  WriteWithout(in_zone_, "new");
+  WriteLongAgoWithout(in_zone_, "new");
   Begin();
   EXPECT_EQ(After(20), Texts{"new"});
   EXPECT_EQ(sent_[ReadRequest::kType], 1);
@@ -112,7 +123,7 @@ TEST_F(ReadsFromAfar, AnotherHashBringsItsValueAndARepair) {
 }
 
 TEST_F(ReadsFromAfar, TheUnaskedReplicaGetsAComparison) {
-  WriteWithout(in_zone_, "new");
+  WriteLongAgoWithout(in_zone_, "new");
   Begin(2, 1);
   EXPECT_EQ(After(20), Texts(2, "old"));
   Begin(1, 1);
@@ -126,7 +137,7 @@ TEST_F(ReadsFromAfar, ManyComparisonsWaitOnlyBrieflyForTheNextRequests) {
     ASSERT_TRUE(ring_.Set(first_, key, "value"));
     ops.push_back({0, ReadOperation{{0, key}}});
   }
-  ring_.Run(10);
+  LetWritesAge();
   ring_.BeginAll(reader_, ops);
   EXPECT_EQ(After(20), Texts(10, "value"));
   EXPECT_EQ(sent_[CompareRequest::kType], 0);

@@ -14,6 +14,63 @@ bool IsSafeAt(const SmallWorld& ring, int node) {
   return HealthAt(ring, node).why_not_safe.empty();
 }
 
+struct HealthShape {
+  const char* name;
+  int nodes;
+  uint8_t n, r, w;
+  Evicts evicts;
+};
+
+WorldOptions OptionsOfHealthShape(const HealthShape& shape) {
+  WorldOptions options;
+  options.nodes = shape.nodes;
+  options.settings.n = shape.n;
+  options.settings.r = shape.r;
+  options.settings.w = shape.w;
+  options.settings.partitions = 16;
+  options.evicts = shape.evicts;
+  return options;
+}
+
+TEST(RingHealth, ACacheWhoseWritesNeedAFallbackRestartsNodeByNode) {
+  for (const HealthShape& shape : {HealthShape{"2, 1, 2", 3, 2, 1, 2, Evicts::kAll},
+                                   HealthShape{"3, 1, 3", 4, 3, 1, 3, Evicts::kAll}}) {
+    SCOPED_TRACE(shape.name);
+    SmallWorld ring(OptionsOfHealthShape(shape));
+    for (int key = 0; key < 100; ++key) ASSERT_TRUE(ring.Set(0, std::to_string(key), "old"));
+    for (int node = 0; node < shape.nodes; ++node) {
+      const int other = (node + 1) % shape.nodes;
+      for (int ms = 0; !IsSafeAt(ring, node); ms += 10) {
+        ASSERT_LT(ms, 60'000) << HealthAt(ring, node).why_not_safe;
+        ring.Run(10);
+      }
+      ring.world.Crash(node, Loss::kAll);
+      ring.Run(5000);
+      EXPECT_FALSE(HealthAt(ring, other).is_never_safe);
+      EXPECT_NE(HealthAt(ring, other).why_not_safe.find("is down"), std::string::npos);
+      ASSERT_TRUE(ring.Set(other, std::to_string(node), "new"));
+      ring.world.Start(node);
+      ring.Run(10);
+    }
+    ring.Run(10'000);
+    for (int key = 0; key < 100; ++key) {
+      EXPECT_EQ(ring.Get(0, std::to_string(key)), key < shape.nodes ? "new" : "old") << key;
+    }
+  }
+}
+
+TEST(RingHealth, QuorumsThatCannotSpareANodeAreNeverSafe) {
+  for (const HealthShape& shape : {HealthShape{"no other copy", 3, 1, 1, 1, Evicts::kAll},
+                                   HealthShape{"no fallback", 2, 2, 1, 2, Evicts::kAll},
+                                   HealthShape{"reads need all", 3, 2, 2, 1, Evicts::kAll},
+                                   HealthShape{"no cache", 3, 2, 1, 2, WorldOptions().evicts}}) {
+    SCOPED_TRACE(shape.name);
+    SmallWorld ring(OptionsOfHealthShape(shape));
+    EXPECT_TRUE(HealthAt(ring, 1).is_never_safe);
+    EXPECT_FALSE(IsSafeAt(ring, 1));
+  }
+}
+
 TEST(RingHealth, NobodyIsSafeToStopUntilARestartedNodeHasItsWrites) {
   for (const int nodes : {3, 5}) {
     SmallWorld ring(nodes);

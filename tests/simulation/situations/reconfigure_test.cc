@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
-#include "cluster/context/audience.h"
 #include "cluster/messages/messages.h"
+#include "cluster/pubsub/ring_subscriptions.h"
 #include "commands/notification.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/simulation/programs.h"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "cluster/context/ring_users.h"
+#include "cluster/users/ring_users.h"
 #include "tests/simulation/world/small_world.h"
 
 namespace cartwheel::sim {

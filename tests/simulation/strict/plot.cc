@@ -37,6 +37,7 @@ WorldOptions DrawStrictWorld(const SimulationOptions& options, Random* random) {
   if (random->Chance(1, 3)) world.chunks_from_bytes = 16;
   if (random->Chance(1, 4)) world.max_read_us = 2 * kMs;
   world.mutant = options.mutant;
+  world.read_lease_ms = options.read_lease_ms;
   ShapePlacement(options.seed, &world);
   if (options.runs) world.runs_in_four = RunsInFour(options.seed);
   return world;

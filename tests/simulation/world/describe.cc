@@ -7,9 +7,9 @@
 #include "cluster/messages/asked_key.h"
 #include "cluster/messages/far_key.h"
 #include "cluster/messages/messages.h"
-#include "cluster/requests/in_place/batch_coding.h"
-#include "cluster/requests/in_place/script_texts.h"
-#include "cluster/requests/writes/batched_put.h"
+#include "cluster/programs/in_place/batch_coding.h"
+#include "cluster/programs/in_place/script_texts.h"
+#include "cluster/quorum/writes/batched_put.h"
 #include "commands/program_call.h"
 #include "storage/collection/edit.h"
 
@@ -103,6 +103,10 @@ struct Words {
   std::string operator()(const SameResponse& m) const {
     return m.same.find('\0') == std::string_view::npos ? "has the same" : "differs";
   }
+  std::string operator()(const LeaseRequest&) const { return "lease?"; }
+  std::string operator()(const LeaseResponse&) const { return "grants a lease"; }
+  std::string operator()(const RevokeRequest&) const { return "revoke a lease"; }
+  std::string operator()(const RevokeResponse&) const { return "has revoked it"; }
   std::string operator()(const ValuesRequest& m) const {
     std::string text = "read";
     for (Reader in(m.keys); in.ok() && !in.done();) {
@@ -156,7 +160,8 @@ struct Words {
     return "merge " + std::string(m.key) + " " + Object(m.object);
   }
   std::string operator()(const MergeResponse& m) const {
-    return m.stored ? "merged" : "cannot merge";
+    if (!m.stored) return "cannot merge";
+    return m.report.empty() ? "merged" : "merged, and reports what is not replaced";
   }
   std::string operator()(const ProgramRequest& m) const {
     ProgramCall call;

@@ -65,6 +65,7 @@ void RunSender::SendWave(const Turn& turn, RunPlace place, std::span<Asked> comm
       command.only_reads = CallOnlyReads(*turn.node, run, command) && random_.Chance(1, 2);
     } else {
       command.only_reads = command.way == CommandRun::Way::kGet;
+      if (command.only_reads) command.bound = BoundToHide(*turn.node);
     }
   }
   RunPlan plan;
@@ -89,6 +90,8 @@ std::optional<RunSender::Asked> RunSender::CommandOf(const Turn& turn, const Cli
     is_made = MakeRead(turn, *read, &asked);
   } else if (const auto* put = std::get_if<PutOperation>(&op.operation)) {
     is_made = MakePut(turn, *put, &asked);
+  } else if (const auto* removal = std::get_if<DeleteOperation>(&op.operation)) {
+    is_made = MakeDelete(turn, *removal, &asked);
   } else if (const auto* program = std::get_if<ProgramOperation>(&op.operation)) {
     is_made = MakeProgram(turn, *program, &asked);
   }
@@ -143,6 +146,16 @@ bool RunSender::MakePut(const Turn& turn, const PutOperation& put, Asked* asked)
   return put.expires_at_ms > turn.now.wall_ms;
 }
 
+// In place, a DEL is a program like any other.
+bool RunSender::MakeDelete(const Turn& turn, const DeleteOperation& removal, Asked* asked) {
+  asked->way = CommandRun::Way::kDelete;
+  asked->key = removal.key;
+  asked->r = removal.r;
+  asked->w = removal.w;
+  asked->call.emplace_back() = {"del", removal.key.bytes};
+  return turn.node->PlaceOfRuns(removal.key.db) == RunPlace::kInBatches;
+}
+
 bool RunSender::MakeProgram(const Turn& turn, const ProgramOperation& program, Asked* asked) {
   ProgramCall call;
   if (!DecodeCall(program.call, &call) || call.may_wait || !call.watched.empty()) return false;
@@ -166,7 +179,9 @@ bool RunSender::MayFollow(std::span<const Asked> earlier, const Asked& next) {
   return std::ranges::all_of(earlier, [&](const Asked& other) {
     if (other.key.db != next.key.db || other.r != next.r || other.w != next.w) return false;
     if (other.way != next.way) return other.at.slot != next.at.slot;
-    return next.way != CommandRun::Way::kPut || other.at.slot != next.at.slot;
+    const bool is_plain_write =
+        next.way == CommandRun::Way::kPut || next.way == CommandRun::Way::kDelete;
+    return !is_plain_write || other.at.slot != next.at.slot;
   });
 }
 
@@ -198,6 +213,7 @@ size_t RunSender::RunHere(const Turn& turn, std::span<Asked> commands) {
 
 Answer RunSender::AnswerOf(Asked asked, ProgramOutcome outcome) {
   if (asked.is_program) return {asked.id, 0, ProgramAnswer{std::move(outcome)}};
+  if (asked.way == CommandRun::Way::kDelete) return {asked.id, 0, DeleteAnswer{outcome.changed}};
   if (outcome.reply != asked.reply && !failure_) {
     failure_ = asked.call[0][0] + " " + asked.key.bytes + " in a run got " + outcome.reply +
                " instead of " + asked.reply;

@@ -67,6 +67,7 @@ class RunSender {
   static std::optional<Asked> CommandOf(const Turn& turn, const ClientOp& op);
   static bool MakeRead(const Turn& turn, const ReadOperation& read, Asked* asked);
   static bool MakePut(const Turn& turn, const PutOperation& put, Asked* asked);
+  static bool MakeDelete(const Turn& turn, const DeleteOperation& removal, Asked* asked);
   static bool MakeProgram(const Turn& turn, const ProgramOperation& program, Asked* asked);
   static bool MayFollow(std::span<const Asked> earlier, const Asked& next);
   static CommandRun RunOf(const Node& node, std::span<const Asked> commands);

@@ -156,6 +156,12 @@ Result<void> SimEngine::Scan(const Position& first, const Position& last,
   return {};
 }
 
+uint64_t SimEngine::CountConflicts() const {
+  uint64_t count = 0;
+  contents_.due.Scan(DueKind::kConflict, {}, [&count](const Due&, bool) { return ++count > 0; });
+  return count;
+}
+
 Result<void> SimEngine::ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const {
   contents_.due.Scan(kind, after, visit);
   return {};

@@ -65,6 +65,7 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
                     const Visitor& visit) const override;
   // A damaged record keeps its entries until it is dropped or replaced.
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override;
+  uint64_t CountConflicts() const override;
   DueTimes& new_due() override { return new_due_; }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override;
   std::optional<uint64_t> SumOfFineLeaves(uint16_t slot, uint32_t first,

@@ -2,8 +2,8 @@
 
 #include "base/coding.h"
 #include "cluster/messages/messages.h"
-#include "cluster/requests/in_place/batch_coding.h"
-#include "cluster/requests/in_place/script_texts.h"
+#include "cluster/programs/in_place/batch_coding.h"
+#include "cluster/programs/in_place/script_texts.h"
 
 namespace cartwheel::sim {
 

@@ -67,6 +67,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     if (options.zones > 1) o.self.zone = std::to_string(i % options.zones);
     o.settings = options.settings;
     o.strict = options.strict;
+    o.read_lease_ms = options.read_lease_ms;
     if (!options.sites.empty()) o.site = SiteName(SiteOf(i));
     o.site_buffer_bytes = options.site_buffer_bytes;
     for (int other = 0; other < i; ++other) {
@@ -202,6 +203,8 @@ void World::Serve(int node, std::span<ClientOp> ops) {
     const size_t begun = runs_.Begin({n.node.get(), &n.engine, NowOf(node), &effects_}, ops);
     ops = ops.subspan(begun);
     if (begun > 0) continue;
+    if (auto* const read = std::get_if<ReadOperation>(&ops.front().operation))
+      read->bound = read->bound ? read->bound : BoundToHide(*n.node);
     const auto* put = std::get_if<PutOperation>(&ops.front().operation);
     const bool has_context = put != nullptr && put->context.has_value();
     // The node consumes the operation, so copy the context for the observer first.
@@ -388,6 +391,7 @@ void World::Apply(int node, Deferred input) {
   }
   if (IsIgnored(fields) || IsKeptOut(delivery, fields)) return;
   CheckReadable(node, fields);
+  if (WatchesRegister()) broken_ = register_watch_.NoteFrame(IdOf(delivery.from), fields);
   if (on_frame_) on_frame_(delivery, fields);
   Note(4, static_cast<uint64_t>(delivery.from), static_cast<uint64_t>(node),
        Hash64(delivery.frame));

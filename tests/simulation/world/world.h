@@ -23,6 +23,7 @@
 #include "tests/simulation/world/event_queue.h"
 #include "tests/simulation/world/network.h"
 #include "tests/simulation/world/read_order_watch.h"
+#include "tests/simulation/world/register_watch.h"
 #include "tests/simulation/world/run_sender.h"
 #include "tests/simulation/world/sim_clock.h"
 #include "tests/simulation/world/sim_engine.h"
@@ -41,6 +42,7 @@ enum class Mutant : uint8_t {
   kTimesApart,         // each key that a program writes gets a time of its own
   kHalfABatch,         // a replica stores a part of a program's writes, now and then
   kNotConfirmed,       // programs run on what their home has, whatever the others know
+  kNothingReported,    // a put does not hear of the earlier writes that its minter lacks
   kNobodyWoken,        // clients that wait for keys do not hear that there is something
   kLostLogUnnoticed,   // a node starts without its log, and takes its store for whole
   // Mutants of a cache.
@@ -65,6 +67,7 @@ struct WorldOptions {
   int zones = 1;                   // nodes take turns
   bool changes_placement = false;  // operators switch between `equal` and `arcs`
   TogetherSet strict = {};
+  uint8_t read_lease_ms = 0;
   Release release = kThisRelease;  // of all nodes, until Install
   bool shares_users = false;
   bool at_least_once = false;
@@ -333,6 +336,10 @@ class World {
   void FindMemory(int node, uint64_t id, bool is_cold);
   void AwaitEnd(int node, uint64_t incarnation, int64_t until_us);
   void BreakEngine(int node);
+  // A mutant must be found by the checker that it is made for.
+  bool WatchesRegister() const {
+    return !broken_ && !tamper_ && !options_.expects_forgeries && options_.mutant == Mutant::kNone;
+  }
   bool CrashesAt(int node, int stage) const;
   // The fields of a whole frame, valid until the next call. Empty if the frame does not parse.
   std::span<const std::string_view> FieldsOf(std::string_view frame);
@@ -371,6 +378,7 @@ class World {
   int moves_ = 0;
   Describer describer_;
   SlotWatch slot_watch_;
+  RegisterWatch register_watch_;
   RunSender runs_{options_.runs_in_four, ~options_.seed};
   std::optional<std::string> broken_;
 };

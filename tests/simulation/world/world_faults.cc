@@ -46,7 +46,10 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
   n.node.reset();
   std::vector<std::string> lost_for_others = n.engine.Crash(
       loss, [&](uint16_t slot) { return ring && !WillHold(*ring, slot, IdOf(node)); });
-  if (loss == Loss::kSinceCopy) n.control = n.copied_control;
+  if (loss == Loss::kSinceCopy) {
+    n.control = n.copied_control;
+    register_watch_.Forget(IdOf(node));
+  }
   n.was_restored = n.was_restored || loss == Loss::kSinceCopy;
   n.options.may_have_lost = n.engine.TakeDroppedDamaged() || loss != Loss::kNothing;
   if (loss == Loss::kLog && options_.mutant == Mutant::kLostLogUnnoticed)

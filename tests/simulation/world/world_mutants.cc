@@ -79,6 +79,11 @@ std::string World::Spoilt(std::span<const std::string_view> fields) {
     if (in.ok()) writes.writes.remove_suffix(in.rest().size());
     Encode(writes, &frame);
   }
+  if (MergeResponse merged; options_.mutant == Mutant::kNothingReported &&
+                            FrameType(fields) == MergeResponse::kType && Decode(fields, &merged)) {
+    merged.report = {};
+    Encode(merged, &frame);
+  }
   if (MissesResponse misses; options_.mutant == Mutant::kMissesUntold &&
                              FrameType(fields) == MissesResponse::kType &&
                              Decode(fields, &misses)) {

@@ -45,6 +45,23 @@ bool NeedsLevelThree(const Other&) {
   return Other::kType == LongTurnNotice::kType || Other::kType == LongTurnHeard::kType;
 }
 
+// The reports on puts are for every level, because earlier releases ignore their flags.
+bool NeedsLevelFour(const LargeAnswer& m) { return m.is_refusal; }
+bool NeedsLevelFour(const SameResponse& m) { return !m.others.empty(); }
+bool NeedsLevelFour(const LeaseRequest&) { return true; }
+bool NeedsLevelFour(const RevokeRequest&) { return true; }
+bool NeedsLevelFour(const auto& m) {
+  if constexpr (requires { m.bound.bits; }) return m.bound.bits != 0;
+  return false;
+}
+
+// Levels 0 and 1 are not told apart here, because World::IsKeptOut does that.
+uint32_t LevelNeededBy(const auto& message) {
+  if (NeedsLevelFour(message)) return 4;
+  if (NeedsLevelThree(message)) return 3;
+  return NeedsLevelTwo(message) ? 2 : 0;
+}
+
 }  // namespace
 
 void World::Install(int node, const Release& release, std::optional<int64_t> upgrade_delay_ms) {
@@ -81,7 +98,7 @@ void World::CheckReadable(int node, std::span<const std::string_view> fields) {
   const uint32_t reads = ReleaseOf(node).highest_level;
   if (reads >= kHighestLevel || options_.expects_forgeries || broken_) return;
   DecodeData(fields, [&](const auto& message) {
-    if (!NeedsLevelThree(message) && (reads >= 2 || !NeedsLevelTwo(message))) return;
+    if (reads >= LevelNeededBy(message)) return;
     broken_ = "an earlier release gets a message above its level: " + describer_.OfFrame(fields);
   });
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cluster/node/control_image.h"
 #include "tests/simulation/world/world.h"
 
 namespace cartwheel::sim {
@@ -42,6 +43,16 @@ void World::EndTurn(int node) {
   if (effects_.control && stage != 0) {
     n.control = *std::move(effects_.control);
     if (n.first_control.empty()) n.first_control = n.control;
+    // The image of a later release may not decode, and a test may stop its tampering again.
+    const Result<MembershipImage> stored =
+        DecodeControlImage(n.control, kThisRelease).and_then([](const ControlImage& image) {
+          return DecodeMembershipImage(image.membership);
+        });
+    if (stored && WatchesRegister()) {
+      broken_ = register_watch_.NoteStored(IdOf(node), *stored);
+    } else {
+      register_watch_.Forget(IdOf(node));
+    }
     if (is_mixed_) n.level_of_peers = n.node->LevelOfPeers();
     if (on_control_) on_control_(node);
     if (now_us_ < n.syncs_hang_until_us) Pause(node, n.syncs_hang_until_us);

@@ -60,6 +60,13 @@ TEST(AddingUpTest, AnotherExpiryKeepsTheBaseAndACopyBeginsAnew) {
   EXPECT_FALSE(run.Left("other").counter);
 }
 
+TEST(AddingUpTest, IncrExAddsWhatItHasApplied) {
+  NumberRunner run(Holding("5"));
+  run.Run({"increx", "k", "byint", "10", "ubound", "8", "saturate", "px", "9"});
+  EXPECT_EQ(run.Left().counter, kOnSet);
+  EXPECT_EQ(run.Left().added, AmountOf(3));
+}
+
 TEST(AddingUpTest, ASumThatCannotBeAddedUpIsAPlainValue) {
   NumberRunner large(Holding("5"));
   large.Run({"incrbyfloat", "k", "1e20"});

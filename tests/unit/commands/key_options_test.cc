@@ -103,20 +103,6 @@ TEST(KeyOptionsTest, ExpireConditions) {
   EXPECT_EQ(ParseExpireConditions(Words{"foo"}).error().message, "ERR Unsupported option foo");
 }
 
-TEST(KeyOptionsTest, DynOptions) {
-  const auto options = ParseDynOptions(Words{"W", "2", "PX", "5"}, true, "W", 3);
-  ASSERT_TRUE(options);
-  EXPECT_EQ(options->quorum, 2);
-  EXPECT_EQ(options->expiry.number, "5");
-  EXPECT_EQ(ParseDynOptions(Words{"W", "4"}, true, "W", 3).error().message,
-            "ERR W must be between 1 and N=3");
-  EXPECT_FALSE(ParseDynOptions(Words{"R", "0"}, false, "R", 3));
-  EXPECT_EQ(ParseDynOptions(Words{"PX", "5"}, false, "R", 3).error().message, kSyntax);
-  EXPECT_EQ(ParseDynOptions(Words{"R"}, false, "R", 3).error().message, kSyntax);
-  EXPECT_EQ(ParseDynOptions(Words{"R", "x"}, false, "R", 3).error().message,
-            "ERR value is not an integer or out of range");
-}
-
 std::string RestoreError(std::vector<std::string_view> words) {
   const auto options = ParseRestoreOptions(words);
   return options ? "" : options.error().message;

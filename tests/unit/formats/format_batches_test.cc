@@ -7,8 +7,8 @@
 
 #include "cluster/messages/asked_key.h"
 #include "cluster/messages/far_key.h"
-#include "cluster/requests/in_place/batch_coding.h"
-#include "cluster/requests/writes/batched_put.h"
+#include "cluster/programs/in_place/batch_coding.h"
+#include "cluster/quorum/writes/batched_put.h"
 #include "commands/programs.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/edit.h"

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "cluster/context/tool_watch.h"
 #include "cluster/messages/written.h"
+#include "cluster/shared/tool_watch.h"
 #include "cluster/sites/home/coding.h"
 #include "cluster/sites/link/marks.h"
 #include "cluster/sites/link/question.h"
@@ -153,7 +153,7 @@ TEST(FormatOfSiteBodies, OperationsStayAsFrozen) {
   check("set", PutOperation{key, {}, Kind::kValue, "value", kFarMs, 3});
   check("with_context", PutOperation{key, ContextWithGaps(), Kind::kTombstone, "", 0, 3, {{7, 1}}});
   check("delete", DeleteOperation{key, 4, 3});
-  check("program", ProgramOperation{key, "call", 2, 4, {}, 1000});
+  check("program", ProgramOperation{key, "call", 2, 4, 0, {}, 1000});
 }
 
 TEST(FormatOfSiteBodies, ResultsStayAsFrozen) {

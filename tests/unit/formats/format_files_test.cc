@@ -15,7 +15,6 @@
 #include "storage/control_file.h"
 #include "storage/lmdb/lmdb_engine.h"
 #include "storage/lmdb/log/logged_changes.h"
-#include "storage/lmdb/tree/tree_compression.h"
 #include "storage/lmdb/tree/tree_handles.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
@@ -182,21 +181,11 @@ TEST(FormatOfTree, HasAnotherLayoutFromLevel1On) {
   Samples(1, "layout").Check("empty", RawTree(path).Tables(false), reads);
 }
 
-TEST(FormatOfTree, HasCompressedRecordsAndPagesFromLevel2On) {
-  const std::string text(1000, 't');
-  const std::string records[] = {RecordOf(0, "k", StringOf(text)),
-                                 RecordOf(0, "k", After({{"hset", "k", "f", text}}).object)};
-  Samples samples(2, "compressed");
-  const auto check = [&](const char* name, std::string_view plain, auto compress, auto expand) {
-    samples.CheckCompressed(name, compress(plain), [&](const std::string& frozen) {
-      std::string expanded;
-      return expand(frozen, &expanded) && expanded == plain;
-    });
-  };
-  check("string", records[0], CompressRecord, ExpandRecord);
-  check("hash", records[1], CompressRecord, ExpandRecord);
-  check("page", text, CompressPage, ExpandPage);
-  samples.Check("layout", BytesOfNumbers({kTreeLayout}));
+Object TwoValues() {
+  Object object;
+  PutInto(&object, {}, {.dot = {kActorA, 1}, .time = kTime, .operation = 1, .bytes = "a"});
+  PutInto(&object, {}, {.dot = {kActorA, 2}, .time = kTime, .operation = 2, .bytes = "b"});
+  return object;
 }
 
 // A change needs a new kDueFormat, which makes older tables begin anew. So none has to read.
@@ -204,7 +193,13 @@ TEST(FormatOfDueTable, StaysAsFrozen) {
   RecordMap records = RecordsAndHints();
   records[PlaceOf(0, "expires")] =
       RecordOf(0, "expires", After({{"set", "k", "v", "px", "5000"}}).object);
-  Samples(1, "tree").Check("due.2", TablesAfterCheckpoint(records, {}, {}, true));
+  // The same entries must get another seal, or a node would trust a table without conflicts.
+  Samples(1, "tree").CheckReads("due.2", [&records](const std::string& earlier) {
+    const std::string today = TablesAfterCheckpoint(records, {}, {}, true);
+    return earlier.size() == today.size() && earlier != today;
+  });
+  records[PlaceOf(0, "conflict")] = RecordOf(0, "conflict", TwoValues());
+  Samples(4, "tree").Check("due.3", TablesAfterCheckpoint(records, {}, {}, true));
 }
 
 // --- large collections ---

@@ -19,6 +19,7 @@ constexpr uint64_t kBusOfLevel0 = 14;
 constexpr uint64_t kBusOfLevel1 = 15;
 constexpr uint64_t kBusOfLevel2 = 16;
 constexpr uint64_t kBusOfLevel3 = 17;
+constexpr uint64_t kBusOfLevel4 = 18;
 
 Hello HelloOf(NodeId node, uint64_t bus_version) {
   Hello hello;
@@ -117,6 +118,14 @@ TEST(FormatOfHandshake, AtLevel3StaysAsFrozen) {
   Hello acceptor = HelloOf(kNodeA, kBusOfLevel3);
   Hello dialler = HelloOf(kNodeB, kBusOfLevel3);
   acceptor.level = dialler.level = 3;
+  CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
+}
+
+TEST(FormatOfHandshake, AtLevel4StaysAsFrozen) {
+  Samples samples(4, "handshake");
+  Hello acceptor = HelloOf(kNodeA, kBusOfLevel4);
+  Hello dialler = HelloOf(kNodeB, kBusOfLevel4);
+  acceptor.level = dialler.level = 4;
   CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
 }
 

@@ -9,6 +9,7 @@
 #include "cluster/membership/control_messages.h"
 #include "cluster/messages/messages.h"
 #include "cluster/messages/trouble_messages.h"
+#include "cluster/replica/unreplaced.h"
 #include "commands/notification.h"
 #include "tests/unit/formats/frames.h"
 #include "tests/unit/formats/frozen_values.h"
@@ -396,6 +397,19 @@ void CheckFlagsOfLevel2(Frames* frames) {
   frames->Check("UsersPush.pauses", UsersPush{.epoch = kEpoch, .table = {}, .pauses = 300});
   frames->Check("UsersHeard.pauses", UsersHeard{true, kHash, {}, 300});
 }
+
+void CheckReports(Frames* frames) {
+  frames->Check("MintResponse.stale", MintResponse{.request = kRequest,
+      .status = MintStatus::kMinted, .object = "object", .error = "", .may_be_stale = true});
+  frames->Check("MergeRequest.put", MergeRequest{.stamp = kStamp, .key = "key",
+      .wants_report = true});
+  frames->Check("MergeRequest.plain", MergeRequest{.stamp = kStamp, .key = "key",
+      .wants_report = true, .is_plain = true});
+  frames->Check("MergeResponse.behind", MergeResponse{.request = kRequest, .behind = true});
+  PutFindings findings;
+  findings.Report({kPlace, kDb, "key"}, {ContextWithGaps(), {{kHash, 2}}, {}});
+  frames->Check("MergeResponse.report", MergeResponse{.stored = true, .report = findings.report});
+}
 // clang-format on
 
 template <typename... Messages>
@@ -419,6 +433,9 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckStrict(&level2);
   CheckSites(&level2);
   CheckFlagsOfLevel2(&level2);
+  Frames level4(4, &sampled);
+  CheckReports(&level4);
+  CheckLeases(&level4);
   Frames level3(3, &sampled);
   level3.Check(
       "SeedAnswer_with_weight",

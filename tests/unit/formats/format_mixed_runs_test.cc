@@ -5,8 +5,8 @@
 #include <string>
 
 #include "cluster/messages/messages.h"
-#include "cluster/requests/in_place/batch_coding.h"
-#include "cluster/requests/in_place/script_texts.h"
+#include "cluster/programs/in_place/batch_coding.h"
+#include "cluster/programs/in_place/script_texts.h"
 #include "cluster/strict/shared/calls.h"
 #include "commands/programs.h"
 #include "commands/scripting/script_engine.h"

@@ -18,9 +18,8 @@ namespace cartwheel::frozen {
 namespace {
 
 // A record begins with its version hash, so this freezes the hash, too.
-void CheckRecord(Samples* samples, const std::string& name, const Object& object, uint32_t db = 0,
-                 uint64_t mark = 0) {
-  samples->Check(name, RecordOf(db, "k", object, mark), [&](const std::string& image) {
+Samples::Reads ReadsAsRecordOf(const Object& object, uint32_t db, uint64_t mark) {
+  return [&object, db, mark](const std::string& image) {
     const auto record = ReadIntact(image);
     if (!record) return false;
     const Result<Object> decoded = DecodeObject(record->object);
@@ -32,7 +31,12 @@ void CheckRecord(Samples* samples, const std::string& name, const Object& object
            DecodeIntactObject(record->object, &trusted) && trusted == object &&
            DecodeOutline(record->outline, &outline) && outline.context == object.context &&
            outline.siblings.size() == object.siblings.size();
-  });
+  };
+}
+
+void CheckRecord(Samples* samples, const std::string& name, const Object& object, uint32_t db = 0,
+                 uint64_t mark = 0) {
+  samples->Check(name, RecordOf(db, "k", object, mark), ReadsAsRecordOf(object, db, mark));
 }
 
 Object Merged(Object mine, const Object& theirs) {
@@ -101,8 +105,11 @@ TEST(FormatOfRecords, OutlinesStayAsFrozen) {
   CheckRecord(&samples, "largest_without_outline", StringOf(std::string((64 << 10) - 1, 'a')));
   CheckRecord(&samples, "one_piece", StringOf(std::string(64 << 10, 'a')));
   const Object other = DeltaOf({}, ValueAt({kActorB, 1}, std::string(2 << 20, 'b')));
-  CheckRecord(&samples, "siblings_in_pieces", Merged(StringOf(std::string(1 << 20, 'a')), other), 1,
-              kActorA.birth);
+  const Object both = Merged(StringOf(std::string(1 << 20, 'a')), other);
+  samples.CheckReads("siblings_in_pieces", ReadsAsRecordOf(both, 1, kActorA.birth));
+  // The outline has stand-ins for the values, which every release skips.
+  Samples level4(4, "large_records");
+  CheckRecord(&level4, "siblings_in_pieces", both, 1, kActorA.birth);
 }
 
 TEST(FormatOfRecords, CollectionsStayAsFrozen) {

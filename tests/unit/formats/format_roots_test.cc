@@ -1,4 +1,4 @@
-// The elements of JSON documents and Bloom filters, which level 3 adds.
+// The elements of JSON documents and Bloom filters, which level 3 adds, and the buffers of level 4.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -33,6 +33,25 @@ TEST(FormatOfRootedKinds, StaysAsFrozen) {
         {"bf.mexists", "k", "a", "b", "c"}, "*3\r\n:1\r\n:1\r\n:0\r\n");
   samples.Check("key_types", BytesOfNumbers({static_cast<uint64_t>(KeyType::kJson),
                                              static_cast<uint64_t>(KeyType::kBloom)}));
+}
+
+// Each filter has a top buffer, and one below it. Only the larger one has a height between.
+TEST(FormatOfBloomBuffers, StaysAsFrozen) {
+  Samples samples(4, "bloom_buffers");
+  for (const auto& [name, capacity] : {std::pair("upper", "2200"), {"lowest", "1000"}}) {
+    const Copy copy = After({{"bf.reserve", "k", "1e-6", capacity},
+                             {"bf.madd", "k", "a", "b", "c", "d"},
+                             {"bf.add", "k", "e"}},
+                            {.level = 4});
+    std::string written;
+    EncodeObject(copy.object, &written);
+    samples.Check(name, written, [](const std::string& bytes) {
+      Copy decoded{.level = 4};
+      return DecodeObject(bytes, &decoded.object) &&
+             decoded.Run({"bf.mexists", "k", "a", "d", "e", "f"}) ==
+                 "*4\r\n:1\r\n:1\r\n:1\r\n:0\r\n";
+    });
+  }
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The definitions, questions and matches of search, which level 3 adds.
+// The definitions, questions and matches of search, which level 3 adds and level 4 extends.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -69,6 +69,44 @@ TEST(FormatOfRingSearch, DefinitionsAndRanksStayAsFrozen) {
   }
   check("nearest",
         {"*=>[KNN 1 @v $p]", "SORTBY", "tag", "PARAMS", "2", "p", kFloat0, "DIALECT", "2"});
+}
+
+TEST(FormatOfRingSearch, ScoresStayAsFrozen) {
+  Samples samples(4, "search_scores");
+  const auto check = [&samples]<typename Body>(const char* name, const Body& body) {
+    samples.Check(name, body.Encode(), [](const std::string& bytes) {
+      const auto decoded = Body::Decode(bytes);
+      return decoded && decoded->Encode() == bytes &&
+             !Body::Decode(bytes.substr(0, bytes.size() - 1));
+    });
+  };
+  searching::Question question{300, "index", 301, 302, 303, false, {}, {"wheels | car*"}, {}};
+  question.asks_for_counts = true;
+  check("question.counts", question);
+  question.asks_for_counts = false;
+  question.basis = {2.5, {0.75, 1}};
+  check("question.basis", question);
+
+  searching::Matches matches;
+  matches.counts = {{{1, 300}, {301, 2}}, {}, {{302, 303}}};
+  check("matches.counts", matches);
+  matches.counts.clear();
+  matches.hits.emplace_back().score = 1.5;
+  matches.hits.back().hit = {"rank", "key"};
+  check("matches.scores", matches);
+
+  const std::string stored = WithRankedText(
+      ParseIndexDefinition(SplitAt("index SCHEMA text TEXT WEIGHT 3", " ")).value()->stored);
+  samples.Check("definition", stored, [](const std::string& bytes) {
+    const auto decoded = DecodeIndexDefinition(bytes);
+    return decoded && (*decoded)->ranks_text && (*decoded)->stored == bytes;
+  });
+  const Copy hash = After({{"hset", "k", "text", "a wheel, the cart and wheels"}}, {.level = 4});
+  FoundDocument found;
+  ASSERT_EQ(TestSearchDocument(question.Parse(DecodeIndexDefinition(stored).value()).value(), "k",
+                               hash.object, View{kWallMs, 0}, &found),
+            DocumentTest::kMatch);
+  samples.Check("rank", found.hit.rank);
 }
 
 }  // namespace

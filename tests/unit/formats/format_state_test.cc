@@ -108,6 +108,18 @@ TEST(FormatOfStates, WithSectionsStaysAsFrozen) {
   CheckState(&samples, "layouts", state);
 }
 
+TEST(FormatOfStates, WithResolversOrLeasesStaysAsFrozen) {
+  Samples samples(4, "state_sections");
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kSiblings);
+  state.resolvers[{0, ""}] = {"newest", "#!lua name=a"};
+  state.resolvers[{3, "cart:"}] = {"unite", "#!lua name=b"};
+  CheckState(&samples, "resolvers", state);
+  state.resolvers.clear();
+  state.read_lease_ms = 100;
+  CheckState(&samples, "read_lease", state);
+}
+
 TEST(FormatOfStates, WithArcsStaysAsFrozen) {
   Samples samples(3, "arc_states");
   ClusterState state = SettledRing();

@@ -61,4 +61,6 @@ class Frames {
   std::set<uint8_t>* types_;
 };
 
+void CheckLeases(Frames* frames);
+
 }  // namespace cartwheel::frozen

@@ -49,6 +49,28 @@ TEST(SearchIndexTest, AgreesWithThePlainReference) {
   }
 }
 
+TEST(SearchIndexTest, ScoresAgreeWithThePlainReference) {
+  size_t scored = 0;
+  for (uint64_t seed = 0; seed < 4; ++seed) {
+    RandomKeys keys(seed);
+    for (int round = 0; round < 250; ++round) {
+      keys.Change();
+      reference::Query query = reference::RandomQuery(&keys.random);
+      query.is_scored = true;
+      if (round % 2 == 0) query.direction = 0;
+      const auto page = keys.Search(query.Arguments());
+      ASSERT_EQ(std::pair(page.total, page.keys), query.Answer(keys.documents))
+          << query.condition.text << page.error;
+      for (const FoundDocument& found : page.found) {
+        ASSERT_DOUBLE_EQ(found.score, query.Score(keys.documents.at(found.hit.key), keys.documents))
+            << query.condition.text;
+        scored += found.score > 0 ? 1 : 0;
+      }
+    }
+  }
+  EXPECT_GT(scored, 1000U);
+}
+
 TEST(SearchIndexTest, FindsEachLastingMatchOnceWhileRowsChange) {
   RandomKeys keys(1);
   for (int round = 0; round < 500; ++round) {

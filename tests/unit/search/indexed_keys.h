@@ -5,14 +5,17 @@
 #include <string>
 #include <vector>
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "search/index_search.h"
+#include "search/word_counts.h"
 #include "tests/unit/commands/json/json_side.h"
 
 namespace cartwheel {
 
 struct IndexedKeys {
   using Strings = std::vector<std::string>;
+  static constexpr uint32_t kPartitions = 4;
   struct Page {
     uint64_t total = 0;
     Strings keys;
@@ -31,7 +34,7 @@ struct IndexedKeys {
 
   void Read(const std::string& key) {
     ReadSearchDocument(*index.definition(), sides[key].object, view, &last);
-    index.Put(PositionIn(0, 0, key), key, last);
+    index.Put(PositionIn(Crc16(key) % kSlotCount, 0, key), key, last);
   }
   void Run(Strings command) {
     const std::string key = std::exchange(command[1], "k");
@@ -42,10 +45,26 @@ struct IndexedKeys {
     return ParseSearchRequest(index.definition(), Views(words));
   }
 
+  static std::vector<uint64_t> Sums(const std::vector<PartitionCounts>& counts) {
+    std::vector<uint64_t> sums(counts.size());
+    for (size_t i = 0; i < counts.size(); ++i) {
+      for (const auto& [partition, count] : counts[i]) sums[i] += count;
+    }
+    return sums;
+  }
+  std::vector<PartitionCounts> Count(const SearchRequest& request, uint64_t* work) {
+    ScoreCounting counting(&index, request, kPartitions);
+    while (!counting.Step(work)) {
+    }
+    return counting.TakeCounts();
+  }
+
   // Also checks that the index and the test of single documents agree.
   Page Search(const Strings& words) {
-    const auto request = Parse(words);
+    auto request = Parse(words);
     if (!request) return {0, {}, {}, request.error()};
+    if (uint64_t work = 0; NeedsScoreBasis(*request))
+      request->basis = BasisOfCounts(*request, Sums(Count(*request, &work)));
     IndexSearch search(&index, *request, request->wanted());
     uint64_t matches = 0;
     while (!search.Step(1000, [&](const IndexedKey&) { return ++matches != 0; })) {

@@ -109,32 +109,72 @@ inline Document RandomDocument(Random* random) {
   return document;
 }
 
+using Documents = std::map<std::string, Document>;
+// Adds to the score of a document that matches.
+using Credit = std::function<void(const Document&, const Documents&, double*)>;
+
 struct Condition {
   std::string text;
   std::function<bool(const Document&)> holds;
+  Credit credit = [](const Document&, const Documents&, double*) {};
 };
+
+// BM25 for the words that fit. A pattern has the idf 1.
+inline Credit CreditFor(const std::function<bool(Word)>& fits, bool is_pattern = false) {
+  return [=](const Document& d, const Documents& all, double* score) {
+    double words = 0;
+    double having = 0;
+    for (const auto& [key, other] : all) {
+      words += static_cast<double>(other.words.size());
+      having += std::ranges::any_of(other.words, fits) ? 1 : 0;
+    }
+    const auto count = static_cast<double>(all.size());
+    const double idf = is_pattern ? 1 : std::log(1 + (count - having + 0.5) / (having + 0.5));
+    const auto times = static_cast<double>(std::ranges::count_if(d.words, fits));
+    const auto length = static_cast<double>(d.words.size());
+    *score += idf * (times * 2.2 / (times + 1.2 * (0.25 + 0.75 * length / (words / count))));
+  };
+}
+
+inline Credit CreditOfBoth(const Condition& a, const Condition& b) {
+  return [=](const Document& d, const Documents& all, double* score) {
+    if (a.holds(d)) a.credit(d, all, score);
+    if (b.holds(d)) b.credit(d, all, score);
+  };
+}
 
 inline Condition RandomTextCondition(Random* random) {
   const Word a = kWords[random->Below(std::size(kWords) - 1)];
   const Word b = kWords[random->Below(std::size(kWords) - 1)];
-  const auto any = [](auto fits) {
-    return [fits](const Document& d) { return std::ranges::any_of(d.words, fits); };
+  const auto any = [](std::string text, auto fits, bool is_pattern = false) {
+    Condition condition;
+    condition.text = std::move(text);
+    condition.holds = [fits](const Document& d) { return std::ranges::any_of(d.words, fits); };
+    condition.credit = CreditFor(fits, is_pattern);
+    return condition;
+  };
+  const auto exact = [any](Word word) {
+    return any("", [word](Word w) { return w.folded == word.folded; });
   };
   const std::string_view head = a.folded.substr(0, 2);
   const std::string_view tail = a.folded.substr(2);
   switch (random->Below(5)) {
     case 0:
-      return {fmt::format("@t:{}*", head), any([=](Word w) { return w.folded.starts_with(head); })};
+      return any(
+          fmt::format("@t:{}*", head), [=](Word w) { return w.folded.starts_with(head); }, true);
     case 1:
-      return {fmt::format("*{}", tail), any([=](Word w) { return w.folded.ends_with(tail); })};
+      return any(
+          fmt::format("*{}", tail), [=](Word w) { return w.folded.ends_with(tail); }, true);
     case 2:
-      return {fmt::format("@t:\"{} {}\"", a.written, b.folded), [=](const Document& d) {
+      return {fmt::format("@t:\"{} {}\"", a.written, b.folded),
+              [=](const Document& d) {
                 const auto is_pair = [&](Word x, Word y) {
                   return x.folded == a.folded && y.folded == b.folded;
                 };
                 return std::adjacent_find(d.words.begin(), d.words.end(), is_pair) != d.words.end();
-              }};
-    default: return {std::string(a.written), any([=](Word w) { return w.stem == a.stem; })};
+              },
+              CreditOfBoth(exact(a), exact(b))};
+    default: return any(std::string(a.written), [=](Word w) { return w.stem == a.stem; });
   }
 }
 
@@ -143,11 +183,16 @@ inline Condition RandomCondition(Random* random, const Vector& from, int depth) 
   if (depth > 0 && random->Chance(2, 3)) {
     const Condition a = RandomCondition(random, from, depth - 1);
     if (random->Chance(1, 5)) return {"-(" + a.text + ")", std::not_fn(a.holds)};
+    if (random->Chance(1, 8))
+      return {"~(" + a.text + ")", [](const Document&) { return true; },
+              CreditOfBoth(a, {"", a.holds})};
     const Condition b = RandomCondition(random, from, depth - 1);
     const bool both = random->Chance(1, 2);
-    return {fmt::format("({}){}({})", a.text, both ? " " : "|", b.text), [=](const Document& d) {
+    return {fmt::format("({}){}({})", a.text, both ? " " : "|", b.text),
+            [=](const Document& d) {
               return both ? a.holds(d) && b.holds(d) : a.holds(d) || b.holds(d);
-            }};
+            },
+            CreditOfBoth(a, b)};
   }
   const int x = Around(random, 9);
   const int width = Around(random, 5) + 5;
@@ -185,6 +230,7 @@ struct Query {
   size_t offset;
   size_t limit;
   size_t dialect;
+  bool is_scored = false;
 
   // The words behind the index's name.
   Strings Arguments() const {
@@ -194,7 +240,14 @@ struct Query {
     words.insert(words.end(),
                  {"PARAMS", "2", "v", BytesOf(from), "DIALECT", std::to_string(dialect)});
     if (direction != 0) words.insert(words.end(), {"SORTBY", "n", direction > 0 ? "ASC" : "DESC"});
+    if (is_scored) words.emplace_back("WITHSCORES");
     return words;
+  }
+
+  double Score(const Document& d, const Documents& all) const {
+    double score = 0;
+    condition.credit(d, all, &score);
+    return score;
   }
 
   // The total, and the keys of the page.
@@ -202,7 +255,8 @@ struct Query {
     std::vector<std::tuple<double, std::string, int>> hits;
     for (const auto& [key, d] : documents) {
       if (!condition.holds(d) || (nearest != 0 && !d.vector)) continue;
-      hits.emplace_back(nearest == 0 ? 0 : Distance(*d.vector, from), key,
+      const double score = is_scored && direction == 0 ? Score(d, documents) : 0;
+      hits.emplace_back(nearest == 0 ? -score : Distance(*d.vector, from), key,
                         d.number.value_or(100 * direction) * direction);
     }
     std::sort(hits.begin(), hits.end());

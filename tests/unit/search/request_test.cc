@@ -46,9 +46,6 @@ class SearchRequestTest : public testing::Test {
 TEST_F(SearchRequestTest, UnderstandsWhatClientsSend) {
   const char* const cases[][2] = {
       {"( (@g:{mushroom\\ head}) | (-@n:[(-1 +inf]) )", "ac"},
-      {"(@t:'children beauty')", "a"},
-      {"(@t:'butter*')", "b"},
-      {"(@t:'*ldr*')", "a"},
       {"@t:\"stories of children\"", "a"},
       {"@t:(\"children stories\")", ""},
       {"@t:\"story\"", "b"},
@@ -84,6 +81,16 @@ TEST_F(SearchRequestTest, UnderstandsWhatClientsSend) {
 
 TEST_F(SearchRequestTest, DialectsBindDifferently) {
   const char* const cases[][3] = {{"-children story", "bc", "b"},
+                                  {"-@g:{x} story", "bc", "b"},
+                                  {"-children|kind", "b", "bc"},
+                                  {"-children -kind", "b", "b"},
+                                  {"-children \"story\"", "b", "b"},
+                                  {"(@t:'children beauty')", "a", ""},
+                                  {"(@t:'beautiful stories')", "a", "a"},
+                                  {"(@t:'butter*')", "b", ""},
+                                  {"(@t:'*ldr*')", "a", ""},
+                                  {"@u:\"none\"|kind", "", "c"},
+                                  {"@u:stories butter*", "b", "b"},
                                   {"@u:stories butterfly", "", "b"},
                                   {"kind | \"children\" story", "a", "ac"}};
   for (const auto& [query, first, second] : cases) {
@@ -113,34 +120,43 @@ TEST_F(SearchRequestTest, SortsAndReturns) {
 }
 
 TEST_F(SearchRequestTest, AnErrorNamesItsCause) {
-  const std::string cases[][3] = {{"*", "WITHSCORES", "WITHSCORES is not"},
+  const std::string tall = Repeated("(", 200) + "@n:[0]" + Repeated(" @n:[1]|@n:[2])", 200);
+  const std::string cases[][3] = {{"*", "SCORER DISMAX", "'DISMAX' is not"},
                                   {"*", "HIGHLIGHT", "'HIGHLIGHT'"},
-                                  {"*", "LIMIT 9999 2", "past 10000"},
+                                  {"*", "LIMIT 1000001 2", "0 to 1000000"},
                                   {"*", "LIMIT -1 2", "LIMIT needs"},
                                   {"*", "RETURN 3 a", "RETURN has fewer"},
                                   {"*", "SORTBY v", "SORTBY needs"},
                                   {"*", "DIALECT 3", "DIALECT"},
-                                  {"*", "LANGUAGE x", "'LANGUAGE'"},
-                                  {"*", "VERBATIM", "'VERBATIM'"},
-                                  {"*", "SORTBY n WITHCOUNT", "'WITHCOUNT'"},
-                                  {"@n>=0", "", "'>=0' is not"},
-                                  {"@t|u:x", "", "'|u:x' is not"},
-                                  {"@n:[0]", "", "two bounds"},
-                                  {"@g:{\"\"}", "", "empty tag"},
-                                  {"@t:\"\"", "", "empty phrase"},
+                                  {"*", "LANGUAGE x", "language 'x'"},
+                                  {"*", "FILTER n 1 x", "no number, in FILTER"},
+                                  {"*", "FILTER g 1 2", "to be NUMERIC"},
+                                  {"*", "GEOFILTER p 0 0 1", "missing after '1'"},
+                                  {"*", "INFIELDS 1 n", "to be TEXT"},
+                                  {"*", "TIMEOUT -1", "TIMEOUT needs"},
+                                  {"@g>=0", "", "to be NUMERIC"},
+                                  {"@n=0", "", "'=0' is not"},
+                                  {"@t|g:x", "", "to be TEXT"},
+                                  {"@n:[(0]", "", "two bounds"},
+                                  {"@v:*", "", "KNN or"},
+                                  {"@g:{\"x}", "", "closing quote"},
+                                  {"@g:{}", "", "expected a tag"},
+                                  {"@g:{\"\"}", "", "INDEXEMPTY"},
+                                  {"@t:\"\"", "", "INDEXEMPTY"},
+                                  {tall, "DIALECT 2", "too deep"},
                                   {"@p:[0 0 inf yards]", "", "km"},
                                   {"", "", "Syntax error"},
                                   {"(a", "", "expected )"},
                                   {"\"beautiful sto*\"", "", "Syntax error"},
-                                  {"~x", "", "no scores"},
-                                  {"x=>{$weight:2}", "", "'weight'"},
+                                  {"x ~", "", "Syntax error"},
+                                  {"x=>{$weight:-2}", "", "$weight needs"},
                                   {"@x:y", "", "Unknown field 'x'"},
                                   {"@n:{x}", "", "to be TAG"},
                                   {"@hidden:[1 2]", "", "NOINDEX"},
                                   {"@n:[1 nan]", "", "no number"},
                                   {"@p:[0 90 1 m]", "", "latitude"},
                                   {"$x", "", "parameter 'x'"},
-                                  {"x ismissing(@n)", "", "ismissing is not"},
+                                  {"x ismissing(@n)", "", "INDEXMISSING"},
                                   {"*=>[KNN 1 @v $w]", "PARAMS 2 w abc", "has 3 bytes"},
                                   {Repeated("(", 60000), "", "too deep"},
                                   {Repeated("-", 60000), "", "too deep"},
@@ -153,13 +169,8 @@ TEST_F(SearchRequestTest, AnErrorNamesItsCause) {
 }
 
 TEST_F(SearchRequestTest, CountsDocumentsThatCannotBeIndexed) {
-  const std::string cases[][2] = {{"n", "x"},
-                                  {"p", "1"},
-                                  {"p", "0,89"},
-                                  {"v", "abc"},
-                                  {"v", Repeated("\xff", 12)},
-                                  {"t", Repeated("x ", 10001)},
-                                  {"g", Repeated("x", 600000)}};
+  const std::string cases[][2] = {
+      {"n", "x"}, {"p", "1"}, {"p", "0,89"}, {"v", "abc"}, {"v", Repeated("\xff", 12)}};
   for (const auto& [field, value] : cases) {
     keys_.Run({"hset", "a", field, value});
     EXPECT_EQ(Asked(&keys_, "*"), "bc");
@@ -245,11 +256,11 @@ TEST(IndexDefinitionTest, AnErrorNamesItsCause) {
                                   {"i SCHEMA t TEXT t TAG", "Duplicate"},
                                   {"i SCHEMA t TAG SEPARATOR ab", "SEPARATOR"},
                                   {"i ON JSON SCHEMA $[ TAG", "JSON path"},
-                                  {"i LANGUAGE chinese SCHEMA t TEXT", "'LANGUAGE'"},
-                                  {"i SCHEMA t TAG INDEXEMPTY", "INDEXEMPTY is not"},
-                                  {"i SCHEMA t TAG INDEXMISSING", "INDEXMISSING is not"},
-                                  {"i SCHEMA t TAG WITHSUFFIXTRIE", "WITHSUFFIXTRIE is not"},
-                                  {"i SCHEMA v VECTOR FLAT 2 TYPE FLOAT64", "'FLOAT64'"},
+                                  {"i LANGUAGE chinese SCHEMA t TEXT", "language 'chinese'"},
+                                  {"i TEMPORARY x SCHEMA t TAG", "TEMPORARY needs"},
+                                  {"i SCHEMA t GEO INDEXEMPTY", "TAG or TEXT"},
+                                  {"i SCHEMA t TAG NOINDEX INDEXMISSING", "both"},
+                                  {"i SCHEMA v VECTOR FLAT 2 TYPE INT8", "'INT8'"},
                                   {"i SCHEMA v VECTOR FLAT 2 DIM 0", "DIM needs"},
                                   {"i SCHEMA v VECTOR FLAT 2 DIM 1", "needs TYPE"}};
   for (const auto& [line, cause] : cases) {

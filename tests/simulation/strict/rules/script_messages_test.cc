@@ -1,7 +1,7 @@
 // Subscribers get the messages of a strict database's scripts once, also if the home changes.
 #include <gtest/gtest.h>
 
-#include "cluster/context/seen_ids.h"
+#include "cluster/pubsub/seen_ids.h"
 #include "tests/simulation/strict/rules/hand_ring.h"
 
 namespace cartwheel::sim {

@@ -172,6 +172,24 @@ TEST(MembershipPhase, EndsOnceEvenIfAllMembersProposeIt) {
   }
 }
 
+TEST(MembershipPhase, EndsOnlyWhenTheReadLeasesAreOver) {
+  Cluster cluster;
+  MakeThree(cluster);
+  cluster.MoveOn(1);
+  cluster.Set(1, 1, {.read_lease_ms = 200});
+  cluster.Run(1'000);
+  cluster.Leave(3, 2);
+  cluster.Run(100);
+  const uint64_t placement = cluster[1].state().placement_version;
+  ASSERT_TRUE(cluster[1].state().in_motion());
+  cluster.Call(
+      1, [&](Membership* m, Effects* effects) { m->EndPhase(cluster.now(), placement, effects); });
+  cluster.Run(200);
+  EXPECT_EQ(cluster[1].state().placement_version, placement);
+  cluster.Run(100);
+  EXPECT_GT(cluster[1].state().placement_version, placement);
+}
+
 TEST(MembershipPhase, AnAnswerFromALaterPlacementIsAskedAbout) {
   Cluster cluster;
   MakeThree(cluster);

@@ -72,7 +72,8 @@ class Levels : public testing::TestWithParam<Release> {
   Cluster cluster;
 };
 INSTANTIATE_TEST_SUITE_P(From, Levels,
-                         testing::Values(kLevel0Release, kLevel1Release, kLevel2Release));
+                         testing::Values(kLevel0Release, kLevel1Release, kLevel2Release,
+                                         kLevel3Release));
 
 // Two earlier releases meet today's.
 using ThreeReleases = Levels;
@@ -255,8 +256,12 @@ TEST_P(ThreeReleases, TheRingRisesAsFarAsItsOldestMemberCan) {
   Upgrade(3, 4);
   cluster.Run(1000);
   ExpectLevel(2);
-  Restart(2, kThisRelease);
+  Restart(2, kLevel3Release);
   Upgrade(3, 5);
+  cluster.Run(1000);
+  ExpectLevel(3);
+  Restart(2, kThisRelease);
+  Upgrade(3, 6);
   cluster.Run(1000);
   ExpectLevel(kHighestLevel);
 }

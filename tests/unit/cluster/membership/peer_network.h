@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
-#include "cluster/context/node_context.h"
 #include "cluster/repair/merkle_tree.h"
+#include "cluster/shared/node_context.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
 
 namespace cartwheel {

@@ -253,6 +253,19 @@ TEST(HandshakeTest, ANodeOfLevel2IsRefusedOnlyAtLevel3) {
   }
 }
 
+TEST(HandshakeTest, ANodeOfLevel3IsRefusedOnlyAtLevel4) {
+  for (const uint32_t level : {3U, 4U}) {
+    Side old = Dialler();
+    Side acceptor = Acceptor();
+    old.self.bus_version = kOldestBusVersion + 3;
+    acceptor.self.level = level;
+    Converse(&old, &acceptor);
+    EXPECT_EQ(acceptor.end, level < 4 ? "sure"
+                                      : "it supports levels up to 3 (bus 17), and this ring is at "
+                                        "level 4 (bus 18): upgrade that node");
+  }
+}
+
 TEST(HandshakeTest, ANodeBelowTheRingsLevelLearnsWhyItIsRefused) {
   Side dialler = Dialler();
   Side later = Acceptor();
@@ -261,7 +274,7 @@ TEST(HandshakeTest, ANodeBelowTheRingsLevelLearnsWhyItIsRefused) {
   Converse(&dialler, &later);
   EXPECT_TRUE(later.end.ends_with("upgrade that node")) << later.end;
   EXPECT_EQ(dialler.end,
-            "its ring is at level 4, and this node supports levels up to 3: upgrade this node");
+            "its ring is at level 5, and this node supports levels up to 4: upgrade this node");
 }
 
 TEST(HandshakeTest, AClientPortIsNamedAsOne) {

@@ -36,7 +36,12 @@ std::vector<DataMessage> Samples() {
   done.answered = 1;
   done.sloppy = true;
   done.placement = 303;
-  done.outcome = {":1\r\n", true, 2, 3, {{{4, "key"}, "set", kNotifyString}}, {4, 300}, {}, {}, {}};
+  done.outcome.reply = ":1\r\n";
+  done.outcome.changed = true;
+  done.outcome.hits = 2;
+  done.outcome.misses = 3;
+  done.outcome.events = {{{4, "key"}, "set", kNotifyString}};
+  done.outcome.ends = {4, 300};
   ProgramResponse waits;
   waits.status = ProgramStatus::kWaits;
   waits.home = 5;
@@ -59,6 +64,12 @@ std::vector<DataMessage> Samples() {
       MatchesRequest{4, 5, "question"},
       MatchesResponse{4, MatchesStatus::kBuilds, "matches"},
       IndexesNotice{4, 5},
+      LeaseRequest{4, {6, 7}, true, "sums"},
+      LeaseResponse{{6, 7}, UINT64_MAX, 8, "proven"},
+      LeaseReturn{4, UINT64_MAX},
+      RevokeRequest{4, 5, UINT64_MAX},
+      RevokeResponse{4, UINT64_MAX, 110'000},
+      UsesNotice{4, "eighteen bytes ..."},
       BatchRequest{UINT64_MAX, 5, 2, 3, {6, 7}, 8, "commands"},
       BatchResponse{UINT64_MAX, true, "replies"},
       MintsRequest{MintsRequest::kLastRequest, 5, true, 250'000, {6, 7}, "puts"},
@@ -260,13 +271,28 @@ void AddEndOfLevel3(DataMessage* message) {
   if (auto* const pong = std::get_if<Pong>(message)) {
     pong->time.is_known = true;
     pong->vitals.notices.indexes.count = 1;
+    pong->vitals.notices.conflicts.copies = 1;
+    pong->vitals.notices.crowding_db = 1;
   }
   if (auto* const sites = std::get_if<SitesRequest>(message)) sites->has_keys = true;
+}
+
+void AddEndAboutBounds(DataMessage* message) {
+  if (auto* const large = std::get_if<LargeAnswer>(message)) large->is_refusal = true;
+  if (auto* const values = std::get_if<ValuesRequest>(message)) values->bound = {14};
+}
+
+void AddEndAboutLeases(DataMessage* message) {
+  if (auto* const same = std::get_if<SameResponse>(message)) same->others = "versions";
+  if (auto* const mints = std::get_if<MintsResponse>(message)) mints->has_spread = true;
+  if (auto* const writes = std::get_if<WritesRequest>(message)) writes->answer_to = 3;
 }
 
 TEST(MessagesTest, TrailingFieldsAndNumbersAreIgnored) {
   for (DataMessage message : Samples()) {
     AddEndOfLevel3(&message);
+    AddEndAboutBounds(&message);
+    AddEndAboutLeases(&message);
     const std::string frame = FrameOf(message);
     const FrameReader reader(frame);
     const std::string head = std::string(reader.fields()[0]) + '\x05';

@@ -8,7 +8,7 @@ namespace cartwheel {
 namespace {
 
 TEST(ControlImages, HaveTheOldFormatOnlyAtLevel0) {
-  for (const uint32_t level : {0U, 1U, 2U, 3U}) {
+  for (const uint32_t level : {0U, 1U, 2U, 3U, 4U}) {
     const std::string bytes = EncodeControlImage({level, 7, true, "membership"});
     EXPECT_EQ(bytes[0], level == 0 ? 4 : 5);
     const Result<ControlImage> read = DecodeControlImage(bytes, kThisRelease);
@@ -38,13 +38,13 @@ TEST(ControlImages, KeepTheSitesTimesFromLevel3On) {
 }
 
 TEST(ControlImages, OfALaterReleaseAreRefusedWithBothVersions) {
-  std::string bytes = EncodeControlImage({4, 7, false, "of a form that we cannot know"});
+  std::string bytes = EncodeControlImage({5, 7, false, "of a form that we cannot know"});
   EXPECT_EQ(Node::CheckControl(bytes).error().message,
-            "the node's data is at level 4, and Cartwheel 0.4.0 supports levels up to 3: start the "
+            "the node's data is at level 5, and Cartwheel 0.5.0 supports levels up to 4: start the "
             "release that wrote it, or a later one");
   bytes[0] = 6;
   EXPECT_EQ(Node::CheckControl(bytes).error().message,
-            "the node's control image has format 6, and Cartwheel 0.4.0 reads formats 4 and 5: "
+            "the node's control image has format 6, and Cartwheel 0.5.0 reads formats 4 and 5: "
             "start the release that wrote it");
   EXPECT_TRUE(Node::CheckControl(""));
   EXPECT_FALSE(Node::CheckControl(EncodeControlImage({1, 7, false, "damaged"})));

@@ -2,7 +2,7 @@
 // which gets messages only from the test.
 #pragma once
 
-#include "cluster/context/node_context.h"
+#include "cluster/node/full_context.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/cluster/ring/ring_states.h"
 
@@ -18,7 +18,7 @@ class RingOfThree {
 
   ClusterState state_ = RingOf(3);
   MemoryEngine engine_;
-  NodeContext context_{Options(), &engine_, Births(0, 0)};
+  FullContext context_{Options(), &engine_, Births(0, 0)};
 
  private:
   static NodeOptions Options() {

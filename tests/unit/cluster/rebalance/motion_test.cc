@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/node/full_context.h"
 #include "cluster/requests/coordinator.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
@@ -109,7 +110,7 @@ class MotionNode {
 
   int64_t now_ms_ = 1000;
   MemoryEngine engine_;
-  NodeContext context_;
+  FullContext context_;
   Membership membership_{context_.options, &context_.random, &context_.clock};
   Transfer transfer_{&context_};
   Coordinator coordinator_{&context_};

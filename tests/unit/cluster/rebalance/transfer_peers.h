@@ -13,10 +13,11 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/node/full_context.h"
+#include "cluster/quorum/replica_service.h"
 #include "cluster/rebalance/transfer.h"
 #include "cluster/repair/handoff.h"
 #include "cluster/repair/merkle_tree.h"
-#include "cluster/requests/replica_service.h"
 #include "tests/unit/cluster/membership/peer_network.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
 #include "tests/unit/cluster/ring/ring_states.h"
@@ -30,7 +31,7 @@ struct TransferPeer {
     options.id = id;
     options.seed = ++starts * 100 + id;
     options.transfer_rate_bytes = 0;
-    context = std::make_unique<NodeContext>(std::move(options), &engine,
+    context = std::make_unique<FullContext>(std::move(options), &engine,
                                             Births(0, PeerNetwork<TransferPeer>::kWallMs));
     transfer = std::make_unique<Transfer>(context.get());
     handoff = std::make_unique<Handoff>(context.get());
@@ -50,7 +51,7 @@ struct TransferPeer {
   bool hands_over = false;
   ClusterState state;
   FragileEngine engine;  // survives restarts
-  std::unique_ptr<NodeContext> context;
+  std::unique_ptr<FullContext> context;
   std::unique_ptr<Transfer> transfer;
   std::unique_ptr<Handoff> handoff;
   std::unique_ptr<ReplicaService> service;

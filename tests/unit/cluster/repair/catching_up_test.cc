@@ -1,4 +1,4 @@
-// When a comparison counts for a node that catches up (cluster/context/catch_up.h).
+// When a comparison counts for a node that catches up (cluster/shared/catch_up.h).
 #include <gtest/gtest.h>
 
 #include "tests/unit/cluster/repair/replica_peers.h"

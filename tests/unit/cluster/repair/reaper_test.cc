@@ -6,7 +6,8 @@
 #include <memory>
 #include <utility>
 
-#include "cluster/requests/replica_service.h"
+#include "cluster/node/full_context.h"
+#include "cluster/quorum/replica_service.h"
 #include "storage/collection/collection.h"
 #include "tests/unit/cluster/membership/peer_network.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
@@ -33,7 +34,7 @@ struct ReaperPeer {
 
   ClusterState state;
   FragileEngine engine;
-  NodeContext context;
+  FullContext context;
   ReplicaService service;
   Handoff handoff;
   Reaper reaper;

@@ -13,8 +13,9 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/node/full_context.h"
+#include "cluster/quorum/replica_service.h"
 #include "cluster/repair/anti_entropy.h"
-#include "cluster/requests/replica_service.h"
 #include "storage/record.h"
 #include "tests/unit/cluster/membership/peer_network.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
@@ -36,7 +37,7 @@ struct ReplicaPeer {
 
   ClusterState state;
   FragileEngine engine;
-  NodeContext context;
+  FullContext context;
   ReplicaService service;
   AntiEntropy anti_entropy;
   uint64_t starts = 1;

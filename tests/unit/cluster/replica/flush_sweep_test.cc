@@ -2,11 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
 
 #include "storage/collection/collection.h"
+#include "storage/collection/flushed.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/times.h"
 
@@ -15,6 +17,8 @@ namespace {
 
 class FlushSweepTest : public testing::Test {
  protected:
+  FlushSweepTest() { replica_.set_notes_removals(true); }
+
   void Set(uint32_t db, const std::string& key, Kind kind = Kind::kValue, NodeId hint_for = 0) {
     NewVersion version{.operation = ++operation_,
                        .context = {},
@@ -33,6 +37,29 @@ class FlushSweepTest : public testing::Test {
     const KeyRef ref{PositionOf(1, "k", placement_), 1, "k"};
     ASSERT_TRUE(replica_.Merge(ref, std::move(object), {wall_ms_, flushed_[1]}));
   }
+  // Another node, which has not heard of any flush, changes its collection "k" of database 1.
+  void ChangeElsewhere(ElementKind kind, const std::function<void(Collection&)>& change) {
+    Events events{.next = next_, .time = HybridClock::FromWall(++wall_ms_), .level = 3};
+    Collection collection(kind, {wall_ms_, 0}, &elsewhere_, &events);
+    change(collection);
+    next_ = events.next;
+  }
+  void AddElsewhere(const std::string& prefix, int members) {
+    ChangeElsewhere(ElementKind::kSet, [&](Collection& set) {
+      for (int i = 0; i < members; ++i) set.Put(prefix + std::to_string(i), "");
+    });
+  }
+  void MergeFromElsewhere(uint64_t flushed_before) {
+    const KeyRef ref{PositionOf(1, "k", placement_), 1, "k"};
+    ASSERT_TRUE(replica_.Merge(ref, Object(elsewhere_), {wall_ms_, flushed_before}));
+  }
+  // The flush happens now, but this node hears of it only at HearOfFlush.
+  void FlushUnheard() { flushed_[1] = HybridClock::FromWall(++wall_ms_); }
+  void HearOfFlush() {
+    sweep_.SetFlushes(flushed_, placement_);
+    SweepAll();
+  }
+  Object Stored() { return replica_.RecordAt(PositionOf(1, "k", placement_)).value().object; }
   void Flush(uint32_t db) {
     flushed_[db] = HybridClock::FromWall(++wall_ms_);
     sweep_.SetFlushes(flushed_, placement_);
@@ -47,6 +74,8 @@ class FlushSweepTest : public testing::Test {
 
   int64_t wall_ms_ = kWall;
   uint64_t operation_ = 0;
+  Object elsewhere_;
+  Dot next_{{9, 1}, 1};
   std::map<uint32_t, uint64_t> flushed_;
   const KeyPlacement placement_{Partitioner::kSlot, {1, 15}};
   MemoryEngine engine_;
@@ -71,6 +100,65 @@ TEST_F(FlushSweepTest, AFlushedRootThatArrivesAfterTheSweepIsNoKey) {
   SweepAll();
   Set(1, "k", Kind::kTombstone);
   MergeRoot(kWall);
+  EXPECT_EQ(ValuesOf(1), 0U);
+}
+
+TEST_F(FlushSweepTest, AFlushedCollectionWithALaterExpiryIsNoKey) {
+  ChangeElsewhere(ElementKind::kHash, [](Collection& hash) { hash.Put("field", "v"); });
+  FlushUnheard();
+  ChangeElsewhere(ElementKind::kHash, [](Collection& hash) { hash.SetExpiry(2 * kWall); });
+  MergeFromElsewhere(0);
+  ASSERT_EQ(ValuesOf(1), 1U);
+  HearOfFlush();
+  EXPECT_EQ(ValuesOf(1), 0U);
+  EXPECT_TRUE(LacksTombstone(Stored()));  // so its home deletes it
+  MergeFromElsewhere(flushed_[1]);
+  EXPECT_EQ(ValuesOf(1), 0U);
+}
+
+TEST_F(FlushSweepTest, AFlushedCollectionThatArrivesWithALaterRemovalIsNoKey) {
+  AddElsewhere("old", 3);
+  Flush(1);
+  SweepAll();
+  ChangeElsewhere(ElementKind::kSet, [](Collection& set) { set.Remove("old0"); });
+  MergeFromElsewhere(flushed_[1]);
+  EXPECT_EQ(ValuesOf(1), 0U);
+}
+
+TEST_F(FlushSweepTest, OnlyTheElementsFromAfterTheFlushStay) {
+  for (const int later : {2, 50}) {  // fewer and more than the flushed ones
+    AddElsewhere("old" + std::to_string(later), 10);
+    FlushUnheard();
+    AddElsewhere("new" + std::to_string(later), later);
+    MergeFromElsewhere(0);
+    HearOfFlush();
+    const Object stored = Stored();
+    EXPECT_EQ(ValuesOf(1), 1U);
+    EXPECT_EQ(stored.elements->Count(ElementKind::kSet), static_cast<size_t>(later));
+    EXPECT_FALSE(MayHaveFlushed(stored, flushed_[1]));
+    // A peer that has kept them loses them by the merge.
+    std::string bytes;
+    EncodeObject(stored, &bytes);
+    Object received;
+    ASSERT_TRUE(DecodeObject(bytes, &received));
+    Object peer = elsewhere_;
+    MergeInto(&peer, std::move(received));
+    EXPECT_EQ(*peer.elements, *stored.elements);
+  }
+}
+
+TEST_F(FlushSweepTest, AFlushedStringBesideALaterTombstoneIsNoKey) {
+  Set(1, "k");
+  FlushUnheard();
+  elsewhere_.context.Add(next_);
+  elsewhere_.siblings.push_back({.dot = next_,
+                                 .time = HybridClock::FromWall(++wall_ms_),
+                                 .operation = 99,
+                                 .kind = Kind::kTombstone,
+                                 .bytes = {}});
+  MergeFromElsewhere(0);
+  ASSERT_EQ(ValuesOf(1), 1U);
+  HearOfFlush();
   EXPECT_EQ(ValuesOf(1), 0U);
 }
 

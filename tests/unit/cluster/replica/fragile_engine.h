@@ -45,6 +45,7 @@ class FragileEngine final : public StorageEngine, public DiskReads {
     if (fails) return Error(ErrorCode::kIo, "the disk is gone");
     return inner_.ScanDue(kind, after, visit);
   }
+  uint64_t CountConflicts() const override { return inner_.CountConflicts(); }
   DueTimes& new_due() override { return inner_.new_due(); }
   LeafTable* leaf_table() override { return inner_.leaf_table(); }
   DiskReads* disk_reads() override { return this; }

@@ -208,12 +208,12 @@ TEST_F(ReplicaTest, APutPastSiblingsMaxIsRefused) {
   Restart(
       {.siblings_warn = 2, .siblings_max = 3, .object_max_bytes = 1000, .max_clock_skew_ms = 1000});
   for (int i = 0; i < 2; ++i) Put("k", Value("v"));
-  EXPECT_FALSE(replica_->TakeManySiblings());
+  EXPECT_FALSE(replica_->sibling_watch()->TakeNews().many);
   Put("k", Value("v"));
-  const auto many = replica_->TakeManySiblings();
+  const auto many = replica_->sibling_watch()->TakeNews().many;
   ASSERT_TRUE(many);
   EXPECT_EQ(many->key, "k");
-  EXPECT_EQ(many->siblings, 3U);
+  EXPECT_EQ(many->versions, 3U);
   EXPECT_EQ(counters_.siblings_past_warn, 1U);
   const auto refused = replica_->Mint(Ref("k"), Value("v"), view_);
   ASSERT_FALSE(refused.has_value());
@@ -341,9 +341,9 @@ TEST_F(ReplicaTest, EachOfSeveralSiblingsTakesTheTwinOfWhatTheyReplace) {
 TEST_F(ReplicaTest, ManySiblingsOfOneProgramAreWarnedOf) {
   Restart({.siblings_warn = 1});
   Overwrite("k", {{0, "a"}, {0, "b"}});
-  const auto warned = replica_->TakeManySiblings();
+  const auto warned = replica_->sibling_watch()->TakeNews().many;
   ASSERT_TRUE(warned.has_value());
-  EXPECT_EQ(warned->siblings, 2U);
+  EXPECT_EQ(warned->versions, 2U);
 }
 
 TEST_F(ReplicaTest, AProgramThatDeletesLeavesATombstone) {

@@ -51,6 +51,7 @@ class RottingEngine final : public StorageEngine {
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
     return engine_.ScanDue(kind, after, visit);
   }
+  uint64_t CountConflicts() const override { return engine_.CountConflicts(); }
   DueTimes& new_due() override { return engine_.new_due(); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     uint64_t sum = engine_.SumOfLeaves(first, end);

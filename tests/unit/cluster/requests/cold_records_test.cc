@@ -5,8 +5,9 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "cluster/node/full_context.h"
+#include "cluster/quorum/ranges/range_answers.h"
 #include "cluster/requests/coordinator.h"
-#include "cluster/requests/ranges/range_answers.h"
 #include "tests/simulation/programs.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
 #include "tests/unit/cluster/requests/parked.h"
@@ -89,7 +90,7 @@ class ColdRecordsTest : public testing::Test {
 
   ClusterState state_ = RingOf(3);
   FragileEngine engine_;
-  NodeContext context_{Options(), &engine_, Births(0, 0)};
+  FullContext context_{Options(), &engine_, Births(0, 0)};
   ReplicaService service_{&context_};
   Coordinator coordinator_{&context_};
   Effects effects_;

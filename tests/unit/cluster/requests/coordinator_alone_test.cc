@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "cluster/node/full_context.h"
 #include "cluster/requests/coordinator.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/simulation/programs.h"
@@ -20,7 +21,7 @@ TEST(CoordinatorAlone, OnlyTheProgramsThatNameALostRecordFail) {
   NodeOptions options;
   options.id = 1;
   FragileEngine engine;
-  NodeContext context(options, &engine, Births(0, 0));
+  FullContext context(options, &engine, Births(0, 0));
   const ClusterState state = RingOf(1);
   context.state = &state;
   context.ring.emplace(state);
@@ -49,7 +50,7 @@ TEST(CoordinatorAlone, AProgramThatAnAnswerLetsGoOnHasARoundOfItsOwn) {
   NodeOptions options;
   options.id = 1;
   MemoryEngine engine;
-  NodeContext context(options, &engine, Births(0, 0));
+  FullContext context(options, &engine, Births(0, 0));
   const ClusterState state = RingOf(1);
   context.state = &state;
   context.ring.emplace(state);

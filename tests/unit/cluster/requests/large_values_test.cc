@@ -2,8 +2,9 @@
 // reads such a value in place, where the engine has it.
 #include <gtest/gtest.h>
 
+#include "cluster/node/full_context.h"
+#include "cluster/quorum/replica_service.h"
 #include "cluster/requests/coordinator.h"
-#include "cluster/requests/replica_service.h"
 #include "tests/simulation/programs.h"
 #include "tests/unit/cluster/node/ring_of_three.h"
 #include "tests/unit/cluster/replica/rotting_engine.h"
@@ -139,7 +140,7 @@ TEST_F(LargeValuesTest, DamageThatShowsLateSendsTheProgramToTheOtherReplicas) {
   RottingEngine rotting;
   rotting.Put(Ref().position, (*engine_.Get(Ref().position))->image);
   rotting.Rot(Ref().position);
-  NodeContext context(context_.options, &rotting, Births(0, 0));
+  FullContext context(context_.options, &rotting, Births(0, 0));
   context.state = &state_;
   context.ring.emplace(state_);
   context.liveness.SetMembers(state_.members, 0);

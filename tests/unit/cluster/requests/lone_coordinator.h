@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/node/full_context.h"
 #include "cluster/requests/coordinator.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/cluster/ring/ring_states.h"
@@ -24,7 +25,7 @@ class LoneCoordinator : public testing::Test {
 
   MemoryEngine engine_;
   ClusterState state_;
-  NodeContext context_;
+  FullContext context_;
   Coordinator coordinator_;
 
  private:

@@ -5,7 +5,7 @@
 
 #include <type_traits>
 
-#include "cluster/requests/replica_service.h"
+#include "cluster/quorum/replica_service.h"
 
 namespace cartwheel {
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -168,7 +169,7 @@ TEST(BloomTest, ThreeSidesConvergeAndMissNoItem) {
         BloomFilter filter(elements, static_cast<uint8_t>(at / 2));
         if (!filter.exists()) filter.Create(ChainFor(random.Below(2) == 0 ? 2 : 500));
         const BloomHash hash(own[at].emplace_back(std::to_string(step)));
-        counted += filter.Add(hash, UINT64_MAX) == BloomFilter::Added::kNew ? 1 : 0;
+        counted += filter.Add({&hash, 1}, {})[0] == BloomFilter::Added::kNew ? 1 : 0;
       }));
     }
     Object merged;
@@ -189,12 +190,124 @@ TEST(BloomTest, ThreeSidesConvergeAndMissNoItem) {
   }
 }
 
+// Each step adds enough bits to flush buffers. A fourth side only receives, so it lacks most
+// events.
+TEST(BloomTest, NoOrderOfDeltasClearsABufferedBit) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    std::array<Object, 4> sides;
+    std::array<std::set<std::string>, 4> known;
+    std::vector<std::pair<Object, std::set<std::string>>> deltas;
+    WriteFilter(&sides[0], 0, [&](Collection* elements) {
+      BloomFilter(elements).Create(ChainFor(seed % 2 == 0 ? 2000 : 8000));
+    });
+    sides.fill(Object(sides[0]));
+    for (int step = 0; step < 200; ++step) {
+      const size_t at = random.Below(4);
+      if (at != 3 && random.Chance(1, 2)) {
+        std::set<std::string> added;
+        Object delta = WriteFilter(&sides[at], at, [&](Collection* elements) {
+          for (uint64_t left = 1 + random.Below(12); left > 0; --left) {
+            const std::string item = std::to_string(random.Next());
+            if (BloomFilter(elements).Add(std::array{BloomHash(item)}, {})[0] ==
+                BloomFilter::Added::kNew)
+              added.insert(item);
+          }
+        });
+        known[at].insert(added.begin(), added.end());
+        deltas.emplace_back(std::move(delta), std::move(added));
+      } else if (const size_t from = random.Below(3); deltas.empty() || random.Chance(1, 8)) {
+        MergeInto(&sides[at], Object(sides[from]));
+        known[at].merge(std::set(known[from]));
+      } else {
+        const auto& [delta, added] =
+            deltas[deltas.size() - 1 - random.Below(std::min<size_t>(deltas.size(), 8))];
+        MergeInto(&sides[at], delta);
+        known[at].insert(added.begin(), added.end());
+      }
+      if (step % 2 != 0) continue;
+      ASSERT_EQ(CountFound(sides[at], {known[at].begin(), known[at].end()}), known[at].size());
+    }
+    Object merged;
+    Object copy;
+    for (const Object& side : sides) MergeInto(&merged, side);
+    Collection all(ElementKind::kBloom, kView, &merged);
+    WriteFilter(&copy, 0, [&](Collection* empty) { CopyBloom(&all, empty); });
+    ASSERT_EQ(FilterRunner(copy).Payload("dump k"), FilterRunner(merged).Payload("dump k"));
+    for (const auto& items : known)
+      ASSERT_EQ(CountFound(copy, {items.begin(), items.end()}), items.size());
+  }
+}
+
+size_t CountBuffers(Object object) {
+  Collection elements(ElementKind::kBloom, kView, &object);
+  size_t count = 0;
+  for (auto at = elements.First(); !at.AtEnd(); at.Next()) count += at.hash() >> 62 == 1 ? 1 : 0;
+  return count;
+}
+
+// At level 3, single adds go straight into the blocks. The other filter rises to level 4 meanwhile.
+TEST(BloomTest, BuffersAndBatchesChangeNoReplyAndNoBit) {
+  for (const char* options : {"0.2 500 EXPANSION 3", "0.1 3000 NONSCALING", "1e-40 9000"}) {
+    SCOPED_TRACE(options);
+    Random random(1);
+    FilterRunner plain;
+    FilterRunner buffered;
+    for (FilterRunner* const run : {&plain, &buffered}) {
+      run->settings.level = 3;
+      ASSERT_EQ(run->Do(fmt::format("bf.reserve k {}", options)), kOk);
+    }
+    size_t most_buffers = 0;
+    for (int round = 0; round < 80; ++round) {
+      if (round == 5) buffered.settings.level = 4;
+      std::string line = "bf.madd k";
+      std::string replies;
+      const uint64_t count = random.Chance(1, 2) ? 1 : 1 + random.Below(150);
+      for (uint64_t i = 0; i < count; ++i) {
+        const std::string item = fmt::format(" {}", random.Below(4000));
+        line += item;
+        replies += plain.Do("bf.add k" + item);
+      }
+      ASSERT_EQ(buffered.Do(line), fmt::format("*{}\r\n{}", count, replies));
+      most_buffers = std::max(most_buffers, CountBuffers(buffered.ObjectOf("k")));
+      if (round % 8 == 0) {
+        ASSERT_TRUE(buffered.Do("dump k") == plain.Do("dump k"));
+      }
+    }
+    EXPECT_EQ(CountBuffers(plain.ObjectOf("k")), 0U);
+    EXPECT_GE(most_buffers, 2U);
+    EXPECT_TRUE(buffered.Do("dump k") == plain.Do("dump k"));
+    EXPECT_TRUE(buffered.Do("bf.scandump k 78") == plain.Do("bf.scandump k 78"));
+  }
+}
+
+TEST(BloomTest, ABufferedItemWritesAboutOneElement) {
+  Object object;
+  WriteFilter(&object, 0, [](Collection* empty) { BloomFilter(empty).Create(ChainFor(100'000)); });
+  for (int batch = 0; batch < 200; ++batch) {
+    std::vector<BloomHash> hashes;
+    while (hashes.size() < 100) hashes.emplace_back(fmt::format("{} {}", batch, hashes.size()));
+    WriteFilter(&object, 0, [&](Collection* elements) { BloomFilter(elements).Add(hashes, {}); });
+  }
+  EXPECT_LT(object.context.HighestCounter({1, 1}), 20'000U);
+}
+
+TEST(BloomTest, AFilterNearTheBoundOfAKeyTakesNoBuffers) {
+  FilterRunner run;
+  run.settings.max_key_bytes = 10'000;
+  ASSERT_EQ(run.Do("bf.reserve k 0.01 4000"), kOk);
+  run.AddItems(100);
+  EXPECT_EQ(run.Do("bf.card k"), Number(100));
+  EXPECT_EQ(CountBuffers(run.ObjectOf("k")), 0U);
+}
+
 TEST(BloomTest, ADelBeatsAConcurrentAddAlsoInTheNextFilter) {
   FilterRunner run;
   run.AddItems(1);
   Object other = run.ObjectOf("k");
   WriteFilter(&other, 0, [](Collection* elements) {
-    BloomFilter(elements).Add(BloomHash("late"), UINT64_MAX);
+    BloomFilter(elements).Add(std::array{BloomHash("late")}, {});
   });
   run.Do("del k");
   run.Do("bf.add k next");
@@ -212,11 +325,14 @@ TEST(BloomTest, ASecondSiteFillsItsOwnLayer) {
 }
 
 TEST(BloomTest, AFilterWithMalformedElementsStillTakesItems) {
-  FilterRunner sound;
-  sound.AddItems(3);
+  FilterRunner small;
+  FilterRunner buffered;
+  small.AddItems(3);
+  buffered.Do("bf.reserve k 0.01 1000");
+  buffered.AddItems(12);
   Random random(1);
-  for (int round = 0; round < 200; ++round) {
-    Object object = sound.ObjectOf("k");
+  for (int round = 0; round < 400; ++round) {
+    Object object = (round < 200 ? small : buffered).ObjectOf("k");
     WriteFilter(&object, 0, [&](Collection* elements) {
       auto at = elements->AtRandom(&random);
       std::array<std::string, 2> texts = {std::string(at.name()), std::string(at.value())};

@@ -94,7 +94,7 @@ TEST(JsonCosts, ACommandPastABoundChangesNothing) {
   EXPECT_EQ(side.Get(), document);
   side.settings = {};
   side.Run({"json.set", "k", "$", "[" + large + "]"});
-  refuses({"json.del", "k", "$[?@=~'x.{500}y']"}, "too long");
+  refuses({"json.del", "k", "$[?@=~'x.{500}[yz]']"}, "too many steps");
   side.Run({"json.set", "k", "$", JsonZeros(100'001)});
   refuses({"json.del", "k", "$[*,*,*,*,*]"}, "500000 matches");
 }

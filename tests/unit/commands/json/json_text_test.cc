@@ -53,12 +53,40 @@ TEST(JsonText, AnErrorNamesItsCause) {
     EXPECT_NE(CompactOrError(text).find(cause), std::string::npos) << text;
 }
 
+TEST(JsonText, AnErrorNamesItsPosition) {
+  std::string lines = "[";
+  for (int i = 0; i < 50'000; ++i) lines += "1e3,\r\n";
+  for (const auto& [text, end] :
+       JsonCases{{"{\"a\": 1,\n }", "expected a name in double quotes at line 2 column 2"},
+                 {R"(["é\n\u00e9\ud83d\ude00" 1])", "expected ',' or ']' at line 1 column 26"},
+                 {R"({"a" 1})", "expected ':' at line 1 column 6"},
+                 {"['a']", "double quotes, at line 1 column 2"},
+                 {"[true,\n", "expected a value, but the text ends at line 2 column 1"},
+                 {R"("a\'")", "wrong escape at line 1 column 3"},
+                 {R"("\ud83dabcdef")", "wrong escape at line 1 column 2"},
+                 {"\"a\tb\"", "control character without an escape at line 1 column 3"},
+                 {"\"Jos\xe9\"", "not UTF-8 at line 1 column 5"},
+                 {"[0, -1.e3]", "malformed at line 1 column 5"},
+                 {"[0, 1e999]", "out of range at line 1 column 5"},
+                 {std::string(200, '['), "nests deeper at line 1 column 129"},
+                 {lines + "]", "expected a value at line 50001 column 1"}})
+    EXPECT_TRUE(CompactOrError(text).ends_with(end)) << CompactOrError(text);
+}
+
+TEST(JsonText, AnErrorNamesAWrongEncoding) {
+  for (const auto& [text, cause] : JsonCases{{"\xef\xbb\xbf{}", "byte order mark"},
+                                             {std::string("\xff\xfe{\0}\0", 6), "UTF-16"},
+                                             {std::string("\xfe\xff\0{\0}", 6), "UTF-16"},
+                                             {std::string("{\0}\0", 4), "UTF-16"},
+                                             {std::string("\0{\0}", 4), "UTF-16"}})
+    EXPECT_NE(CompactOrError(text).find(cause), std::string::npos) << cause;
+}
+
 TEST(JsonText, ACutHidesNoFault) {
-  EXPECT_EQ(CheckJsonInPieces(R"({"a":[1,{"b":",]","c":[]} ,2],"d":3})", nullptr, 1),
-            JsonFault::kNone);
+  EXPECT_TRUE(CheckJsonInPieces(R"({"a":[1,{"b":",]","c":[]} ,2],"d":3})", nullptr, 1));
   for (const char* const text : {"[,1]", "[1,,2]", "[1,]", "[1,2}", "[1,2],[3]", "[1,2][3,4]",
                                  "[[1,2]", R"({"a",1})", R"({"a":1,2})"})
-    EXPECT_NE(CheckJsonInPieces(text, nullptr, 1), JsonFault::kNone) << text;
+    EXPECT_FALSE(CheckJsonInPieces(text, nullptr, 1)) << text;
 }
 
 TEST(JsonText, DoublesKeepTheirBitsAndCopiedOnesAreShortest) {
@@ -88,25 +116,31 @@ std::string JsonMatchesOf(std::string_view text) {
 }
 
 TEST(JsonPaths, SelectFromAPlainText) {
-  for (const auto& [path, matches] : JsonCases{{"l[1]", "1"},
-                                               {".l.[-1]", "3"},
-                                               {"$.l[4,-5,99999999999999999999]", ""},
-                                               {"$.l[ 2, 0:2, 2 ]", "2 0 1 2"},
-                                               {"$.l[-9::2]", "0 2"},
-                                               {"$.l[::-1]", "3 2 1 0"},
-                                               {"$.l[9:0:-2]", "3 1"},
-                                               {"$.l[::0]", ""},
-                                               {R"($['a"-',"\u0061\"-"])", "7 7"},
-                                               {"..n", "1 2.0 1"},
-                                               {"$.o[0].*", "1 \"ab\""},
-                                               {"$.l[?@<1||@>1&&@!=2]", "0 3"},
-                                               {"$.l[?(!(@<=1 || @>=3))]", "2"},
-                                               {"$.o[?(@.n==2)].n", "2.0"},
-                                               {"$.o[?!@.n]", "{}"},
-                                               {"$.o[?@.n==@.none]", "{}"},
-                                               {"$.o[?@==$.o[0]].n", "1 1"},
-                                               {"$.o[?@.s<'a'].n", "2.0"},
-                                               {R"($.o[?(@.s =~ "(?i)^b\d")].n)", "2.0"}})
+  for (const auto& [path, matches] :
+       JsonCases{{"l[1]", "1"},
+                 {".l.[-1]", "3"},
+                 {"$.l[4,-5,99999999999999999999]", ""},
+                 {"$.l[ 2, 0:2, 2 ]", "2 0 1 2"},
+                 {"$.l[-9::2]", "0 2"},
+                 {"$.l[::-1]", "3 2 1 0"},
+                 {"$.l[9:0:-2]", "3 1"},
+                 {"$.l[::0]", ""},
+                 {R"($['a"-',"\u0061\"-"])", "7 7"},
+                 {"..n", "1 2.0 1"},
+                 {"$.o[0].*", "1 \"ab\""},
+                 {"$.l[?@<1||@>1&&@!=2]", "0 3"},
+                 {"$.l[?(!(@<=1 || @>=3))]", "2"},
+                 {"$.o[?(@.n==2)].n", "2.0"},
+                 {"$.o[?!@.n]", "{}"},
+                 {"$.o[?@.n==@.none]", ""},
+                 {"$.o[?@.n<=$.none || @.n>=@.none]", ""},
+                 {"$.l[?@.n!=@.none]", "0 1 2 3"},
+                 {"$.o[?@<=$.o[0] || @>=$.o[0]]", ""},
+                 {"$.l[?false<true && true>=true && null<=null && @<1]", "0"},
+                 {R"($.o[?@.s=~"\bab\b"].n)", "1 1"},
+                 {"$.o[?@==$.o[0]].n", "1 1"},
+                 {"$.o[?@.s<'a'].n", "2.0"},
+                 {R"($.o[?(@.s =~ "(?i)^b\d")].n)", "2.0"}})
     EXPECT_EQ(JsonMatchesOf(path), matches) << path;
 }
 

@@ -52,6 +52,27 @@ TEST(DumpsTest, ADumpOfALaterVersionNeedsLevel2) {
   EXPECT_EQ(keys.Run({"get", "k"}), Bulk("a"));
 }
 
+TEST(DumpsTest, ADumpOfACompactHashNeedsLevel4AndNoChecksum) {
+  DumpWriter out(31);
+  out.Raw("\1\1\1f\1v");
+  const std::string dump = out.Finish(15);
+  const auto without_checksum = [](std::string bytes) {
+    return bytes.replace(bytes.size() - 8, 8, 8, '\0');
+  };
+  for (const std::string& bytes : {dump, without_checksum(dump)}) {
+    KeyRunner keys({{"k", {}}});
+    keys.settings.level = 3;
+    EXPECT_NE(keys.Run({"restore", "k", "0", bytes}).find("DYN.UPGRADE"), std::string::npos);
+    keys.settings.level = 4;
+    EXPECT_EQ(keys.Run({"restore", "k", "0", bytes}), kOk);
+    EXPECT_EQ(keys.Run({"hget", "k", "f"}), Bulk("v"));
+  }
+  DumpWriter older(kDumpedString);
+  older.String("a");
+  KeyRunner keys({{"k", {}}});
+  EXPECT_TRUE(keys.Run({"restore", "k", "0", without_checksum(older.Finish())}).starts_with('-'));
+}
+
 TEST(DumpsTest, CollectionsComeBackAsTheyWere) {
   KeyRunner keys({{"h", {}}, {"s", {}}, {"z", {}}, {"k", Holding("old")}});
   keys.Run({"hset", "h", "a", "1", "b", ""});

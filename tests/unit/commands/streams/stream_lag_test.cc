@@ -168,7 +168,7 @@ TEST(StreamLags, HomesThatTakeTurnsShowTheEstimatesOfRedis) {
   for (const char* id : {"2-0", "3-0", "4-0", "5-0"}) run({"xadd", "s", id, "f", "v"});
   EXPECT_EQ(site.Lag(), 4);
   run({"xtrim", "s", "MAXLEN", "3"});
-  EXPECT_EQ(site.Lag(), 4);
+  EXPECT_EQ(site.Lag(), 3);
   run({"xgroup|setid", "setid", "s", "g", "3-0", "ENTRIESREAD", "1"});
   EXPECT_EQ(site.Lag(), 4);
   for (const int64_t added : {50, 70, 60, 3}) {
@@ -179,6 +179,18 @@ TEST(StreamLags, HomesThatTakeTurnsShowTheEstimatesOfRedis) {
   run({"xdel", "s", "4-0"});
   EXPECT_EQ(site.Lag(), std::nullopt);
   EXPECT_EQ(site.Fact("entries-read"), 1);
+}
+
+TEST(StreamLags, EntriesThatATrimHasTakenAreNoLag) {
+  for (const uint32_t level : {0U, 3U, uint32_t{kHighestLevel}}) {
+    LagSite site = LagSites(1, level)[0];
+    site.AddMany(10, 100);
+    site.Run({"xtrim", "s", "MAXLEN", "10"});
+    do {
+      ASSERT_TRUE(site.HasTrueLag()) << level;
+    } while (site.Read("3") > 0);
+    EXPECT_EQ(site.Fact("entries-read"), 101);
+  }
 }
 
 TEST(StreamLags, XsetidCountsNoEntryTwice) {

@@ -47,6 +47,22 @@ TEST(CounterProgramsTest, IncrByFloatKeepsTheExpiryAndAnswersWhatItWrote) {
   Expect(Apply({"incrbyfloat", "k", "0.1"}, {}), Bulk("0.1"), One("0.1"));
 }
 
+TEST(CounterProgramsTest, IncrExStaysWithinItsBounds) {
+  const auto pair = [](int64_t sum, int64_t applied) {
+    return "*2\r\n" + Number(sum) + Number(applied);
+  };
+  Expect(Apply({"increx", "k", "px", "9"}, {}), pair(1, 1), One("1", kWall + 9));
+  Expect(Apply({"increx", "k", "px", "5", "enx"}, Holding("1", kWall + 9)), pair(2, 1),
+         One("2", kWall + 9));
+  Expect(Apply({"increx", "k", "ubound", "8", "px", "5"}, Holding("8")), pair(8, 0), kLeft);
+  Expect(Apply({"increx", "k", "ubound", "3", "saturate", "persist"}, Holding("8", kWall + 9)),
+         pair(3, -5), One("3"));
+  Expect(Apply({"increx", "k", "byint", kMost, "saturate"}, Holding("1")),
+         pair(INT64_MAX, INT64_MAX - 1), One(kMost));
+  Expect(Apply({"increx", "k", "lbound", "0", "saturate"}, Holding(kLeast)),
+         ErrorLine("ERR applied increment would overflow"), kLeft);
+}
+
 TEST(CounterProgramsTest, IncrByFloatRefusesWhatIsNoNumber) {
   const std::string no_float = ErrorLine("ERR value is not a valid float");
   const std::string infinite = ErrorLine("ERR increment would produce NaN or Infinity");

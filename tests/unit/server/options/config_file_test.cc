@@ -57,6 +57,7 @@ TEST(ConfigFileTest, EveryOptionIsReadBackFromWhatWasWritten) {
       {"seeds", "a.example:17001,[::1]:17002"},
       {"enable-debug-command", "local"},
       {"slowlog-log-slower-than", "-1"},
+      {"cluster-slot-stats-enabled", "cpu net"},
   };
   Options options = OptionsOf("");
   for (const auto& [name, value] : values) ASSERT_TRUE(SetOption(&options, name, value)) << name;

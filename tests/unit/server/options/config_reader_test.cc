@@ -80,7 +80,7 @@ TEST_F(ConfigReaderTest, TuningTakesOneLineOfTheLogAndOtherDirectivesTheirOwn) {
 
 TEST_F(ConfigReaderTest, AGuardIsRefusedUnlessItIsOff) {
   EXPECT_TRUE(Has(Read("min-replicas-to-write 1"), "`w`"));
-  EXPECT_TRUE(Has(Read("tls-auth-clients-user CN"), "AUTH"));
+  EXPECT_EQ(Read("tls-auth-clients-user CN"), "accepted");
   EXPECT_TRUE(Has(Read("slaveof 127.0.0.1 1"), "cartwheelctl import"));
   EXPECT_TRUE(Has(Read("loadmodule a.so"), "no modules"));
   EXPECT_TRUE(Has(Read("replica-of 127.0.0.1 1"), "did you mean replicaof?"));
@@ -197,7 +197,8 @@ TEST_F(ConfigReaderTest, ANewFileGoesWhereItsFolderIs) {
 
 TEST_F(ConfigReaderTest, ValkeysUsersMayHaveAllDatabases) {
   EXPECT_EQ(Read("user default on nopass sanitize-payload ~* &* alldbs +@all"), "accepted");
-  EXPECT_TRUE(Has(Read("user app on db=1"), "cannot be bound to databases"));
+  EXPECT_EQ(Read("user app on db=1"), "accepted");
+  EXPECT_TRUE(Has(Read("user app on db=-1"), "database ID is out of range"));
 }
 
 }  // namespace

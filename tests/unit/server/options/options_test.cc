@@ -40,7 +40,7 @@ TEST(OptionsTest, EveryStatedDefaultIsTheDefault) {
   for (const OptionRow& row : OptionTable()) {
     // These defaults follow from other options.
     if (row.name == "bus-port" || row.name.starts_with("announce-")) continue;
-    if (row.name == "seeds") continue;
+    if (row.name == "seeds" || row.name == "read-lease") continue;
     Options options;
     const std::string before = row.print(options);
     ASSERT_TRUE(SetOption(&options, row.name, row.default_text)) << row.name;

@@ -128,8 +128,9 @@ Words WordsOf(const std::vector<Argument>& arguments) {
 // Each row can be read, too: the table reads all of them when it is made.
 TEST(CommandSyntaxTest, TheArgumentsOfEveryCommandFitItsArity) {
   const auto check = [](const Command& command) {
-    // QUIT ignores what follows it.
-    if (!command.subcommands.empty() || command.name == "quit") return;
+    // QUIT ignores what follows it. HOTKEYS START has an error of its own for missing words.
+    if (!command.subcommands.empty() || command.name == "quit" || command.name == "hotkeys|start")
+      return;
     const Words words = WordsOf(command.arguments);
     const int least = words.fewest + (command.container == nullptr ? 1 : 2);
     EXPECT_EQ(words.fewest == words.most ? least : -least, command.arity) << command.name;

@@ -19,10 +19,39 @@ User UserWith(std::string_view rules) {
 }
 
 // The name of the command, key or channel that is refused, or "ok".
-std::string RefusedIn(const User& user, std::string_view line) {
+std::string RefusedIn(const User& user, std::string_view line, uint32_t db = 0) {
   const auto words = SplitAt(line, " ");
-  const auto denial = user.Check(*FindCommand(words), words);
+  const auto denial = user.Check(*FindCommand(words), words, db);
   return denial ? std::string(denial->object) : "ok";
+}
+
+TEST(AclTest, ACommandNeedsEachDatabaseThatItReaches) {
+  const User user = UserWith("+@all ~* &* db=2,1");
+  EXPECT_FALSE(user.has_all_rights());
+  for (const std::string_view line : {"get a", "move a 2", "copy a b db 2", "eval x 0", "dbsize"}) {
+    EXPECT_EQ(RefusedIn(user, line, 1), "ok") << line;
+    EXPECT_EQ(RefusedIn(user, line, 0), line.substr(0, line.find(' ')));
+  }
+  for (const std::string_view line : {"select 3", "move a 3", "copy a b db 2 replace db 3",
+                                      "swapdb 1 3", "dyn.layout 3 spread", "dyn.sites home 3 a"}) {
+    EXPECT_EQ(RefusedIn(user, line, 1), "3") << line;
+  }
+  for (const std::string_view line :
+       {"ping", "select 1", "select x", "publish a b", "client tracking on prefix bcast"}) {
+    EXPECT_EQ(RefusedIn(user, line, 0), "ok") << line;
+  }
+  EXPECT_EQ(RefusedIn(user, "copy db 3", 1), "ok");
+  EXPECT_EQ(RefusedIn(user, "flushall", 1), "flushall");
+  EXPECT_EQ(RefusedIn(user, "client tracking on bcast", 1), "client|tracking");
+}
+
+TEST(AclTest, ASelectorGrantsItsRightsOnlyInItsDatabases) {
+  const User user =
+      User::FromStored("u", UserWith("allchannels (db=1 +@all ~* &*) (db=2 +get ~a)").Stored());
+  EXPECT_EQ(RefusedIn(user, "get a", 2), "ok");
+  EXPECT_EQ(RefusedIn(user, "get b", 2), "b");
+  EXPECT_TRUE(user.MayMonitor(1) && user.MayHearEvents(1, "*", true));
+  EXPECT_FALSE(user.MayMonitor(2) || user.MayHearEvents(2, "*", true));
 }
 
 TEST(AclTest, AKeyThatLooksLikeAnOptionHidesNoOtherKey) {

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -74,6 +75,16 @@ TEST_F(ColdReadsTest, ThreadsBringRecordsIntoMemory) {
   EXPECT_GT(std::ranges::count_if(stretches, is_cold), 400);
   ReadAll(stretches);
   EXPECT_EQ(std::ranges::count_if(stretches, is_cold), 0);
+}
+
+TEST_F(ColdReadsTest, ATreeIsAllInMemoryOnlyAfterAllOfItsFileWasRead) {
+  engine_.reset();
+  const std::string path = on_disk_.path() + "/" + kTreeName;
+  const auto tree = Tree::Open(path, 1 << 30).value();
+  EXPECT_FALSE(tree->IsAllInMemory(1 << 30));
+  std::ifstream(path).ignore(1 << 30);
+  EXPECT_TRUE(tree->IsAllInMemory(1 << 30));
+  EXPECT_FALSE(tree->IsAllInMemory(1 << 20));
 }
 
 TEST_F(ColdReadsTest, AnOutlineLeavesALargeValueOnTheDisk) {

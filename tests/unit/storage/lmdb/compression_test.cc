@@ -230,6 +230,24 @@ TEST_F(CompressionTest, ADamagedPageIsReported) {
   EXPECT_TRUE(file->has_lost_page());
 }
 
+TEST_F(CompressionTest, ACollectionWithItsTimesIsReplacedWithoutAnExpansion) {
+  first_time_ = uint64_t{7'000'000} << 16;
+  for (const uint32_t level : {3U, 4U, 4U}) {
+    auto engine = OpenAt(level);
+    StoreHash(engine.get(), "small", 10);
+    engine.reset();
+    const std::string stored = FirstValueOf("data");
+    ASSERT_TRUE(IsCompressed(stored));
+    std::string room;
+    const ReplacedRecord record(stored, &room);
+    EXPECT_EQ(room.empty(), level == 4);
+    EXPECT_EQ(record.due(), DueOf(expected_.begin()->second));
+    EXPECT_NE(record.due()[DueKind::kFields], kNotDue);
+    EXPECT_EQ(record.written_s(), 7000);
+    ExpectAll(OpenAt(level).get());
+  }
+}
+
 TEST_F(CompressionTest, NoChangedByteOfARecordGoesUnnoticed) {
   const std::string stored(CompressRecord(TestRecord("key", 1, Prose(1000))));
   ASSERT_TRUE(IsCompressed(stored));

@@ -30,6 +30,15 @@ TEST(CborTest, PackedArraysAreLittleEndian) {
             "[[1.5],[1.5],[1.5],[1.5]]");
 }
 
+TEST(CborTest, PackedFloatsHaveTheDigitsOfTheirWidth) {
+  EXPECT_EQ(JsonOfHex("d855509a99993ecdccccbd000000800000807f"), "[0.3,-0.1,-0.0,null]");
+  EXPECT_EQ(JsonOfHex("d8544ecd34662e9ab94842ff7b01000030"),
+            "[0.3,0.1,-0.7,3.14,65504.0,6e-8,0.125]");
+  EXPECT_EQ(JsonOfHex("da00010000489a3ecd3d333f8047"), "[0.3,0.1,0.7,65536.0]");
+  // Redis writes a lone double in fewer bytes if that loses nothing.
+  EXPECT_EQ(JsonOfHex("f934cd"), "0.300048828125");
+}
+
 TEST(CborTest, DamageDepthAndSizeAreRefused) {
   for (const char* hex : {"", "0000", "9bffffffffffffffff", "7bffffffffffffffff", "9fff", "a10101",
                           "4100", "d84541ff", "d841420001", "3b8000000000000000", "f7"}) {

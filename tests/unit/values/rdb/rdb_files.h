@@ -26,7 +26,7 @@ inline std::string ExpiringHash(RdbFamily family, int64_t earliest_ms,
   return out.Finish(form.version());
 }
 
-// redis-tests/moving/make_rdb_samples.py has their commands.
+// redis-tests/migration/make_rdb_samples.py has their commands.
 inline std::string SampleRdb(const std::string& server) {
   std::ifstream file(std::string(SourceTree()) + "/tests/fuzz/corpus/rdb/" + server + ".rdb");
   return {std::istreambuf_iterator<char>(file), {}};

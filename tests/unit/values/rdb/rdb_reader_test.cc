@@ -8,9 +8,11 @@
 #include <set>
 #include <string>
 
+#include "base/compression.h"
 #include "tests/unit/values/rdb/rdb_files.h"
 #include "values/rdb/dumped_value.h"
 #include "values/rdb/expiring_hash.h"
+#include "values/rdb/listpack_writer.h"
 
 namespace cartwheel {
 namespace {
@@ -218,8 +220,8 @@ TEST(RdbReaderTest, ALaterVersionAndTheNotesOfModulesAreNoObstacle) {
 
 TEST(RdbReaderTest, OnRequestForeignKeysWithAKnownEndArePassedOver) {
   RdbFile file("REDIS0015");
-  file.Raw("\xf2\1\2\1f\1g").Expiry(5).Raw("\7\1m\x09" + ModuleFields()).String("a", "1");
-  file.Raw("\x1c\1r\2\1\7\0\3\1x\5\1zzzzzzzz"s).Raw("\x1e\1p\2xy").Raw("\x20\1t\1\1x\1y");
+  file.Expiry(5).Raw("\7\1m\x09" + ModuleFields()).String("a", "1");
+  file.Raw("\x1c\1r\2\1\7\0\3\1x\5\1zzzzzzzz"s);
   const std::string bytes = file.String("b", "2").Finish();
   std::string seen;
   const auto note = [&seen](const RdbEntry& entry, uint64_t) -> Result<void> {
@@ -228,9 +230,139 @@ TEST(RdbReaderTest, OnRequestForeignKeysWithAKnownEndArePassedOver) {
     return {};
   };
   EXPECT_TRUE(CheckRdb(TrickleOf(bytes), note, {.passes_foreign = true}).has_value());
-  EXPECT_EQ(seen, "-m+a-r-p-t+b");
+  EXPECT_EQ(seen, "-m+a-r+b");
+  const std::string paths =
+      RdbFile("VALKEY081").Raw("\x17\1p\2\1/\1\1f\1v\2/a\2\1f\1v\1g\1w").String("c", "3").Finish();
+  EXPECT_TRUE(CheckRdb(TrickleOf(paths), note, {.passes_foreign = true}).has_value());
+  EXPECT_EQ(seen, "-m+a-r+b-p+c");
   const std::string endless = RdbFile().Raw("\x63\1k").Finish();
   EXPECT_FALSE(CheckRdb(SourceOfBytes(endless), {}, {.passes_foreign = true}).has_value());
+}
+
+// A string of a dump, with a listpack of these entries.
+std::string PackedTexts(std::initializer_list<std::string_view> texts) {
+  ListpackWriter entries;
+  for (const std::string_view text : texts) entries.Text(text);
+  DumpWriter out;
+  out.String(entries.Finish());
+  return out.Take();
+}
+
+// Template 5 has the names a and 7.
+RdbFile FileWithTemplate() {
+  RdbFile file("REDIS0015");
+  file.Raw("\xf2\5\2\1a\xc0\7").Select(0);
+  return file;
+}
+
+std::string CompactHashes() {
+  RdbFile file = FileWithTemplate();
+  file.Raw("\x1d\1k\0"s + PackedTexts({"a", "7"}) + PackedTexts({"9", "k", "2"}));
+  file.Raw("\x1e\1l" + PackedTexts({"5", "l", "2"}));
+  file.Raw("\x1f\1m\1\2\1a\xc0\7\1m\xc0\2");
+  return file.Expiry(5).Raw("\x20\1n\5\1n\xc0\2").Finish();
+}
+
+RdbFacts FactsOfCompactHashes() {
+  return {{"0:k", {"a=k", "7=2"}},
+          {"0:l", {"a=l", "7=2"}},
+          {"0:m", {"a=m", "7=2"}},
+          {"0:n", {"a=n", "7=2", "until 5"}}};
+}
+
+// In a frame of LZ4 whose blocks are stored as they are, and have no checksums.
+std::string InLz4Frame(std::string_view rdb) {
+  std::string file = "VCS\1\1\0\1\x04\x22\x4d\x18\x60\x40\x82"s;
+  for (; !rdb.empty(); rdb.remove_prefix(std::min<size_t>(rdb.size(), 50'000))) {
+    const std::string_view block = rdb.substr(0, 50'000);
+    PutFixed32(&file, static_cast<uint32_t>(block.size()) | 1U << 31);
+    file += block;
+  }
+  PutFixed32(&file, 0);
+  return file;
+}
+
+std::string InZstdFrame(std::string_view rdb) {
+  return "VCS\1\2\0\1"s.append(Compressor().Compress(rdb));
+}
+
+TEST(RdbReaderTest, EveryFormOfACompactHashBecomesAPlainOne) {
+  const std::string file = CompactHashes();
+  EXPECT_EQ(FactsOf(SourceOfBytes(file)), FactsOfCompactHashes());
+  EXPECT_EQ(FactsOf(TrickleOf(file), kTinyParts), FactsOfCompactHashes());
+  const auto is_plain = [](const RdbEntry& entry, uint64_t) -> Result<void> {
+    if (entry.kind != RdbEntry::Kind::kKey) return {};
+    EXPECT_EQ(entry.part.dump[0], kDumpedHash);
+    EXPECT_EQ(VersionOfDump(entry.part.dump), kDumpVersion);
+    return {};
+  };
+  EXPECT_TRUE(CheckRdb(SourceOfBytes(file), is_plain, kTinyParts).has_value());
+}
+
+TEST(RdbReaderTest, AReaderThatContinuesKnowsTheTemplates) {
+  for (const std::string& file : {CompactHashes(), InLz4Frame(CompactHashes())}) {
+    RdbFacts left = FactsOfCompactHashes();
+    const auto on_entry = [&](const RdbEntry& entry, uint64_t) -> Result<void> {
+      EXPECT_EQ(FactsOf(SourceOfBytes(file), {}, entry.place), left);
+      if (entry.kind == RdbEntry::Kind::kKey) left.erase("0:" + entry.name);
+      return {};
+    };
+    EXPECT_TRUE(CheckRdb(SourceOfBytes(file), on_entry).has_value());
+    EXPECT_TRUE(left.empty());
+  }
+}
+
+TEST(RdbReaderTest, ABrokenCompactHashIsRefused) {
+  const std::pair<std::string, std::string_view> cases[] = {
+      {"\x20\1k\6\1x\1y", "the hash's template 6 is missing"},
+      {"\x1e\1k" + PackedTexts({"6", "x", "y"}), "the hash's template 6 is missing"},
+      {"\x1e\1k" + PackedTexts({"5", "x"}), "the bytes are damaged"},
+      {"\x1e\1k" + PackedTexts({"5", "x", "y", "z"}), "the bytes are damaged"},
+      {"\x1e\1k" + PackedTexts({"id", "x", "y"}), "the bytes are damaged"},
+      {"\x1f\1k\2\1\1a\1x", "the bytes are damaged"},
+      {"\xf2\6\2\1a\1a", "the bytes are damaged"},
+      {"\xf2\6\0"s, "the bytes are damaged"}};
+  for (const auto& [bytes, why] : cases) {
+    const std::string refusal = RefusalOf(FileWithTemplate().Raw(bytes).Finish());
+    EXPECT_TRUE(refusal.starts_with(why)) << refusal;
+  }
+}
+
+TEST(RdbReaderTest, AllTemplatesTogetherHaveABound) {
+  RdbFile file("REDIS0015");
+  for (char id = 0; id < 60; ++id) file.Raw("\xf2"s + id + "\1\1a");
+  const std::string bytes = file.Finish();
+  const auto checked = CheckRdb(SourceOfBytes(bytes), {}, {.most_bytes = 10'000});
+  ASSERT_FALSE(checked.has_value());
+  EXPECT_EQ(checked.error().code, ErrorCode::kTooMany);
+}
+
+TEST(RdbReaderTest, ACompressedFileReadsAsItsRdbAndEndsWithItsFrame) {
+  const std::string rdb = SampleRdb("valkey-9");
+  for (const std::string& file : {InLz4Frame(rdb), InZstdFrame(rdb)}) {
+    EXPECT_EQ(FactsOf(TrickleOf(file)), FactsOfSample("valkey-9"));
+    const std::string aof = file + "*1\r\n$4\r\nPING\r\n";
+    EXPECT_EQ(CheckRdb(SourceOfBytes(aof)).value_or(0), file.size());
+    for (size_t at = CompressedRdb::kEnvelopeBytes; at < file.size(); ++at) {
+      EXPECT_TRUE(RefusalOf(file.substr(0, at)).starts_with("the file is cut short")) << at;
+    }
+  }
+  EXPECT_TRUE(RefusalOf(InLz4Frame(rdb + "x")).starts_with("the compressed frame has more"));
+  EXPECT_TRUE(RefusalOf(InLz4Frame(InLz4Frame(rdb))).starts_with("this is no RDB file"));
+  EXPECT_TRUE(RefusalOf("VCS\1\1\0\1"s + rdb).starts_with("the LZ4 frame is damaged"));
+  EXPECT_NE(RefusalOf("VCS\1\3\0\1"s + rdb).find("rdbcompression"), std::string::npos);
+}
+
+TEST(RdbReaderTest, AReaderContinuesFarIntoACompressedFile) {
+  const std::string file =
+      InZstdFrame(RdbFile().List("long", {100'000, "0123456789"}).String("k", "v").Finish());
+  RdbPlace last;
+  const auto on_entry = [&last](const RdbEntry& entry, uint64_t) -> Result<void> {
+    if (entry.kind == RdbEntry::Kind::kKey) last = entry.place;
+    return {};
+  };
+  ASSERT_TRUE(CheckRdb(SourceOfBytes(file), on_entry).has_value());
+  EXPECT_EQ(FactsOf(SourceOfBytes(file), {}, last), (RdbFacts{{"0:k", {"v"}}}));
 }
 
 TEST(RdbReaderTest, HintsAndEmptyCollectionsArePassedOver) {

@@ -1,0 +1,78 @@
+// The commands of a BatchRequest, and the replies of a BatchResponse
+// (cluster/messages/batch_messages.h).
+//
+//   command := resp3:byte db:varint words
+//            | 128+resp3:byte db:varint flags:byte [bound:byte] queued:varint words { words }
+//              [rights:bytes]
+//   words   := count:varint name:bytes { word:bytes }                      count: with the name
+//   reply   := index:varint changed:byte hits:byte misses:byte text:bytes
+//            | index:varint 2:byte 0:byte 0:byte ( hits:varint misses:varint outcome ):bytes
+//
+// The second forms need level 3. `flags` are those of CommandRun. From level 4 on, the flag 128
+// says that a ReplyBound follows.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "base/coding.h"
+#include "base/feature.h"
+#include "cluster/api/run.h"
+#include "cluster/api/types.h"
+#include "commands/program_call.h"
+
+namespace cartwheel {
+
+inline constexpr uint8_t kLongFormOfCommand = 128;
+
+inline bool HasShortForm(const CommandRun::Command& command) {
+  return command.flags == 0 && !command.bound && command.keys.count == 1 &&
+         (command.row->flags & (kRunsScript | kPeeks | kBlocking)) == 0;
+}
+// Whether a batch or a lane of that level can carry the command.
+inline bool HasFormAt(uint32_t level, const CommandRun::Command& command) {
+  return Has(level, Feature::kMixedRuns) || HasShortForm(command);
+}
+
+void AppendCommand(const CommandRun& run, const CommandRun::Command& command, std::string* out);
+// Adds the next command to the run, without its position. Returns false if it is malformed, or if
+// no batch may carry it. The run's words are views of the bytes.
+bool ReadCommand(Reader* in, CommandRun* run);
+// Makes `call` that of the command. It has no watched keys, and may have been another command's.
+void FillCall(const CommandRun& run, const CommandRun::Command& command, ProgramCall* call);
+// The command as an encoded ProgramCall. If that may leave this node, pass the node's scripts. The
+// call then has its script's text.
+Bytes CallOf(const CommandRun& run, const CommandRun::Command& command,
+             const ScriptEngine* scripts = nullptr);
+
+struct BatchReply {
+  uint64_t index = 0;  // of its command in the request
+  bool changed = false;
+  bool is_long = false;  // only Outcome tells what it says
+  uint8_t hits = 0;
+  uint8_t misses = 0;
+  std::string_view text;
+
+  ProgramOutcome Outcome() const;
+};
+
+void AppendReply(uint64_t index, const ProgramOutcome& outcome, bool may_be_long, std::string* out);
+
+inline BatchReply ReadReply(Reader* in) {
+  const uint64_t index = in->Varint();
+  const uint8_t form = in->Byte();
+  return {index, form == 1, form > 1, in->Byte(), in->Byte(), in->Bytes()};
+}
+
+// The slots of one batch have the same preference list, and so the same home and witnesses.
+inline uint64_t HashOfList(std::span<const NodeId> list) {
+  constexpr uint64_t kOdd = 0x9e3779b97f4a7c15;
+  uint64_t hash = 0;
+  for (const NodeId node : list) hash = (hash ^ hash >> 32 ^ node) * kOdd;
+  return hash;
+}
+
+}  // namespace cartwheel

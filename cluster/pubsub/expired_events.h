@@ -1,0 +1,64 @@
+// ExpiredEvents: decides which nodes announce that a key has expired. Every replica's sweep finds
+// the key, and commands may meet it before that. A node remembers each expiry by its key and time,
+// so its subscribers hear it once.
+//
+//   redis-mode    announces
+//   both          what this node's sweep finds, and what commands meet here or through here
+//   cluster       the same, but only for the slots of which it is the first live replica
+//   standalone    what the first live replica's sweep finds, and what any command meets
+//
+// The event must precede those of the command, which come from its coordinator. So the coordinator
+// hears of the expiry before it gets its answer, and tells the standalone peers that listen.
+#pragma once
+
+#include <absl/container/flat_hash_set.h>
+
+#include <cstdint>
+#include <string_view>
+
+#include "cluster/replica/ends.h"
+#include "cluster/shared/node_context.h"
+#include "commands/notification.h"
+
+namespace cartwheel {
+
+class ExpiredEvents {
+ public:
+  explicit ExpiredEvents(NodeContext* context) : context_(context) {}
+
+  void Start(const Now& now) { started_ms_ = now.wall_ms; }
+  bool AreWanted() const {
+    const uint32_t flags = context_->event_flags;
+    return (flags & kNotifyExpired) != 0 && (flags & (kNotifyKeyspace | kNotifyKeyevent)) != 0;
+  }
+
+  void OnSwept(const NodeStep& step, const EndedKey& ended);
+  // A command of that coordinator has met the key. `at_ms` is the key's ExpiredAt, and may be 0.
+  void OnMet(const NodeStep& step, const KeyName& key, int64_t at_ms, NodeId coordinator) {
+    if (at_ms != 0 && AreWanted()) Meet(step, key, at_ms, coordinator);
+  }
+  // This node has read the key for a client.
+  void OnRead(const NodeStep& step, const KeyName& key, const Object& object);
+  void OnNotice(const NodeStep& step, const ExpiredNotice& notice);
+  // For an event that no client's coordinator publishes, such as that of expired fields.
+  void PublishOwn(const NodeStep& step, const KeyName& key, std::string_view event,
+                  uint32_t event_class) const;
+
+ private:
+  // Commands announce no older expiry. A node remembers one for longer, unless there are too many.
+  static constexpr int64_t kRecentMs = 30'000;
+  static constexpr size_t kMostRemembered = 400'000;
+
+  void Meet(const NodeStep& step, const KeyName& key, int64_t at_ms, NodeId coordinator);
+  // Returns false if the expiry is no news.
+  bool Announce(const NodeStep& step, const KeyName& key, int64_t at_ms);
+  void TellListeners(const NodeStep& step, const KeyName& key, int64_t at_ms) const;
+
+  NodeContext* context_;
+  int64_t started_ms_ = 0;
+  absl::flat_hash_set<uint64_t> newer_;  // hashes of expiries
+  absl::flat_hash_set<uint64_t> older_;
+  int64_t newer_since_us_ = 0;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,66 @@
+{{- if .Values.backup.command }}
+{{- $name := include "cartwheel.name" . }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-backup
+  labels: {{- include "cartwheel.labels" . | nindent 4 }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      # A job that hangs would keep all later ones from starting.
+      activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
+      template:
+        metadata:
+          labels: {{- include "cartwheel.labels" . | nindent 12 }}
+            app.kubernetes.io/component: backup
+        spec:
+          {{- include "cartwheel.podBasics" . | nindent 10 }}
+          restartPolicy: Never
+          nodeSelector: {{ toJson .Values.nodeSelector }}
+          containers:
+            - name: backup
+              image: {{ quote .Values.backup.image }}
+              {{- include "cartwheel.containerBasics" . | nindent 14 }}
+              command:
+                - cartwheelctl
+                - -h
+                - {{ $name }}.{{ .Release.Namespace }}.svc
+                {{- range include "cartwheel.tlsFlags" . | splitList " " | compact }}
+                - {{ . }}
+                {{- end }}
+                - backup
+                - --to-command
+                - {{ include "cartwheel.literal" .Values.backup.command }}
+              env:
+                - {{ include "cartwheel.password" . | nindent 18 | trim }}
+                {{- range $variable, $value := merge (deepCopy .Values.backup.env) (dict "HOME" "/tmp") }}
+                - name: {{ quote $variable }}
+                  value: {{ kindIs "string" $value | ternary $value (toJson $value) | include "cartwheel.literal" }}
+                {{- end }}
+              {{- with .Values.backup.envSecret }}
+              envFrom:
+                - secretRef: {name: {{ quote . }}}
+              {{- end }}
+              resources: {{ toJson .Values.backup.resources }}
+              volumeMounts:
+                - {name: scratch, mountPath: /tmp}
+                {{- if .Values.tls.secret }}
+                - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
+                {{- end }}
+          volumes:
+            - name: scratch
+              emptyDir: {}
+            {{- if .Values.tls.secret }}
+            - name: tls
+              secret:
+                secretName: {{ quote .Values.tls.secret }}
+                defaultMode: 288  # 0440
+                {{- if not .Values.tls.clientCertificates }}
+                items: [{key: ca.crt, path: ca.crt}]
+                {{- end }}
+            {{- end }}
+{{- end }}

@@ -1,0 +1,24 @@
+# The nodes find each other here. None is ready before they have.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "cartwheel.name" . }}-nodes
+  labels: {{- include "cartwheel.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "cartwheel.nodeLabels" . | nindent 4 }}
+  ports:
+    - {name: redis, port: 6379}
+    - {name: bus, port: 16379}
+    - {name: http, port: 8001}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "cartwheel.name" . }}
+  labels: {{- include "cartwheel.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "cartwheel.nodeLabels" . | nindent 4 }}
+  ports:
+    - {name: redis, port: 6379}
