@@ -254,6 +254,7 @@ void RunPlan::ListSteps() {
       const bool keeps_order = command.Has(CommandRun::kKeepsOrder);
       const bool is_spare = keeps_order && notes_[index].wave == wave + 1;
       if (notes_[index].wave != wave && !is_spare) continue;
+      if (!is_spare) notes_[index].step = static_cast<uint16_t>(steps_.size());
       steps_.push_back({static_cast<uint16_t>(index), wave, is_spare});
       CommandRun::Command& sent = commands_.emplace_back(command);
       if (is_spare) sent.flags &= ~(CommandRun::kKeepsOrder | CommandRun::kWantsEvents);

@@ -49,7 +49,8 @@ class RunPlan {
   SentRun NextPartOfWave(uint64_t id);
   // Whether a wave has taken the command.
   bool IsSent(size_t command) const {
-    return !HasNextWave() || (!steps_.empty() && notes_[command].wave < steps_[sent_].wave);
+    return !HasNextWave() ||
+           (!steps_.empty() && steps_[notes_[command].step].wave < steps_[sent_].wave);
   }
   // For a command with kKeepsOrder that has failed, once its wave has ended. The spare's reply will
   // do, unless the client gets the reply of an earlier command whose effect the spare has missed.
@@ -59,7 +60,8 @@ class RunPlan {
   using Indexes = std::span<const uint16_t>;
   // Beside each command.
   struct Note {
-    uint16_t wave = 0;
+    uint16_t wave = 0;            // as its slot has planned it; its step may get a later one
+    uint16_t step = 0;            // not that of its spare
     bool follows_write = false;   // of its group, perhaps through another read
     bool precedes_write = false;  // likewise
     uint32_t first_hash = 0;      // its keys, in hashes_

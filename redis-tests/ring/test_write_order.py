@@ -49,6 +49,16 @@ class WriteOrder(unittest.TestCase):
         client = self.connect(self.ring.in_order_of("list")[1])
         self.assertEqual(client.pipeline([("RPUSH", "list", LARGE), ("RPUSH", "list", 1)]), [1, 2])
 
+    def test_a_write_outside_the_run_follows_one_whose_wave_has_not_left(self):
+        """The two reads need a wave each, and the increment leaves with the second."""
+        reads = [("MULTI",), ("GET", "other"), ("EXEC",), ("GET", "other")]
+        increments = [("INCR", "key"), ("EVAL", "return redis.call('INCR', KEYS[1])", 1, "key")]
+        for node, increment in itertools.product(self.ring.nodes, increments * 3):
+            client = self.connect(node)
+            client.call("DEL", "key")
+            replies = client.pipeline([*reads, increment, ("SET", "key", "v" * 70_000)])
+            self.assertEqual(replies[len(reads):], [1, "OK"])
+
     def test_an_exec_over_slots_waits_for_a_slot_that_is_held(self):
         holder, producer, worker = map(self.connect, self.ring.nodes)
         for number in range(3):

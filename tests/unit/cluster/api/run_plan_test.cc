@@ -43,6 +43,7 @@ class RunPlanTest : public testing::Test {
     for (const std::string& line : lines) Add(line);
     plan_.Make({place, level}, &run_);
     std::string text;
+    std::vector<bool> is_sent(lines.size());
     while (plan_.HasNextWave()) {
       if (!text.empty()) text += '|';
       const SentRun wave = plan_.NextWave(0);
@@ -50,7 +51,10 @@ class RunPlanTest : public testing::Test {
         const RunPlan::Step step = plan_[wave.id + i];
         text += std::to_string(step.command) + (step.is_spare ? "?" : "");
         if (wave.commands[i].Has(CommandRun::kMayRepeat)) text += 'r';
+        if (!step.is_spare) is_sent[step.command] = true;
       }
+      for (size_t i = 0; i < lines.size(); ++i)
+        EXPECT_EQ(plan_.IsSent(i), is_sent[i]) << testing::PrintToString(lines) << text << ' ' << i;
     }
     return text;
   }
@@ -98,6 +102,10 @@ TEST_F(RunPlanTest, APlainSetBesideReadsNeedsNoHome) {
 TEST_F(RunPlanTest, AGetBesideAScriptThatReadsNeedsNoHome) {
   EXPECT_EQ(Plan({"get a", "eval_ro x 1 a", "eval_ro x 1 a", "get b", "get a"}), "0|123|4");
   EXPECT_FALSE(run_.commands[0].GoesHome());
+}
+
+TEST_F(RunPlanTest, AWriteBehindSeparatedReadsLeavesWithTheSecond) {
+  EXPECT_EQ(Plan({"eval_ro x 1 a", "get a", "incr b"}), "0|12");
 }
 
 TEST_F(RunPlanTest, AChainOfSetsGoesHome) {
