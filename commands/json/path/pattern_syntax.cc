@@ -186,13 +186,30 @@ class PatternRewriter {
     groups_.pop_back();
     ignores_case_ = group.ignored_case;
     out_.text += ')';
-    const std::optional<Repeat> repeat = TakeRepeat();
-    if (repeat) Append(*repeat);
+    if (const std::optional<Repeat> repeat = TakeRepeat()) RepeatGroup(group.begin, *repeat);
     Here().is_join = true;
-    if (!repeat || (repeat->most == kEndless ? repeat->least : repeat->most) <= 1) return;
-    // PCRE2 copies a group for each count, and the copies share their offsets.
-    for (size_t at = group.begin + 1; at < out_.text.size(); ++at)
-      out_.items[at] = {.tests = out_.items[at].tests};
+  }
+
+  // PCRE2 would copy the group for each count as well, but its copies would share their joins.
+  void RepeatGroup(size_t begin, const Repeat& repeat) {
+    constexpr size_t kMostBytes = 256 << 10;
+    const bool is_endless = repeat.most == kEndless;
+    const uint32_t copies = std::max(is_endless ? repeat.least : repeat.most, 1U);
+    const size_t end = out_.text.size();
+    if (repeat.least > repeat.most) return Fail("the counts in {} are out of order");
+    if (begin + copies * (end - begin) > kMostBytes) return Fail("it is too large");
+    for (uint32_t copy = 1; copy <= copies; ++copy) {
+      const size_t shift = out_.text.size() - begin;
+      for (size_t at = begin; copy > 1 && at < end; out_.text += out_.text[at++]) {
+        PatternItem item = out_.items[at];
+        item.is_join = item.is_join || at == begin;
+        if (item.loop_end != 0) item.loop_end += shift;
+        Here() = item;
+      }
+      const uint32_t most = is_endless && copy == copies ? kEndless : std::min(repeat.most, 1U);
+      Append({copy <= repeat.least ? 1U : 0U, most});
+      Here().is_join = true;
+    }
   }
 
   // --- characters and classes

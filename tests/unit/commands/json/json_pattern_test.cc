@@ -67,10 +67,11 @@ TEST(JsonPatterns, HaveTheSyntaxOfRe2) {
                   {"^[]:a-][:x:]$", "]x", "bx"},
                   {R"(\Aa\b*b\z)", "ab", "abb"}});
   for (const char* const source :
-       {"(",      ")",         "[a",     "a**",   "a++",
-        "*",      "\\",        "(a)\\1", "(?=a)", "(?<!a)b>",
-        "(?R)",   "(*ANY)",    "\\X",    "\\C",   "a{1001}",
-        "a{2,1}", "\\p{None}", "\\x{",   "[b-a]", "((a{999}){999}){999}"}) {
+       {"(",       ")",         "[a",     "a**",   "a++",
+        "*",       "\\",        "(a)\\1", "(?=a)", "(?<!a)b>",
+        "(?R)",    "(*ANY)",    "\\X",    "\\C",   "a{1001}",
+        "a{2,1}",  "\\p{None}", "\\x{",   "[b-a]", "((a{999}){999}){999}",
+        "(a){2,1}"}) {
     JsonBudget budget(nullptr);
     EXPECT_NE(JsonPattern(source, &budget).error(), "") << source;
   }
@@ -80,13 +81,15 @@ TEST(JsonPatterns, NestedRepeatsGetAnAnswer) {
   const std::string letters(1000, 'a');
   ExpectPatterns({{"(a+)+$", letters, letters + "!"},
                   {R"(^(\w+\s?)*$)", letters, letters + "!"},
+                  {R"(^(\w+){30}$)", letters, letters + "!"},
+                  {"(a+){2,30}$", letters, letters + "!"},
                   {"^(a|a|aa)*$", letters, letters + "!"},
                   {"a.*a.*a.+[bc]", letters + "b", letters},
                   {R"(\w+[!?])", std::string(1'000'000, 'a') + "!", std::string(1'000'000, 'a')}});
 }
 
 TEST(JsonPatterns, WorkAndMemoryHaveBounds) {
-  EXPECT_NE(PatternFinds("(a+){30}$", std::string(99, 'a') + "!").find("too many steps"),
+  EXPECT_NE(PatternFinds("a{1,1000}[bc]", std::string(1'000'000, 'a')).find("too many steps"),
             std::string::npos);
   EXPECT_NE(PatternFinds("^(a|b)*$", std::string(1'000'000, 'a')).find("too long"),
             std::string::npos);
@@ -167,9 +170,7 @@ TEST(JsonPatterns, EndingAttemptsAtJoinsLosesNoMatch) {
     const bool is_whole = round % 2 == 0;
     const uint32_t ends = is_whole ? model.ends[0] >> text.size() : model.After(UINT32_MAX);
     const std::string source = is_whole ? "^" + model.source + "$" : model.source;
-    const std::string found = PatternFinds(source, text);
-    if (found.find("too many steps") != std::string::npos) continue;
-    ASSERT_EQ(found, ends != 0 ? "yes" : "no") << source << " in " << text;
+    ASSERT_EQ(PatternFinds(source, text), ends != 0 ? "yes" : "no") << source << " in " << text;
   }
 }
 
