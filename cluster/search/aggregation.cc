@@ -242,6 +242,13 @@ std::optional<Answer> Aggregation::Advance(uint64_t cursor) {
   return answer_;
 }
 
+bool Aggregation::HasLostIndex() {
+  const KeptIndex* const index = uses_.catalog->Find({operation_.db, operation_.name});
+  const bool has_it = index != nullptr && index->definition()->hash == definition_->hash;
+  has_seen_index_ = has_seen_index_ || has_it;
+  return has_seen_index_ && !has_it;
+}
+
 bool Aggregation::Shed() { return !pipeline_ || pipeline_->Shed(&turn_->work); }
 
 }  // namespace cartwheel::searching

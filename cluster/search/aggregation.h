@@ -28,6 +28,8 @@ class Aggregation {
   // The next Advance answers with this error.
   void Refuse(std::string error);
 
+  // Whether this node has had the index at an earlier call, and has it no more. It needs a plan.
+  bool HasLostIndex();
   // Whether it has given its last page, or has failed.
   bool is_over() const { return is_over_; }
   const SearchOperation& operation() const { return operation_; }
@@ -53,6 +55,7 @@ class Aggregation {
   std::unique_ptr<ClientSearch> search_;
   SearchRound round_;
   bool is_over_ = false;
+  bool has_seen_index_ = false;
 
   // Of the present page.
   Answer answer_;

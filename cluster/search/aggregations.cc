@@ -20,7 +20,8 @@ constexpr int64_t kExpiryLookUs = 1'000'000;
 std::string NoCursorText(const CursorCall& call) {
   if (call.deletes) return "Cursor does not exist";
   return fmt::format(
-      "Cursor not found, id: {}: it has ended, was idle for too long, or its node has restarted",
+      "Cursor not found, id: {}: it has ended, was idle for too long, has lost its index, or its "
+      "node has restarted",
       call.cursor);
 }
 
@@ -111,14 +112,18 @@ void Aggregations::Reply(const Asker& asker, uint64_t cursor, Answer&& answer) {
 
 // --- this node's cursors ---
 
+bool Aggregations::HasEnded(Entry* cursor) const {
+  return !cursor->asker &&
+         (cursor->idle_until_us <= NowUs() || cursor->aggregation->HasLostIndex());
+}
+
 void Aggregations::Serve(const Asker& asker, const CursorCall& call) {
   const auto refuse = [&](std::string error) {
     Reply(asker, 0, {0, 0, RefusalOf(std::move(error))});
   };
   const auto found = cursors_.find(call.cursor);
   const std::shared_ptr<Entry> entry = found != cursors_.end() ? found->second : nullptr;
-  if (!entry || (!entry->asker && entry->idle_until_us <= NowUs()))
-    return refuse(NoCursorText(call));
+  if (!entry || HasEnded(entry.get())) return refuse(NoCursorText(call));
   const SearchOperation& opened = entry->aggregation->operation();
   if (opened.db != call.db) return refuse("ERR this cursor belongs to another database");
   if (opened.owner != call.owner) {
@@ -182,7 +187,7 @@ bool Aggregations::Run(const std::shared_ptr<Entry>& entry) {
   if (!answer) return false;
   Reply(std::exchange(entry->asker, std::nullopt).value_or(Asker()), entry->cursor,
         *std::move(answer));
-  if (plan == nullptr || aggregation.is_over()) {
+  if (plan == nullptr || aggregation.is_over() || aggregation.HasLostIndex()) {
     Retire(entry.get());
   } else {
     entry->idle_until_us = NowUs() + int64_t{plan->idle_ms} * 1000;
@@ -200,7 +205,7 @@ void Aggregations::Expire() {
   expire_us_ = NowUs() + kExpiryLookUs;
   for (auto next = cursors_.begin(); next != cursors_.end();) {
     const std::shared_ptr<Entry> entry = next++->second;
-    if (!entry->asker && entry->idle_until_us <= NowUs()) Retire(entry.get());
+    if (HasEnded(entry.get())) Retire(entry.get());
   }
   std::erase_if(sent_, [this](const auto& sent) {
     if (sent.second.until_us > NowUs()) return false;

@@ -64,6 +64,7 @@ class Aggregations {
   int64_t NowUs() const { return turn_->step.now.mono_us; }
   void Forward(uint64_t client, const CursorCall& call);
   bool AwaitForwarded(const Forwarded& forwarded);
+  bool HasEnded(Entry* cursor) const;
   void Serve(const Asker& asker, const CursorCall& call);
   void Reply(const Asker& asker, uint64_t cursor, Answer&& answer);
   void Send(Sent* sent);

@@ -97,6 +97,12 @@ class OnARing(unittest.TestCase):
         self.other.call("SELECT", 1)
         wait_until(lambda: "idle" in self.refusal("FT.CURSOR READ books", cursor), "it ends")
 
+    def test_a_cursor_ends_with_its_index(self):
+        self.assertEqual(len(found(self.other)), 20)
+        _, cursor = self.aggregate(KEYS)
+        self.other.call("FT.DROPINDEX", "books")
+        self.assertRegex(self.refusal("FT.CURSOR READ books", cursor), "^Cursor not found.*index")
+
     def test_errors_name_their_cause(self):
         for line, cause in (("FT.AGGREGATE none *", "none: no such index"),
                             ("FT.AGGREGATE books * APPLY 1/@year AS x", "divides by zero"),

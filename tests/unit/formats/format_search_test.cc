@@ -4,6 +4,8 @@
 #include <string>
 
 #include "base/text.h"
+#include "cluster/search/aggregation.h"
+#include "cluster/search/cursor_call.h"
 #include "cluster/search/question.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
@@ -11,31 +13,33 @@
 namespace cartwheel::frozen {
 namespace {
 
+template <typename Body>
+void CheckBody(Samples* samples, const char* name, const Body& body) {
+  samples->Check(name, body.Encode(), [](const std::string& bytes) {
+    const auto decoded = Body::Decode(bytes);
+    return decoded && decoded->Encode() == bytes &&
+           !Body::Decode(bytes.substr(0, bytes.size() - 1));
+  });
+}
+
 TEST(FormatOfRingSearch, StaysAsFrozen) {
   Samples samples(3, "ring_search");
-  const auto check = [&samples]<typename Body>(const char* name, const Body& body) {
-    samples.Check(name, body.Encode(), [](const std::string& bytes) {
-      const auto decoded = Body::Decode(bytes);
-      return decoded && decoded->Encode() == bytes &&
-             !Body::Decode(bytes.substr(0, bytes.size() - 1));
-    });
-  };
   searching::Question question{300, "index", 301, 302, 303, true, {}, {"*", "NOCONTENT"}, {}};
   question.Add(9);
-  check("question.strict", question);
+  CheckBody(&samples, "question.strict", question);
   question.is_strict = false;
   question.readable.emplace(1, "doc:*");
-  check("question.readable", question);
+  CheckBody(&samples, "question.readable", question);
 
   searching::Matches matches;
   matches.is_behind = true;
-  check("matches.behind", matches);
+  CheckBody(&samples, "matches.behind", matches);
   matches.is_inherited = true;
-  check("matches.inherited", matches);
+  CheckBody(&samples, "matches.inherited", matches);
   matches = {true, false, {}, {}, {0, 304, 305, 306, 307, false, "failure", "key"}};
   matches.tallies[300] = {301, 302, 303};
   matches.hits.push_back({{"rank", "key"}, "final", {{"name", "value"}}, {}});
-  check("matches.more", matches);
+  CheckBody(&samples, "matches.more", matches);
   samples.Check("place_of_definition", std::string(kIndexesKey) + " " + FieldOfIndex(12, "index"));
 }
 
@@ -73,27 +77,20 @@ TEST(FormatOfRingSearch, DefinitionsAndRanksStayAsFrozen) {
 
 TEST(FormatOfRingSearch, ScoresStayAsFrozen) {
   Samples samples(4, "search_scores");
-  const auto check = [&samples]<typename Body>(const char* name, const Body& body) {
-    samples.Check(name, body.Encode(), [](const std::string& bytes) {
-      const auto decoded = Body::Decode(bytes);
-      return decoded && decoded->Encode() == bytes &&
-             !Body::Decode(bytes.substr(0, bytes.size() - 1));
-    });
-  };
   searching::Question question{300, "index", 301, 302, 303, false, {}, {"wheels | car*"}, {}};
   question.asks_for_counts = true;
-  check("question.counts", question);
+  CheckBody(&samples, "question.counts", question);
   question.asks_for_counts = false;
   question.basis = {2.5, {0.75, 1}};
-  check("question.basis", question);
+  CheckBody(&samples, "question.basis", question);
 
   searching::Matches matches;
   matches.counts = {{{1, 300}, {301, 2}}, {}, {{302, 303}}};
-  check("matches.counts", matches);
+  CheckBody(&samples, "matches.counts", matches);
   matches.counts.clear();
   matches.hits.emplace_back().score = 1.5;
   matches.hits.back().hit = {"rank", "key"};
-  check("matches.scores", matches);
+  CheckBody(&samples, "matches.scores", matches);
 
   const std::string stored = WithRankedText(
       ParseIndexDefinition(SplitAt("index SCHEMA text TEXT WEIGHT 3", " ")).value()->stored);
@@ -107,6 +104,25 @@ TEST(FormatOfRingSearch, ScoresStayAsFrozen) {
                                hash.object, View{kWallMs, 0}, &found),
             DocumentTest::kMatch);
   samples.Check("rank", found.hit.rank);
+}
+
+TEST(FormatOfRingSearch, RoundsAndCursorsStayAsFrozen) {
+  Samples samples(4, "search_cursors");
+  searching::Question question{300, "index", 301, 302, 303, false, {}, {"*"}, {}};
+  question.round = {304, 305, SearchHit{"rank", "key"}};
+  CheckBody(&samples, "question.after", question);
+  question.round = {0, 306, std::nullopt};
+  question.round->is_by_key = true;
+  CheckBody(&samples, "question.by_key", question);
+  question.round->lists_tags = true;
+  CheckBody(&samples, "question.tags", question);
+
+  CheckBody(&samples, "call.read", searching::CursorCall{false, true, 300, 301, 302, 303});
+  CheckBody(&samples, "call.delete", searching::CursorCall{true, false, 300, 301, 302, 0});
+  samples.Check("reply", searching::EncodeCursorReply({0, 0, searching::AnswerOfReply(":1\r\n")}));
+  samples.Check("refusal", searching::EncodeCursorReply({0, 0, searching::RefusalOf("ERR text")}));
+  // Each node must be able to tell where a cursor lives.
+  samples.Check("number", BytesOfNumbers({searching::DrawCursorNumber(300, 301)}));
 }
 
 }  // namespace
