@@ -1,4 +1,5 @@
-"""Options and queries that 0.4.0 refuses, or reads in another way, wait for level 4."""
+"""Options and queries that 0.4.0 refuses, or reads in another way, wait for level 4. So do scores,
+and an older index keeps the order of its keys."""
 
 import unittest
 
@@ -8,13 +9,16 @@ from cluster import Cluster
 
 class AtLevel3(unittest.TestCase):
 
-    def test_they_get_an_error_that_names_the_upgrade(self):
+    def setUp(self):
         ring = Cluster(1, engine="memory", upgrade_delay=0)
         self.addCleanup(ring.stop)
         node = ring.nodes[0]
         samples.unpack(samples.FORMATS / "level3" / "memory-stopped.tar.xz", node.directory)
         ring.start()
-        client = self.enterContext(node.connect())
+        self.client = self.enterContext(node.connect())
+
+    def test_new_options_get_an_error_that_names_the_upgrade(self):
+        client = self.client
         client.call(*"FT.CREATE old PREFIX 1 note: SCHEMA t TEXT g TAG n NUMERIC".split())
         client.call("HSET", "note:1", "t", "covid-19", "g", "x", "n", 1)
         creations = [f"FT.CREATE new{number} {line}".split() for number, line in enumerate((
@@ -30,6 +34,27 @@ class AtLevel3(unittest.TestCase):
             client.call(*words)
         for words in searches:
             self.assertEqual(client.call(*words), [1, b"note:1"], words)
+
+    def test_an_older_index_ranks_only_if_a_query_asks(self):
+        client = self.client
+
+        def keys(index, *options):
+            return client.call("FT.SEARCH", index, "cart", "NOCONTENT", *options)[1:]
+
+        schema = "PREFIX 1 note: SCHEMA text TEXT".split()
+        client.call("FT.CREATE", "older", *schema)
+        client.call("HSET", "note:1", "text", "one cart among many other words")
+        client.call("HSET", "note:2", "text", "cart")
+        for words in (("cart", "WITHSCORES"), ("cart", "SCORER", "BM25"), ("~cart",),
+                      ("cart=>{$weight:2}",)):
+            self.assertRegex(str(client.ask("FT.SEARCH", "older", *words)), "level 4.*DYN.UPGRADE")
+        self.assertEqual(keys("older"), [b"note:1", b"note:2"])
+        client.call("DYN.UPGRADE")
+        client.call("FT.CREATE", "newer", *schema)
+        self.assertEqual(keys("older"), [b"note:1", b"note:2"])
+        self.assertEqual(keys("older", "SCORER", "BM25"), [b"note:2", b"note:1"])
+        self.assertEqual(keys("older", "WITHSCORES")[::2], [b"note:2", b"note:1"])
+        self.assertEqual(keys("newer"), [b"note:2", b"note:1"])
 
 
 if __name__ == "__main__":
