@@ -19,7 +19,6 @@ constexpr size_t kMostDocumentBytes = 16 << 20;
 // Each field gets so many values, however large the fields before it are.
 constexpr size_t kSureValues = 16;
 constexpr size_t kSureValueBytes = 128 << 10;
-constexpr size_t kMostTextBytesAtOnce = 32 << 10;
 constexpr size_t kMostSortedBytes = 256;
 
 }  // namespace
@@ -86,15 +85,10 @@ void CellWriter::AddText(std::string_view value) {
     if (field().indexes_empty && CountValue(0)) AppendCellToken({}, {}, true, cells_);
     return;
   }
-  if (text_bytes_ + value.size() > kMostTextBytesAtOnce)
+  if (text_bytes_ + value.size() > LongTexts::kMostShortBytes)
     return document_->long_texts.Add(field_, value);
   text_bytes_ += value.size();
-  Language& language = *definition_.language;
-  for (bool is_first = true; TakeTextWord(&value, &word_); ++words_) {
-    if (language.IsStopWord(word_)) continue;
-    AppendCellToken(word_, field().no_stem ? "" : language.Stem(word_),
-                    std::exchange(is_first, false), cells_);
-  }
+  words_ += AppendTextTokens(definition_, field_, value, value.size(), nullptr, cells_);
 }
 
 void CellWriter::AddPlace(std::string_view value) {

@@ -1,8 +1,8 @@
 // Cells: the fields of a document in the form that queries test. They exist only in memory.
 //
-//   cells := { end:fixed32 } { cell } missing       a cell for each field; it is empty without
-//   values missing := { field:fixed64 }            the fields with INDEXMISSING that the document
-//   lacks cell  := sort:bytes { token } | { code:fixed64 } | { vector }       `sort` is for SORTBY
+//   cells := { end:fixed32 } { cell } missing       a cell for each field; empty without values
+//   missing := { field:fixed64 }                    the absent fields that have INDEXMISSING
+//   cell  := sort:bytes { token } | { code:fixed64 } | { vector }       `sort` is for SORTBY
 //   token := word:bytes head:varint stem    head: twice the stem's length, +1 for a value's first
 //
 // Tags and text have tokens. A stem that equals its word is left out. Numbers and places have
@@ -15,6 +15,7 @@
 
 #include "base/coding.h"
 #include "search/definition.h"
+#include "search/long_work.h"
 
 namespace cartwheel {
 
@@ -68,11 +69,23 @@ inline bool LacksField(const IndexDefinition& definition, std::string_view cells
   return false;
 }
 
-// Walks the tokens of a cell. It starts before the first.
+// Whether linking or testing the cells needs a LongWork. Vectors are quick, whatever their size.
+inline bool AreLongCells(const IndexDefinition& definition, std::string_view cells) {
+  constexpr size_t kMostShortBytes = 128 << 10;
+  size_t bytes = cells.size();
+  for (size_t i = 0; i < definition.fields.size() && bytes > kMostShortBytes; ++i) {
+    if (definition.fields[i].type == FieldType::kVector)
+      bytes -= CellOf(definition, cells, i).values.size();
+  }
+  return bytes > kMostShortBytes;
+}
+
+// Walks the tokens of a cell. It starts before the first. With a meter, it may pause.
 struct CellTokens {
-  explicit CellTokens(std::string_view values) : reader(values) {}
+  explicit CellTokens(std::string_view values, WorkMeter* of_work = nullptr)
+      : reader(values), meter(of_work) {}
   bool Next() {
-    if (reader.rest().empty()) return false;
+    if (reader.rest().empty() || !GoesOn(meter, kCompareWork)) return false;
     word = reader.Bytes();
     const uint64_t head = reader.Varint();
     begins_value = head % 2 != 0;
@@ -81,6 +94,7 @@ struct CellTokens {
   }
 
   Reader reader;
+  WorkMeter* meter;
   std::string_view word;
   std::string_view stem;
   bool begins_value = false;
@@ -88,10 +102,12 @@ struct CellTokens {
 
 // Calls visit(field, token) for each word of the indexed TEXT fields.
 template <typename Visit>
-void ForEachTextToken(const IndexDefinition& definition, std::string_view cells, Visit visit) {
+void ForEachTextToken(const IndexDefinition& definition, std::string_view cells, WorkMeter* meter,
+                      Visit visit) {
   for (size_t i = 0; i < definition.fields.size(); ++i) {
     if (definition.fields[i].type != FieldType::kText) continue;
-    for (CellTokens token(CellOf(definition, cells, i).values); token.Next();) visit(i, token);
+    for (CellTokens token(CellOf(definition, cells, i).values, meter); token.Next();)
+      visit(i, token);
   }
 }
 

@@ -194,46 +194,30 @@ void BeginSearchDocument(const IndexDefinition& definition, const Object& object
              document);
 }
 
-void ContinueSearchDocument(const IndexDefinition& definition, SearchDocument* document) {
+void EndSearchDocument(const IndexDefinition& definition, WorkMeter* meter,
+                       SearchDocument* document) {
   LongTexts& texts = document->long_texts;
-  document->work = texts.ReadSlice(definition, &document->cells);
-  if (!texts.empty()) return;
-  if (texts.is_cut())
+  if (!texts.empty() && !texts.MoveTo(definition, meter, &document->cells))
     document->failure =
         "the TEXT fields are indexed only in part: they have over a million words or 16 MiB";
-  texts = {};
 }
 
 void ReadSearchDocument(const IndexDefinition& definition, const Object& object, const View& view,
                         SearchDocument* document) {
   BeginSearchDocument(definition, object, view, document);
-  while (!document->long_texts.empty()) {
-    const uint64_t before = document->work;
-    ContinueSearchDocument(definition, document);
-    document->work += before;
-  }
-}
-
-void BeginDocumentTest(const SearchRequest& request, const Object& object, const View& view,
-                       SearchDocument* document) {
-  BeginSearchDocument(*request.definition, object, view, document);
-  if (!document->long_texts.empty() && !AsksForWords(*request.definition, request.query->root))
-    document->long_texts = {};
+  EndSearchDocument(definition, nullptr, document);
 }
 
 DocumentTest TestSearchDocument(const SearchRequest& request, std::string_view key,
-                                const Object& object, const View& view, FoundDocument* found) {
+                                const Object& object, const View& view, FoundDocument* found,
+                                WorkMeter* meter) {
   SearchDocument document;
-  BeginDocumentTest(request, object, view, &document);
-  while (!document.long_texts.empty()) ContinueSearchDocument(*request.definition, &document);
-  return EndDocumentTest(request, key, object, view, document, found);
-}
-
-DocumentTest EndDocumentTest(const SearchRequest& request, std::string_view key,
-                             const Object& object, const View& view, const SearchDocument& document,
-                             FoundDocument* found) {
+  BeginSearchDocument(*request.definition, object, view, &document);
+  if (!document.long_texts.empty() && AsksForWords(*request.definition, request.query->root))
+    EndSearchDocument(*request.definition, meter, &document);
   if (document.state == DocumentState::kInterrupted) return DocumentTest::kInterrupted;
   QueryEvaluator evaluator(request);
+  evaluator.set_meter(meter);
   if (document.state != DocumentState::kIndexable || !evaluator.Matches(document.cells))
     return DocumentTest::kNoMatch;
   *found = {};
@@ -242,14 +226,16 @@ DocumentTest EndDocumentTest(const SearchRequest& request, std::string_view key,
   if (request.with_scores) found->score = evaluator.Score();
   if (request.round.lists_tags) found->contents = TagsOfReturnedField(request, document.cells);
   if (request.no_content || request.round.lists_tags) return DocumentTest::kMatch;
-  WorkMeter meter(kMostContentsWork);
-  JsonBudget budget(&meter);
+  // The contents get a step of their own.
+  if (!GoesOn(meter, LongWork::kStepWork)) return DocumentTest::kInterrupted;
+  WorkMeter of_contents(kMostContentsWork);
+  JsonBudget budget(&of_contents);
   const bool is_whole = RunInterruptible([&] {
     Collection elements = ReadOnly(*request.definition, object, view);
     ReadContents(*request.query, &evaluator, &elements, &budget, &found->contents);
   });
   if (is_whole) return DocumentTest::kMatch;
-  if (!meter.stopped() && budget.error().empty()) return DocumentTest::kInterrupted;
+  if (!of_contents.stopped() && budget.error().empty()) return DocumentTest::kInterrupted;
   found->contents.clear();
   found->error =
       "ERR the contents of " + QuotedWord(key) + " are too large: RETURN less, or use NOCONTENT";

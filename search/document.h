@@ -35,10 +35,11 @@ struct SearchDocument {
 
 void ReadSearchDocument(const IndexDefinition& definition, const Object& object, const View& view,
                         SearchDocument* document);
-// The same in slices: call the second while `long_texts` is not empty. It needs no object.
+// The same in two parts. The second needs no object, and pauses if the meter does.
 void BeginSearchDocument(const IndexDefinition& definition, const Object& object, const View& view,
                          SearchDocument* document);
-void ContinueSearchDocument(const IndexDefinition& definition, SearchDocument* document);
+void EndSearchDocument(const IndexDefinition& definition, WorkMeter* meter,
+                       SearchDocument* document);
 
 struct FoundDocument {
   SearchHit hit;
@@ -50,15 +51,10 @@ struct FoundDocument {
 
 enum class DocumentTest : uint8_t { kNoMatch, kMatch, kInterrupted };
 
-// Judges and ranks as an index does. For a match it fills `found`.
+// Judges and ranks as an index does. For a match it fills `found`. It pauses if the meter does.
 DocumentTest TestSearchDocument(const SearchRequest& request, std::string_view key,
-                                const Object& object, const View& view, FoundDocument* found);
-// The same in slices. Between these, call ContinueSearchDocument while `long_texts` is not empty.
-void BeginDocumentTest(const SearchRequest& request, const Object& object, const View& view,
-                       SearchDocument* document);
-DocumentTest EndDocumentTest(const SearchRequest& request, std::string_view key,
-                             const Object& object, const View& view, const SearchDocument& document,
-                             FoundDocument* found);
+                                const Object& object, const View& view, FoundDocument* found,
+                                WorkMeter* meter = nullptr);
 
 // `found` has at least the best request.wanted() of all `matches`, in any order. Leaves those of
 // the reply, in its order. Returns the reply's total, which KNN bounds.

@@ -86,7 +86,7 @@ bool QueryEvaluator::Holds(const QueryNode& node) {
 }
 
 bool QueryEvaluator::HasToken(const QueryNode& node, std::string_view values) {
-  for (CellTokens token(values); token.Next();) {
+  for (CellTokens token(values, meter_); token.Next();) {
     work_ += kCompareWork;
     if (node.kind == QueryNode::Kind::kAnyOf) {
       if (IsAnyOf(token, node)) return true;
@@ -101,7 +101,7 @@ bool QueryEvaluator::HasToken(const QueryNode& node, std::string_view values) {
 
 bool QueryEvaluator::HasCode(const QueryNode& node, std::string_view values) {
   work_ += values.size();
-  for (size_t at = 0; at < values.size(); at += sizeof(uint64_t)) {
+  for (size_t at = 0; at < values.size() && GoesOn(meter_, kCompareWork); at += sizeof(uint64_t)) {
     const uint64_t code = GetFixed64(&values[at]);
     if (node.kind == QueryNode::Kind::kRange) {
       if (code >= node.least && code <= node.most) return true;
@@ -183,10 +183,10 @@ bool QueryEvaluator::GatherLeaves(const QueryNode& node, bool tests) {
 
 double QueryEvaluator::Score() {
   if (!scorer_) return 0;
-  if (!words_) words_ = scorer_->CountWords(cells_, &work_);
+  if (!words_) words_ = scorer_->CountWords(cells_, meter_, &work_);
   leaves_.clear();
   GatherLeaves(query_.root, false);
-  return scorer_->Score(cells_, *words_, leaves_, &work_);
+  return scorer_->Score(cells_, *words_, leaves_, meter_, &work_);
 }
 
 std::string_view QueryEvaluator::RankOfScore(double score) {

@@ -50,6 +50,8 @@ class QueryEvaluator {
   std::optional<float> Distance(size_t index);
 
   bool ranks_by_score() const { return scorer_ && !is_by_key_ && !query_.nearest && !query_.sort; }
+  // With the meter of a LongWork, the walks of tokens pause.
+  void set_meter(WorkMeter* meter) { meter_ = meter; }
   uint64_t TakeWork() { return std::exchange(work_, 0); }
 
  private:
@@ -75,6 +77,7 @@ class QueryEvaluator {
   std::vector<std::optional<CoarseQuery>> coarse_;  // for each distance, once it is needed
   std::string rank_;
   uint64_t work_ = 0;
+  WorkMeter* meter_ = nullptr;
 };
 
 }  // namespace cartwheel

@@ -1,6 +1,7 @@
 #include "search/index.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/allocated.h"
 #include "base/check.h"
@@ -59,15 +60,32 @@ SearchIndex::~SearchIndex() {
 }
 
 bool SearchIndex::Dismantle(uint64_t budget) {
+  CHECK(!is_changing());
   is_dismantled_ = true;
   word_counts_.reset();
   while (!watchers_.empty()) (*watchers_.back())(nullptr);
-  for (uint64_t work = 0; !rows_.empty() && work <= budget; work += kCompareWork) {
-    if (rows_.back()) work += Remove(rows_.back().get());
+  for (work_ = 0; !rows_.empty() && work_ <= budget; work_ += kCompareWork) {
+    if (rows_.back() && !ShedPostings(rows_.back().get(), budget)) break;
+    if (rows_.back()) Remove(rows_.back().get());
     rows_.pop_back();
     free_ids_.pop_back();
   }
   return rows_.empty();
+}
+
+bool SearchIndex::ShedPostings(IndexRow* row, uint64_t budget) {
+  for (std::vector<Posting>& postings : std::span(row->postings.get(), token_fields_)) {
+    for (; !postings.empty(); postings.pop_back(), --counts_.records) {
+      if (work_ > budget) return false;
+      Unlink(&postings.back());
+    }
+  }
+  return true;
+}
+
+void SearchIndex::Spend(uint64_t work) {
+  work_ += work;
+  cartwheel::Spend(meter_, work);
 }
 
 // --- rows
@@ -107,9 +125,26 @@ IndexRow* SearchIndex::AddRow(const Position& position) {
   return row;
 }
 
+bool SearchIndex::IsLongPut(const Position& position, const SearchDocument& document) const {
+  const IndexRow* const row = FindRow(position);
+  return (row != nullptr && AreLongCells(*definition_, row->cells())) ||
+         (document.state == DocumentState::kIndexable &&
+          (!document.long_texts.empty() || AreLongCells(*definition_, document.cells)));
+}
+
 uint64_t SearchIndex::Put(const Position& position, std::string_view key,
-                          const SearchDocument& document) {
-  CHECK(!is_dismantled_ && document.state != DocumentState::kInterrupted);
+                          const SearchDocument& document, WorkMeter* meter) {
+  CHECK(!is_dismantled_ && !is_changing() && !is_held());
+  CHECK(document.state != DocumentState::kInterrupted);
+  work_ = 0;
+  meter_ = meter;
+  Write(position, key, document);
+  meter_ = nullptr;
+  return work_;
+}
+
+void SearchIndex::Write(const Position& position, std::string_view key,
+                        const SearchDocument& document) {
   IndexRow* row = FindRow(position);
   if (document.state == DocumentState::kAbsent && document.until_ms == 0) return Remove(row);
   if (row == nullptr) row = AddRow(position);
@@ -126,38 +161,37 @@ uint64_t SearchIndex::Put(const Position& position, std::string_view key,
   const auto cells =
       document.state == DocumentState::kIndexable ? document.cells : std::string_view();
   Change(row, document.state, document.until_ms, cells);
-  if (cells == row->cells() && key == row->key()) return work_;
+  if (cells == row->cells() && key == row->key()) return;
   for (const Watcher* watcher : watchers_) (*watcher)(row);
   const size_t size = key.size() + cells.size();
   if (size > row->data.capacity() || size < row->data.capacity() / 2) {
     bytes_ -= AllocatedBy(row->data);
-    std::string(size | 15, '\0').swap(row->data);
+    std::string().swap(row->data);
+    row->data.reserve(size | 15);
     bytes_ += AllocatedBy(row->data);
   }
-  row->data.assign(key).append(cells);
-  row->key_bytes = key.size();
+  row->key_bytes = row->data.assign(key).size();
+  AppendMetered(meter_, cells, &row->data);
   bytes_ -= AllocatedBy(row->coarse);
   CoarseCellsOf(*definition_, cells).swap(row->coarse);
   bytes_ += AllocatedBy(row->coarse);
   work_ += 4 * row->coarse.size();
-  return work_;
 }
 
-uint64_t SearchIndex::Remove(IndexRow* row) {
-  if (row == nullptr) return kPostingWork;
+void SearchIndex::Remove(IndexRow* row) {
+  if (row == nullptr) return Spend(kPostingWork);
   counts_.failed -= row->is_cut ? 1 : 0;
   Change(row, DocumentState::kAbsent, 0, {});
   bytes_ -= row_bytes_ + AllocatedBy(row->data) + AllocatedBy(row->coarse);
   by_position_.Remove(row);
   free_ids_.push_back(row->id);
   rows_[row->id].reset();
-  return work_;
 }
 
 // Changes all but the row's data.
 void SearchIndex::Change(IndexRow* row, DocumentState state, int64_t until_ms,
                          std::string_view cells) {
-  work_ = kRowWork + cells.size() + row->data.size() / 4;
+  work_ += kRowWork + cells.size() + row->data.size() / 4;
   counts_.documents +=
       (state == DocumentState::kIndexable) - (row->state == DocumentState::kIndexable);
   counts_.failed += (state == DocumentState::kFailed) - (row->state == DocumentState::kFailed);
@@ -197,13 +231,13 @@ void SearchIndex::ChangeText(IndexRow* row, DocumentState state, std::string_vie
   }
   if (!differs) return;
   if (word_counts_ && row->state == DocumentState::kIndexable)
-    work_ += word_counts_->Change(*row, row->cells(), false);
+    work_ += word_counts_->Change(*row, row->cells(), false, meter_);
   bytes_ -= AllocatedBy(row->fingerprints);
-  ReadFingerprints(*definition_, cells, &row->fingerprints);
+  ReadFingerprints(*definition_, cells, meter_, &row->fingerprints);
   bytes_ += AllocatedBy(row->fingerprints);
   work_ += row->fingerprints.size() * kCompareWork;
   if (word_counts_ && state == DocumentState::kIndexable)
-    work_ += word_counts_->Change(*row, cells, true);
+    work_ += word_counts_->Change(*row, cells, true, meter_);
 }
 
 WordCounts* SearchIndex::CountWords(uint32_t partitions) {
@@ -213,13 +247,10 @@ WordCounts* SearchIndex::CountWords(uint32_t partitions) {
 
 void SearchIndex::ChangeCodes(size_t field, uint32_t id, std::string_view old,
                               std::string_view values) {
-  counts_.records -= codes_.size();
-  for (size_t at = 0; at < old.size(); at += sizeof(uint64_t))
-    codes_.erase(EntryOf(field, GetFixed64(&old[at]), id));
-  for (size_t at = 0; at < values.size(); at += sizeof(uint64_t))
-    codes_.insert(EntryOf(field, GetFixed64(&values[at]), id));
-  counts_.records += codes_.size();
-  work_ += (old.size() + values.size()) / sizeof(uint64_t) * kTreeWork;
+  for (size_t at = 0; at < old.size(); at += sizeof(uint64_t), Spend(kTreeWork))
+    counts_.records -= codes_.erase(EntryOf(field, GetFixed64(&old[at]), id));
+  for (size_t at = 0; at < values.size(); at += sizeof(uint64_t), Spend(kTreeWork))
+    counts_.records += codes_.insert(EntryOf(field, GetFixed64(&values[at]), id)).second ? 1 : 0;
 }
 
 // --- terms
@@ -273,9 +304,9 @@ IndexTerm* SearchIndex::FindTerm(size_t field, bool is_stem, std::string_view wo
 }
 
 void SearchIndex::NoteTerm(size_t field, bool is_stem, std::string_view word) {
-  work_ += kPostingWork;
   IndexTerm* term = FindTerm(field, is_stem, word);
-  if (term == nullptr) {
+  const bool is_new = term == nullptr;
+  if (is_new) {
     // Its list owns it.
     term = new IndexTerm{{},
                          nullptr,
@@ -288,36 +319,42 @@ void SearchIndex::NoteTerm(size_t field, bool is_stem, std::string_view word) {
     terms_.Add(term);
     if (!is_stem) AddWord(term);
     bytes_ += TermBytes(*term);
-    work_ += 2 * kTreeWork;
   }
   PrefetchLine(term->next);
   if (!std::exchange(term->is_noted, true)) noted_.push_back(term);
+  Spend(kPostingWork + (is_new ? 2 * kTreeWork : 0));
 }
 
 void SearchIndex::ChangeTerms(size_t field, const IndexRow* row, std::string_view values,
                               std::vector<Posting>* postings) {
-  for (const Posting& old : *postings) {
+  constexpr size_t kMostPrefetched = 256;
+  for (const Posting& old :
+       std::span(*postings).first(std::min(postings->size(), kMostPrefetched))) {
     PrefetchLine(old.previous);
     PrefetchLine(old.next);
   }
   noted_.clear();
-  for (CellTokens token(values); token.Next();) {
+  for (CellTokens token(values, meter_); token.Next();) {
     NoteTerm(field, false, token.word);
     if (!token.stem.empty()) NoteTerm(field, true, token.stem);
   }
-  for (Posting& old : *postings) Unlink(&old);
+  for (Posting& old : *postings) {
+    Unlink(&old);
+    cartwheel::Spend(meter_, kTreeWork);
+  }
   counts_.records += noted_.size() - postings->size();
   if (noted_.size() > postings->capacity() || 2 * noted_.size() < postings->capacity()) {
     bytes_ -= AllocatedBy(*postings);
-    *postings = std::vector<Posting>(noted_.size());
+    *postings = std::vector<Posting>();
+    postings->reserve(noted_.size());
     bytes_ += AllocatedBy(*postings);
   }
-  postings->resize(noted_.size());
+  postings->clear();
   // At the front of its list, a new posting cannot prolong a running search.
-  for (size_t i = 0; i < noted_.size(); ++i) {
-    (*postings)[i].row = row;
-    (*postings)[i].LinkBehind(noted_[i]);
-    noted_[i]->is_noted = false;
+  for (IndexTerm* const term : noted_) {
+    postings->emplace_back(Posting{.row = row}).LinkBehind(term);
+    term->is_noted = false;
+    cartwheel::Spend(meter_, kPostingWork);
   }
 }
 

@@ -3,6 +3,9 @@
 //
 // Invariants: a row is in the list of each term, and has each code, that its indexed cells hold.
 // It is in no other list. A term exists exactly while its list has a posting or a bookmark.
+//
+// A long row takes several steps to change or to judge. While one changes, the invariants do not
+// hold, so no search may take a step. While a search judges one, no row may change.
 #pragma once
 
 #include <absl/container/btree_set.h>
@@ -110,8 +113,14 @@ class SearchIndex {
 
   // Adds or replaces the key's row. An absent document removes it, unless an expiry may uncover
   // one. No search finds such a row, or that of a failed document. The document must not be
-  // interrupted, and the key must be no view of a row. Returns its work.
-  uint64_t Put(const Position& position, std::string_view key, const SearchDocument& document);
+  // interrupted, and the key must be no view of a row. Returns its work. It pauses if the meter
+  // does. If that is stopped, the index can only be dismantled.
+  uint64_t Put(const Position& position, std::string_view key, const SearchDocument& document,
+               WorkMeter* meter = nullptr);
+  // Whether that Put should have the meter of a LongWork.
+  bool IsLongPut(const Position& position, const SearchDocument& document) const;
+  bool is_changing() const { return meter_ != nullptr; }
+  bool is_held() const { return holders_ != 0; }
 
   std::optional<IndexedKey> Find(const Position& position) const;
   // The row with the earliest `until_ms`, if any has one.
@@ -145,6 +154,10 @@ class SearchIndex {
   // name the same number of partitions.
   WordCounts* CountWords(uint32_t partitions);
 
+  // Around the judgement of a long row.
+  void Hold() { ++holders_; }
+  void Release() { --holders_; }
+
   // A watcher hears of each row whose cells change. It hears nullptr when the index ends, and
   // must then unlink its bookmarks and unwatch.
   void Watch(const Watcher* watcher) { watchers_.push_back(watcher); }
@@ -163,7 +176,12 @@ class SearchIndex {
   void AddWord(IndexTerm* term);
   void RemoveWord(IndexTerm* term);
   IndexRow* FindRow(const Position& position) const;
-  uint64_t Remove(IndexRow* row);
+  void Write(const Position& position, std::string_view key, const SearchDocument& document);
+  void Remove(IndexRow* row);
+  // Returns false if the work has passed the budget before the row's last posting.
+  bool ShedPostings(IndexRow* row, uint64_t budget);
+  // Counts the work, and may pause.
+  void Spend(uint64_t work);
   IndexRow* AddRow(const Position& position);
   void Change(IndexRow* row, DocumentState state, int64_t until_ms, std::string_view cells);
   void ChangeText(IndexRow* row, DocumentState state, std::string_view cells);
@@ -189,7 +207,9 @@ class SearchIndex {
   IndexCounts counts_;
   std::unique_ptr<WordCounts> word_counts_;
   uint64_t rows_made_ = 0;
-  uint64_t work_ = 0;  // of the present change
+  uint64_t work_ = 0;           // of the present change
+  WorkMeter* meter_ = nullptr;  // likewise, if it is long
+  size_t holders_ = 0;
   bool is_dismantled_ = false;
 };
 

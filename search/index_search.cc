@@ -27,22 +27,33 @@ IndexSearch::IndexSearch(SearchIndex* index, SearchRequest request, size_t most)
 }
 
 void IndexSearch::Detach() {
+  if (long_row_) EndLongRow();
   candidates_.reset();
   if (index_ != nullptr) std::exchange(index_, nullptr)->Unwatch(&watcher_);
 }
 
+void IndexSearch::EndLongRow() {
+  long_row_.reset();
+  index_->Release();
+}
+
 bool IndexSearch::Step(uint64_t budget, IndexedKeyFilter admit) {
-  CHECK(index_ != nullptr);
+  CHECK(index_ != nullptr && !index_->is_changing());
+  admit_ = &admit;
   for (const uint64_t before = work_; work_ - before <= budget;) {
-    if (queue_.size() <= kRowsAhead && candidates_) {
+    if (long_row_) {
+      work_ += LongWork::kStepWork;
+      if (long_row_->Step()) EndLongRow();
+    } else if (queue_.size() <= kRowsAhead && candidates_) {
       Refill();
     } else if (queue_.empty()) {
-      return true;
+      break;
     } else {
-      JudgeNext(admit);
+      JudgeNext();
     }
   }
-  return queue_.empty() && !candidates_;
+  admit_ = nullptr;
+  return queue_.empty() && !candidates_ && !long_row_;
 }
 
 // A row enters the queue once: when it is proposed, or when it changes, since it may then move to
@@ -67,16 +78,25 @@ void IndexSearch::Refill() {
   for (const IndexRow* row : batch_.rows) Enqueue(*row);
 }
 
-void IndexSearch::JudgeNext(IndexedKeyFilter admit) {
+void IndexSearch::JudgeNext() {
   const IndexRow* const row = index_->RowAt(queue_.front());
   queue_.pop_front();
   work_ += kVisitWork;
   if (row == nullptr || row->born >= began_ || row->state != DocumentState::kIndexable) return;
+  if (AreLongCells(*request_.definition, row->cells())) {
+    index_->Hold();
+    long_row_.emplace([this, row](WorkMeter* meter) { Judge(*row, *row, meter); });
+    return;
+  }
   const IndexRow* next = queue_.size() < kRowsAhead ? row : index_->RowAt(queue_[kRowsAhead - 1]);
-  if (next == nullptr) next = row;
-  if (evaluator_.Matches(row->cells(), next->cells(), row->coarse, next->coarse) &&
-      admit(row->indexed()) && !IsOutscored(*row)) {
-    Offer(most_ == 0 ? "" : evaluator_.Rank(), row->key());
+  Judge(*row, next != nullptr ? *next : *row, nullptr);
+}
+
+void IndexSearch::Judge(const IndexRow& row, const IndexRow& next, WorkMeter* meter) {
+  evaluator_.set_meter(meter);
+  if (evaluator_.Matches(row.cells(), next.cells(), row.coarse, next.coarse) && GoesOn(meter, 0) &&
+      (*admit_)(row.indexed()) && !IsOutscored(row)) {
+    Offer(most_ == 0 ? "" : evaluator_.Rank(), row.key());
   }
   work_ += evaluator_.TakeWork();
 }

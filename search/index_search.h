@@ -9,6 +9,7 @@
 #include <bitset>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "search/candidates.h"
@@ -28,6 +29,7 @@ class IndexSearch {
 
   // Returns true at the end. It calls `admit` once for each match, so the caller can count them by
   // partition. A refused row is no match. `admit` must not change the index.
+  // The index must not be in the midst of a change.
   bool Step(uint64_t budget, IndexedKeyFilter admit);
 
   // Whether it has left out a hit because of `most`.
@@ -43,7 +45,9 @@ class IndexSearch {
   void Detach();
   void Enqueue(const IndexRow& row);
   void Refill();
-  void JudgeNext(IndexedKeyFilter admit);
+  void JudgeNext();
+  void Judge(const IndexRow& row, const IndexRow& next, WorkMeter* meter);
+  void EndLongRow();
   bool IsOutscored(const IndexRow& row);
   void Offer(std::string_view rank, std::string_view key);
 
@@ -62,6 +66,8 @@ class IndexSearch {
   std::vector<SearchHit> best_;  // a heap with the worst on top
   bool has_more_ = false;
   uint64_t work_ = 0;
+  const IndexedKeyFilter* admit_ = nullptr;  // of the present step
+  std::optional<LongWork> long_row_;         // it holds the index
 };
 
 }  // namespace cartwheel

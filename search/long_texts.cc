@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "base/work_meter.h"
 #include "search/language.h"
+#include "search/long_work.h"
 
 namespace cartwheel {
 
@@ -18,6 +18,20 @@ void AppendCellToken(std::string_view word, std::string_view stem, bool begins_v
   if (!stem.empty()) cells->append(stem);
 }
 
+size_t AppendTextTokens(const IndexDefinition& definition, size_t field, std::string_view text,
+                        size_t most, WorkMeter* meter, std::string* cells) {
+  Language& language = *definition.language;
+  size_t words = 0;
+  for (std::string word;
+       TakeTextWord(&text, &word) && GoesOn(meter, kReadElementWork + 4 * word.size());) {
+    if (language.IsStopWord(word)) continue;
+    if (++words > most) break;
+    AppendCellToken(word, definition.fields[field].no_stem ? "" : language.Stem(word), words == 1,
+                    cells);
+  }
+  return words;
+}
+
 void LongTexts::Add(size_t field, std::string_view text) {
   const size_t room = texts_.size() < kMostWords ? kMostBytes - bytes_ : 0;
   is_cut_ = is_cut_ || text.size() > room;
@@ -25,42 +39,25 @@ void LongTexts::Add(size_t field, std::string_view text) {
   bytes_ += texts_.emplace_back(Text{field, std::string(text.substr(0, room))}).bytes.size();
 }
 
-uint64_t LongTexts::ReadSlice(const IndexDefinition& definition, std::string* cells) {
-  constexpr uint64_t kSliceWork = 100'000;
-  Language& language = *definition.language;
-  std::string word;
-  uint64_t work = 0;
-  for (; !empty() && work < kSliceWork; work += kReadElementWork) {
-    const Text& text = texts_[next_];
-    std::string_view rest = std::string_view(text.bytes).substr(at_);
-    const bool has_word = TakeTextWord(&rest, &word);
-    const size_t end = text.bytes.size() - rest.size();
-    work += 4 * (end - std::exchange(at_, end));
-    if (has_word && language.IsStopWord(word)) continue;
-    if (!has_word || words_ == kMostWords) {
-      is_cut_ = is_cut_ || has_word;
-      EndText(definition, cells);
-      continue;
-    }
-    ++words_;
-    AppendCellToken(word, definition.fields[text.field].no_stem ? "" : language.Stem(word),
-                    std::exchange(begins_value_, false), &tokens_);
+bool LongTexts::MoveTo(const IndexDefinition& definition, WorkMeter* meter, std::string* cells) {
+  // Growing would copy megabytes in one step. A word and its stem seldom need more than this.
+  constexpr size_t kBytesForEachOfText = 3;
+  size_t begin = sizeof(uint32_t) * definition.fields.size();
+  std::string whole(begin, '\0');
+  whole.reserve(cells->size() + kBytesForEachOfText * bytes_);
+  size_t words = 0;
+  auto text = texts_.begin();
+  for (size_t field = 0; field < definition.fields.size(); ++field) {
+    const size_t end = GetFixed32(&(*cells)[sizeof(uint32_t) * field]);
+    AppendMetered(meter, std::string_view(*cells).substr(begin, end - begin), &whole);
+    begin = end;
+    for (; text != texts_.end() && text->field == field && words <= kMostWords; ++text)
+      words += AppendTextTokens(definition, field, text->bytes, kMostWords - words, meter, &whole);
+    const auto new_end = static_cast<uint32_t>(whole.size());
+    std::memcpy(&whole[sizeof(new_end) * field], &new_end, sizeof(new_end));
   }
-  return work;
-}
-
-void LongTexts::EndText(const IndexDefinition& definition, std::string* cells) {
-  const size_t field = texts_[next_++].field;
-  at_ = 0;
-  begins_value_ = true;
-  if (!empty() && texts_[next_].field == field) return;
-  cells->insert(GetFixed32(&(*cells)[sizeof(uint32_t) * field]), tokens_);
-  for (size_t i = field; i < definition.fields.size(); ++i) {
-    char* const at = &(*cells)[sizeof(uint32_t) * i];
-    const auto end = static_cast<uint32_t>(GetFixed32(at) + tokens_.size());
-    std::memcpy(at, &end, sizeof(end));
-  }
-  tokens_.clear();
+  *cells = std::move(whole.append(*cells, begin));
+  return !std::exchange(*this, {}).is_cut_ && words <= kMostWords;
 }
 
 }  // namespace cartwheel

@@ -62,15 +62,17 @@ size_t CountFingerprint(std::span<const Fingerprint> all, Fingerprint wanted) {
   return count + static_cast<size_t>(std::ranges::count(all, wanted));
 }
 
-size_t CountFitting(const QueryNode& word, std::string_view values, uint64_t* work) {
+size_t CountFitting(const QueryNode& word, std::string_view values, WorkMeter* meter,
+                    uint64_t* work) {
   size_t count = 0;
   if (word.kind != QueryNode::Kind::kPrefix) {
-    for (CellTokens token(values); token.Next();) count += FitsToken(word, token, work) ? 1 : 0;
+    for (CellTokens token(values, meter); token.Next();)
+      count += FitsToken(word, token, work) ? 1 : 0;
     return count;
   }
   // A search counts a prefix in each of its matches. One byte rules out most words.
   const std::string_view prefix = word.words[0];
-  for (CellTokens token(values); token.Next();) {
+  for (CellTokens token(values, meter); token.Next();) {
     if (token.word.size() >= prefix.size() && token.word[prefix.size() - 1] == prefix.back())
       count += token.word.starts_with(prefix) ? 1 : 0;
   }
@@ -133,10 +135,10 @@ ScoreBasis BasisOfCounts(const SearchRequest& request, std::span<const uint64_t>
   return basis;
 }
 
-void ReadFingerprints(const IndexDefinition& definition, std::string_view cells,
+void ReadFingerprints(const IndexDefinition& definition, std::string_view cells, WorkMeter* meter,
                       std::vector<Fingerprint>* fingerprints) {
   absl::InlinedVector<Fingerprint, 256> read;
-  ForEachTextToken(definition, cells, [&read](size_t, const CellTokens& token) {
+  ForEachTextToken(definition, cells, meter, [&read](size_t, const CellTokens& token) {
     read.push_back(FingerprintOf(token.stem.empty() ? token.word : token.stem));
   });
   if (2 * read.size() < fingerprints->capacity()) *fingerprints = std::vector<Fingerprint>();
@@ -161,15 +163,16 @@ double TextScorer::Damping(size_t words) const {
   return kSaturation * (1 - kLengthShare + kLengthShare * static_cast<double>(words) / mean_words_);
 }
 
-size_t TextScorer::CountWords(std::string_view cells, uint64_t* work) const {
+size_t TextScorer::CountWords(std::string_view cells, WorkMeter* meter, uint64_t* work) const {
   size_t words = 0;
-  ForEachTextToken(definition_, cells, [&words](size_t, const CellTokens&) { ++words; });
+  ForEachTextToken(definition_, cells, meter, [&words](size_t, const CellTokens&) { ++words; });
   *work += words * kCompareWork;
   return words;
 }
 
 double TextScorer::Score(std::string_view cells, size_t words,
-                         std::span<const QueryNode* const> leaves, uint64_t* work) const {
+                         std::span<const QueryNode* const> leaves, WorkMeter* meter,
+                         uint64_t* work) const {
   const double damping = Damping(words);
   double score = 0;
   size_t i = 0;
@@ -177,7 +180,7 @@ double TextScorer::Score(std::string_view cells, size_t words,
     while (i < terms_.size() && terms_[i].leaf != leaf) ++i;
     for (; i < terms_.size() && terms_[i].leaf == leaf; ++i) {
       const std::string_view values = CellOf(definition_, cells, leaf->field).values;
-      score += TermScore(factors_[i], CountFitting(terms_[i].word, values, work), damping);
+      score += TermScore(factors_[i], CountFitting(terms_[i].word, values, meter, work), damping);
     }
   }
   return score;

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/work_meter.h"
 #include "search/option_words.h"
 #include "search/query.h"
 #include "search/request.h"
@@ -50,7 +51,7 @@ inline constexpr size_t kFirstTermCount = 2;
 ScoreBasis BasisOfCounts(const SearchRequest& request, std::span<const uint64_t> counts);
 
 // One for each word of the TEXT fields, in their order.
-void ReadFingerprints(const IndexDefinition& definition, std::string_view cells,
+void ReadFingerprints(const IndexDefinition& definition, std::string_view cells, WorkMeter* meter,
                       std::vector<Fingerprint>* fingerprints);
 
 class TextScorer {
@@ -60,10 +61,10 @@ class TextScorer {
 
   // Only the terms of `leaves` count, which are in the order of the query. These add to `work`.
   double Score(std::string_view cells, size_t words, std::span<const QueryNode* const> leaves,
-               uint64_t* work) const;
+               WorkMeter* meter, uint64_t* work) const;
   // No document with these fingerprints has a higher score.
   double Ceiling(std::span<const Fingerprint> fingerprints, uint64_t* work) const;
-  size_t CountWords(std::string_view cells, uint64_t* work) const;
+  size_t CountWords(std::string_view cells, WorkMeter* meter, uint64_t* work) const;
 
  private:
   double Damping(size_t words) const;

@@ -118,13 +118,14 @@ void WordCounts::Apply(const IndexRow& row, bool adds, Count* count) const {
   if (!count->words.empty()) change(&count->words[partition], row.fingerprints.size());
 }
 
-uint64_t WordCounts::Change(const IndexRow& row, std::string_view cells, bool adds) {
+uint64_t WordCounts::Change(const IndexRow& row, std::string_view cells, bool adds,
+                            WorkMeter* meter) {
   Apply(row, adds, totals_.get());
   if (kept_.empty()) return 0;
   ++changes_;
   uint64_t work = row.fingerprints.size() * kCompareWork;
   auto fingerprint = row.fingerprints.begin();
-  ForEachTextToken(*index_->definition(), cells, [&](size_t field, const CellTokens& token) {
+  ForEachTextToken(*index_->definition(), cells, meter, [&](size_t field, const CellTokens& token) {
     const auto found = by_fingerprint_.find(*fingerprint++);
     if (found == by_fingerprint_.end()) return;
     for (const Kept::iterator kept : found->second) {

@@ -44,7 +44,7 @@ class WordCounts {
   bool Advance(const std::shared_ptr<Count>& count, uint64_t* work);
 
   // Adds a document with these cells and the row's fingerprints, or takes it out. Returns its work.
-  uint64_t Change(const IndexRow& row, std::string_view cells, bool adds);
+  uint64_t Change(const IndexRow& row, std::string_view cells, bool adds, WorkMeter* meter);
   size_t bytes() const;
 
  private:

@@ -47,22 +47,10 @@ bool Candidates::NeedsRead(size_t index) const {
   return !one.is_agreed || index >= FirstShown(*request_);
 }
 
-bool Candidates::Read(Turn* turn, uint32_t db, const Object& object) {
-  if (document_.long_texts.empty())
-    BeginDocumentTest(*request_, object, turn->context->ViewOf(db, turn->step.now), &document_);
-  while (!document_.long_texts.empty() && turn->MayWork()) {
-    ContinueSearchDocument(*request_->definition, &document_);
-    turn->Spend(document_.work);
-  }
-  return document_.long_texts.empty();
-}
-
-bool Candidates::Test(Turn* turn, uint32_t db, const Object& object, Candidate* candidate) {
-  FoundDocument found;
-  const DocumentTest test =
-      EndDocumentTest(*request_, candidate->found.hit.key, object,
-                      turn->context->ViewOf(db, turn->step.now), document_, &found);
-  turn->Spend(kWriteElementWork + ByteSize(object));
+bool Candidates::Conclude(Turn* turn, Candidate* candidate) {
+  const DocumentTest test = trial_->test();
+  FoundDocument found = trial_->TakeFound();
+  trial_.reset();
   candidate->is_read = true;
   // By its true rank, a hit may belong to an earlier round.
   candidate->is_refuted =
@@ -102,13 +90,18 @@ Candidates::State Candidates::Advance(Turn* turn, uint32_t db, uint8_t r, Answer
     if (!read || !turn->MayWork()) return State::kReads;
     answer->after = std::max(answer->after, read->after);
     answer->sloppy = answer->sloppy || read->sloppy;
-    const auto* const copy = std::get_if<ReadAnswer>(&read->result);
+    auto* const copy = std::get_if<ReadAnswer>(&read->result);
     if (copy == nullptr) {
       answer->result = std::move(read->result);
       return State::kFailed;
     }
-    if (!Read(turn, db, copy->object)) return State::kReads;
-    if (!Test(turn, db, copy->object, &all_[reads_.front().first])) {
+    Candidate& candidate = all_[reads_.front().first];
+    if (!trial_) {
+      trial_.emplace(request_, candidate.found.hit.key, std::move(copy->object),
+                     turn->context->ViewOf(db, turn->step.now));
+    }
+    if (!turn->Finish(&*trial_)) return State::kReads;
+    if (!Conclude(turn, &candidate)) {
       answer->result = Status{ErrorCode::kBusy, "a page of a matching key is damaged: try again"};
       return State::kFailed;
     }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cluster/search/covering_set.h"
+#include "search/document_trial.h"
 
 namespace cartwheel::searching {
 
@@ -36,9 +37,8 @@ class Candidates {
   };
 
   bool NeedsRead(size_t index) const;
-  // Fills `document_`. Returns false if that needs more slices.
-  bool Read(Turn* turn, uint32_t db, const Object& object);
-  bool Test(Turn* turn, uint32_t db, const Object& object, Candidate* candidate);
+  // Takes the result of `trial_`. Returns false if it has none.
+  bool Conclude(Turn* turn, Candidate* candidate);
   void Sort();
   // Chooses the next keys to read. Returns false while a thread fetches this node's copies.
   bool StartReads(Turn* turn, uint32_t db, uint8_t r);
@@ -49,7 +49,7 @@ class Candidates {
   // The best of the last hits of the replicas that have more. Nothing: all matches are here.
   std::optional<SearchHit> horizon_;
   std::deque<std::pair<size_t, Pending>> reads_;
-  SearchDocument document_;  // of the first of `reads_`
+  std::optional<DocumentTrial> trial_;  // of the first of `reads_`
   ReadTicket ticket_;
   bool is_sorted_ = false;
   size_t bytes_ = 0;

@@ -56,6 +56,7 @@ bool KeptIndex::OnDrop(const Position& position) {
 }
 
 void KeptIndex::Clear() {
+  long_put_.reset();
   if (rows_) {
     retired_->push_back(std::move(rows_));
     plain_->is_void = freezing_->is_void = true;
@@ -110,7 +111,7 @@ void KeptIndex::Work(Turn* turn, const View& view, uint64_t room) {
   // A search and a build both go on only when the backlog is empty.
   const size_t most = is_awaited_ || !is_built_ ? left_ : std::max(left_, kLongBacklog);
   size_t owed = order_.size() - std::min(order_.size(), most);
-  while (!overflow_ && freezing_.use_count() == 1 && !IsCurrent() &&
+  while (!overflow_ && freezing_.use_count() == 1 && !rows_->is_held() && !IsCurrent() &&
          (owed > 0 || turn->MayWork())) {
     if (const auto row = order_.empty() && !reading_ ? ExpiredRow() : std::nullopt) {
       CODE_PROBE(context_, "search/row-expires");
@@ -203,11 +204,15 @@ bool KeptIndex::IndexFirst(Turn* turn) {
     return false;
   }
   turn->Spend(kCommandWork + document_.work);
-  if (document_.long_texts.empty()) {
-    PutDocument(turn, position, key);
-  } else {
+  if (rows_->IsLongPut(position, document_)) {
     reading_.emplace(position, key);
     ++long_readings_;
+    long_put_.emplace([this, position, key](WorkMeter* meter) {
+      EndSearchDocument(*definition_, meter, &document_);
+      if (!meter->stopped()) PutDocument(position, key, meter);
+    });
+  } else {
+    turn->Spend(PutDocument(position, key, nullptr));
   }
   if (HoldsExpired(version.object, view_.wall_ms)) {
     expired_[position] = key;
@@ -223,22 +228,22 @@ void KeptIndex::ReadOn(Turn* turn, bool is_owed) {
   constexpr size_t kMostSlicedReadings = 4;
   const bool must_end = is_owed && long_readings_ > kMostSlicedReadings;
   do {
-    ContinueSearchDocument(*definition_, &document_);
-    turn->Spend(document_.work);
-  } while (must_end && !document_.long_texts.empty());
-  if (!document_.long_texts.empty() || !reading_) return;
-  PutDocument(turn, reading_->first, reading_->second);
-  reading_.reset();
+    turn->Spend(LongWork::kStepWork);
+    if (!long_put_->Step()) continue;
+    long_put_.reset();
+    reading_.reset();
+  } while (must_end && reading_);
 }
 
-void KeptIndex::PutDocument(Turn* turn, const Position& position, std::string_view key) {
+uint64_t KeptIndex::PutDocument(const Position& position, std::string_view key, WorkMeter* meter) {
   constexpr size_t kMostKeptCellBytes = 1 << 20;
   const uint64_t failed = rows_->counts().failed;
-  turn->Spend(rows_->Put(position, key, document_));
+  const uint64_t work = rows_->Put(position, key, document_, meter);
   if (document_.cells.capacity() > kMostKeptCellBytes) std::string().swap(document_.cells);
-  if (rows_->counts().failed == failed) return;
+  if (rows_->counts().failed == failed) return work;
   failures_[position.slot] += rows_->counts().failed - failed;
   if (failures_[position.slot] == 0) failures_.erase(position.slot);
+  return work;
 }
 
 LocalIndexStatus KeptIndex::Status() const {

@@ -17,6 +17,7 @@
 #include "cluster/replica/read_ticket.h"
 #include "cluster/search/turn.h"
 #include "search/index.h"
+#include "search/long_work.h"
 
 namespace cartwheel::searching {
 
@@ -85,7 +86,8 @@ class KeptIndex {
   bool IsFirstInMemory();
   bool IndexFirst(Turn* turn);
   void ReadOn(Turn* turn, bool is_owed);
-  void PutDocument(Turn* turn, const Position& position, std::string_view key);
+  // Returns its work.
+  uint64_t PutDocument(const Position& position, std::string_view key, WorkMeter* meter);
 
   NodeContext* const context_;
   RetiredIndexes* const retired_;
@@ -118,8 +120,9 @@ class KeptIndex {
   size_t warm_bytes_ = 0;  // that a thread has read ahead of the build
   size_t warm_keys_ = 0;   // at the front of the backlog
   SearchDocument document_;
-  // The key of `document_`, while slices read its long texts.
+  // The key of `document_`, while `long_put_` reads and links it.
   std::optional<std::pair<Position, std::string>> reading_;
+  std::optional<LongWork> long_put_;
   size_t long_readings_ = 0;  // since the index was last current
 };
 

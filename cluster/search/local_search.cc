@@ -60,6 +60,7 @@ MatchesStatus LocalSearch::Advance(Turn* turn) {
     if (!turn->MayWork()) return MatchesStatus::kWorks;
     auto request = question_.Parse(index->definition());
     if (!request) return MatchesStatus::kRefused;
+    pass_.trial.reset();  // it uses the request
     const Pass last = std::exchange(pass_, Pass());
     ++passes_;
     request_ = *std::move(request);
@@ -73,6 +74,10 @@ MatchesStatus LocalSearch::Advance(Turn* turn) {
     pass_.search = std::make_unique<IndexSearch>(index->rows(), *request_, question_.most);
     pass_.tallies.resize(turn->context->ring->partition_count());
     LoadEarly(turn, last.matches.hits);
+  }
+  if (index->rows()->is_changing()) {
+    turn->WakeIn(ReadTicket::kPollUs);
+    return MatchesStatus::kWorks;
   }
   if (pass_.counting) return Count(turn);
   if (pass_.search) {
@@ -175,13 +180,11 @@ bool LocalSearch::IsInMemory(NodeContext* context, const Position& position) {
   return is_read;
 }
 
-std::optional<FoundDocument> LocalSearch::Load(Turn* turn, const KeyRef& key) const {
+std::unique_ptr<DocumentTrial> LocalSearch::Load(NodeContext* context, const KeyRef& key) const {
   StoredVersion version;
-  if (!turn->context->replica.Load(key, &version)) return std::nullopt;
-  turn->Spend(kWriteElementWork + ByteSize(version.object));
-  FoundDocument found;
-  const auto test = TestSearchDocument(*request_, key.bytes, version.object, pass_.view, &found);
-  return test == DocumentTest::kMatch ? std::optional(std::move(found)) : std::nullopt;
+  if (!context->replica.Load(key, &version)) return nullptr;
+  return std::make_unique<DocumentTrial>(&*request_, std::string(key.bytes),
+                                         std::move(version.object), pass_.view);
 }
 
 // Most hits of the last pass are hits again. Once they are loaded, a write cannot spoil this pass.
@@ -190,7 +193,9 @@ void LocalSearch::LoadEarly(Turn* turn, const std::vector<FoundDocument>& likely
   for (size_t i = 0; i < likely.size() && extra.work > 0; ++i) {
     const KeyRef key = turn->context->Locate(question_.db, likely[i].hit.key);
     if (turn->context->replica.IsCold(key.position, Reach::kOutline)) continue;
-    if (auto found = Load(&extra, key)) pass_.early.emplace(key.bytes, *std::move(found));
+    const auto trial = Load(turn->context, key);
+    if (trial && extra.Finish(trial.get()) && trial->test() == DocumentTest::kMatch)
+      pass_.early.emplace(key.bytes, trial->TakeFound());
   }
 }
 
@@ -204,7 +209,7 @@ MatchesStatus LocalSearch::LoadContents(Turn* turn, const KeptIndex& index) {
       return MatchesStatus::kWorks;
     }
     auto early = pass_.early.extract(hits[pass_.loaded].hit.key);
-    if (!early && index.HasChanged(key.position)) {
+    if (!early && !pass_.trial && index.HasChanged(key.position)) {
       CODE_PROBE(context, "search/hit-changes-at-home");
       std::partition(hits.begin(), hits.end(), [&](const FoundDocument& one) {
         return index.HasChanged(context->Locate(question_.db, one.hit.key).position);
@@ -213,11 +218,15 @@ MatchesStatus LocalSearch::LoadContents(Turn* turn, const KeptIndex& index) {
       turn->WakeIn(0);
       return MatchesStatus::kWorks;
     }
-    auto found = early ? std::optional(std::move(early.mapped())) : Load(turn, key);
-    if (!found) return MatchesStatus::kRefused;
-    pass_.bytes += BytesOf(*found);
+    if (!early && !pass_.trial) pass_.trial = Load(context, key);
+    while (pass_.trial && !turn->Finish(pass_.trial.get())) {
+      if (!MayWork(turn)) return MatchesStatus::kWorks;
+    }
+    const auto trial = std::move(pass_.trial);
+    if (!early && (!trial || trial->test() != DocumentTest::kMatch)) return MatchesStatus::kRefused;
+    hits[pass_.loaded] = early ? std::move(early.mapped()) : trial->TakeFound();
+    pass_.bytes += BytesOf(hits[pass_.loaded]);
     if (pass_.bytes > kMostFoundBytes) return MatchesStatus::kTooLarge;
-    hits[pass_.loaded] = *std::move(found);
   }
   pass_.lease.reset();
   barrier_ = turn->StartBarrier(question_.db);

@@ -12,6 +12,7 @@
 
 #include "cluster/search/catalog.h"
 #include "cluster/search/question.h"
+#include "search/document_trial.h"
 #include "search/index_search.h"
 #include "search/word_counts.h"
 
@@ -37,6 +38,7 @@ class LocalSearch {
     std::vector<Tally> tallies;               // by partition
     Matches matches;
     std::map<std::string, FoundDocument> early;  // by key, loaded as the pass began
+    std::unique_ptr<DocumentTrial> trial;        // of the hit at `loaded`
     size_t loaded = 0;  // the hits before this index have the contents that they need
     size_t warm = 0;    // the same for records in memory
     size_t bytes = 0;
@@ -51,7 +53,8 @@ class LocalSearch {
   bool IsBehind(const NodeContext& context) const;
   void Conclude(const NodeContext& context, const KeptIndex& index);
   bool IsInMemory(NodeContext* context, const Position& position);
-  std::optional<FoundDocument> Load(Turn* turn, const KeyRef& key) const;
+  // Returns nullptr if the key cannot be read.
+  std::unique_ptr<DocumentTrial> Load(NodeContext* context, const KeyRef& key) const;
   void LoadEarly(Turn* turn, const std::vector<FoundDocument>& likely);
   MatchesStatus LoadContents(Turn* turn, const KeptIndex& index);
 

@@ -42,6 +42,15 @@ struct Turn {
     wait_us = 0;
     return false;
   }
+  // Takes at least one step of a DocumentTrial. Returns true at its end.
+  template <typename Trial>
+  bool Finish(Trial* trial) {
+    do {
+      Spend(trial->step_work());
+      if (trial->Step()) return true;
+    } while (MayWork());
+    return false;
+  }
   void WakeIn(int64_t us) { wait_us = std::min(wait_us, std::max<int64_t>(us, 0)); }
   // A coordinator repeats its open questions this often.
   int64_t PollUs() const { return context->timeouts.ReplicaUs() / 5; }

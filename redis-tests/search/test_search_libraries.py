@@ -97,6 +97,23 @@ class OnARing(unittest.TestCase):
         self.other.call("FT.DROPINDEX", "i", "DD")
         self.assertEqual(self.call("EXISTS", "long", "short"), 0)
 
+    def test_long_texts_change_beside_searches_for_them(self):
+        self.create("SCHEMA text TEXT")
+        texts = [" ".join(f"w{first + number}" for number in range(40_000)) + " wheel"
+                 for first in (0, 20_000)]
+        self.call("HSET", "stays", "text", texts[0])
+        writes = [("HSET", "changes", "text", texts[0]), ("HSET", "changes", "text", texts[1]),
+                  ("DEL", "changes")]
+        for write in writes * 3:
+            self.other.send("FT.SEARCH", "i", "wheel w7", "NOCONTENT", "WITHSCORES")
+            self.call(*write)
+            self.assertIn(b"stays", self.other.read()[1])
+            self.assertEqual(self.keys("w59999"), "changes" * (write == writes[1]))
+        self.call(*writes[0])
+        self.call("FT.DROPINDEX", "i")
+        self.create("SCHEMA text TEXT")
+        self.assertEqual(self.keys("w7 wheel"), "changes stays")
+
     def test_a_search_past_its_timeout_gets_an_error(self):
         self.call("HSET", "long", "text", " ".join(f"w{number}s" for number in range(100_000)))
         self.create("SCHEMA text TEXT")
