@@ -18,7 +18,9 @@ from typing import Any, Callable
 
 import make_directories
 import samples
-from cluster import BINARY, Cluster, Node, ReplyError, free_ports, pairs, wait_until
+from cluster import (BINARY, PATIENT_SECONDS, Cluster, Node, ReplyError, free_ports, pairs,
+                     wait_until)
+from ctl import run_ctl
 from foreseen_pipelines import ForeseenPipelines
 from old_releases import LEVEL0, LEVEL1, LEVEL2, LEVEL3, Release, ask, start_in_vain
 from relay import Relay
@@ -171,12 +173,16 @@ class RollingUpgrade(unittest.TestCase):
 
     def stop(self, node: Node) -> None:
         self.spread_clients([other for other in self.ring.nodes if other is not node])
+        if node.options.get("engine") == "memory":
+            run_ctl("-p", node.port, "wait", "--timeout", PATIENT_SECONDS)
         self.assertEqual(node.stop(), 0)
 
     def start(self, node: Node, binary: str) -> None:
         node.binary = binary
         node.start()
         self.ring.wait_ready()
+        if node.options.get("engine") == "memory":
+            wait_until(lambda: node.status("may-have-lost") == 0, "it has its keys again")
         self.spread_clients(self.ring.nodes)
         time.sleep(STEP_SECONDS)
 
@@ -261,8 +267,8 @@ class RollingUpgrade(unittest.TestCase):
         print(f"{requests} requests in {seconds:.0f} s, {requests / seconds:.0f} a second: "
               f"none refused, every count exact, {len(self.resting)} resting keys equal")
 
-    def upgrade_from(self, old: Release) -> None:
-        self.begin(old)
+    def upgrade_from(self, old: Release, ring: Cluster | None = None) -> None:
+        self.begin(old, ring=ring)
         self.go_forth_and_back()
         for node in self.ring.nodes:
             self.restart(node, BINARY)
@@ -281,6 +287,11 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_from_level_3(self) -> None:
         self.upgrade_from(LEVEL3)
+
+    def test_a_cache_from_level_3(self) -> None:
+        """It has room for all keys, so it must keep them."""
+        self.upgrade_from(LEVEL3, Cluster(3, engine="memory", maxmemory="256mb",
+                                          maxmemory_policy="allkeys-lru"))
 
     def write_documents(self, writer: Callable[[samples.Call], None]) -> None:
         """Runs the writer in databases 0 and 1, if the old release knows JSON."""
