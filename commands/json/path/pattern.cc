@@ -3,6 +3,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -98,26 +99,32 @@ void JsonPattern::FreeCode::operator()(pcre2_code* code) const { pcre2_code_free
 JsonPattern::JsonPattern(std::string_view source, JsonBudget* budget)
     : source_(source), budget_(budget) {
   constexpr size_t kMostBytes = 4096;
+  if (source.size() > kMostBytes)
+    budget->Fail("ERR a regular expression may have at most 4096 bytes");
+  if (!Rewrite(CountedGroups::kCopied) && !Rewrite(CountedGroups::kCalled))
+    budget->Fail("ERR a regular expression is too large: use fewer or smaller counts");
+}
+
+bool JsonPattern::Rewrite(CountedGroups groups) {
   // PCRE2 cannot pause while it looks up the other case of each character in a range.
   constexpr uint64_t kMostFoldedCharacters = 2'500'000;
   constexpr uint64_t kFoldWork = 5;
   constexpr uint64_t kByteWork = 100;
-  if (source.size() > kMostBytes)
-    budget->Fail("ERR a regular expression may have at most 4096 bytes");
-  budget->Spend(kCommandWork * source.size());
-  auto rewritten = RewritePattern(source);
+  budget_->Spend(kCommandWork * source_.size());
+  auto rewritten = RewritePattern(source_, groups);
   if (!rewritten) {
     error_ = std::move(rewritten.error());
-  } else if (rewritten->folded_characters > kMostFoldedCharacters) {
-    error_ = "its ranges are too wide for (?i)";
-  } else {
-    rewritten_ = *std::move(rewritten);
-    budget->Spend(kByteWork * rewritten_.text.size() + kFoldWork * rewritten_.folded_characters);
-    Compile();
+    return true;
   }
+  rewritten_ = *std::move(rewritten);
+  if (rewritten_.folded_characters > kMostFoldedCharacters)
+    budget_->Fail("ERR the ranges of a regular expression are too wide for (?i)");
+  if (rewritten_.text.size() > RewrittenPattern::kMostBytes) return false;
+  budget_->Spend(kByteWork * rewritten_.text.size() + kFoldWork * rewritten_.folded_characters);
+  return Compile();
 }
 
-void JsonPattern::Compile() {
+bool JsonPattern::Compile() {
   // A possessive repeat would pass any number of characters in one step.
   constexpr uint32_t kOptions = PCRE2_UTF | PCRE2_AUTO_CALLOUT | PCRE2_NO_AUTO_POSSESS |
                                 PCRE2_DOLLAR_ENDONLY | PCRE2_ALT_CIRCUMFLEX;
@@ -130,10 +137,14 @@ void JsonPattern::Compile() {
                             rewritten_.text.size(), kOptions, &fault, &offset, context));
   pcre2_compile_context_free(context);
   if (code_ == nullptr) {
+    constexpr int kOfSize[] = {PCRE2_ERROR_PATTERN_TOO_LARGE, PCRE2_ERROR_PATTERN_TOO_COMPLICATED,
+                               PCRE2_ERROR_PARENTHESES_NEST_TOO_DEEP,
+                               PCRE2_ERROR_LOOKBEHIND_TOO_COMPLICATED};
+    if (std::ranges::count(kOfSize, fault) != 0) return false;
     std::array<PCRE2_UCHAR, 256> message{};
     pcre2_get_error_message(fault, message.data(), message.size());
     error_ = reinterpret_cast<const char*>(message.data());
-    return;
+    return true;
   }
   for (const PatternItem& item : rewritten_.items)
     join_numbers_.push_back(item.is_join ? joins_++ : 0);
@@ -141,6 +152,7 @@ void JsonPattern::Compile() {
   size_t code_bytes = 0;
   pcre2_pattern_info(code_.get(), PCRE2_INFO_SIZE, &code_bytes);
   budget_->Spend(kCompareWork * code_bytes);
+  return true;
 }
 
 bool JsonPattern::IsFoundIn(std::string_view text) const { return Search(*this, text).Run(); }

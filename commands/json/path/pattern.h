@@ -23,7 +23,7 @@ class JsonPattern {
   JsonPattern(std::string_view source, JsonBudget* budget);
 
   const std::string& source() const { return source_; }
-  // A phrase. It is empty if the pattern is right.
+  // A phrase. It is empty if the pattern is right. A right one past a bound fails the budget.
   const std::string& error() const { return error_; }
   // Only for a right pattern.
   bool IsFoundIn(std::string_view text) const;
@@ -34,7 +34,9 @@ class JsonPattern {
   };
   class Search;
 
-  void Compile();
+  // These return false if the pattern becomes too large.
+  bool Rewrite(CountedGroups groups);
+  bool Compile();
 
   std::string source_;
   JsonBudget* budget_;

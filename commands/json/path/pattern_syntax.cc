@@ -21,7 +21,8 @@ constexpr std::string_view kNonWordMembers =
 // The first error empties the rest of the pattern, which ends all loops.
 class PatternRewriter {
  public:
-  explicit PatternRewriter(std::string_view pattern) : rest_(pattern) {}
+  PatternRewriter(std::string_view pattern, CountedGroups groups)
+      : rest_(pattern), counted_(groups) {}
 
   tl::expected<RewrittenPattern, std::string> Run() {
     while (!rest_.empty()) Item();
@@ -186,18 +187,23 @@ class PatternRewriter {
     groups_.pop_back();
     ignores_case_ = group.ignored_case;
     out_.text += ')';
+    Here();
     if (const std::optional<Repeat> repeat = TakeRepeat()) RepeatGroup(group.begin, *repeat);
     Here().is_join = true;
   }
 
   // PCRE2 would copy the group for each count as well, but its copies would share their joins.
   void RepeatGroup(size_t begin, const Repeat& repeat) {
-    constexpr size_t kMostBytes = 256 << 10;
+    constexpr size_t kMostCopiedBytes = 4096;
+    if (repeat.least > repeat.most) return Fail("the counts in {} are out of order");
+    if (repeat.most == 0) return out_.text.resize(begin);
+    if (out_.text.size() > RewrittenPattern::kMostBytes) return;
     const bool is_endless = repeat.most == kEndless;
     const uint32_t copies = std::max(is_endless ? repeat.least : repeat.most, 1U);
+    if (counted_ == CountedGroups::kCalled && copies > 1 &&
+        copies * (out_.text.size() - begin) > kMostCopiedBytes)
+      begin = Define(begin);
     const size_t end = out_.text.size();
-    if (repeat.least > repeat.most) return Fail("the counts in {} are out of order");
-    if (begin + copies * (end - begin) > kMostBytes) return Fail("it is too large");
     for (uint32_t copy = 1; copy <= copies; ++copy) {
       const size_t shift = out_.text.size() - begin;
       for (size_t at = begin; copy > 1 && at < end; out_.text += out_.text[at++]) {
@@ -206,10 +212,30 @@ class PatternRewriter {
         if (item.loop_end != 0) item.loop_end += shift;
         Here() = item;
       }
-      const uint32_t most = is_endless && copy == copies ? kEndless : std::min(repeat.most, 1U);
-      Append({copy <= repeat.least ? 1U : 0U, most});
+      // An optional copy is greedy, so that a match need not try each share among the copies.
+      if (is_endless && copy == copies) {
+        Append({std::min(repeat.least, 1U), kEndless});
+      } else if (copy > repeat.least) {
+        out_.text += '?';
+      }
       Here().is_join = true;
     }
+  }
+
+  // Turns a group into a subroutine, without joins, and adds a short group that calls it. Returns
+  // where that one begins.
+  size_t Define(size_t begin) {
+    constexpr std::string_view kHead = "(?(DEFINE)(";
+    out_.text.insert(begin, kHead);
+    out_.items.insert(out_.items.begin() + static_cast<ptrdiff_t>(begin) + 1, kHead.size(), {});
+    size_t defined = 0;
+    for (size_t at = begin; at < out_.items.size(); ++at) {
+      if (at > begin) out_.items[at] = {.tests = out_.items[at].tests};
+      defined += std::string_view(out_.text).substr(at).starts_with(kHead) ? 1 : 0;
+    }
+    const size_t call = out_.text.append("))").size();
+    out_.text += fmt::format("(?:(?-{}))", defined);
+    return call;
   }
 
   // --- characters and classes
@@ -316,6 +342,7 @@ class PatternRewriter {
   }
 
   std::string_view rest_;
+  const CountedGroups counted_;
   std::string error_;
   RewrittenPattern out_;
   std::vector<Group> groups_;  // the open ones
@@ -324,8 +351,9 @@ class PatternRewriter {
 
 }  // namespace
 
-tl::expected<RewrittenPattern, std::string> RewritePattern(std::string_view pattern) {
-  return PatternRewriter(pattern).Run();
+tl::expected<RewrittenPattern, std::string> RewritePattern(std::string_view pattern,
+                                                           CountedGroups groups) {
+  return PatternRewriter(pattern, groups).Run();
 }
 
 }  // namespace cartwheel

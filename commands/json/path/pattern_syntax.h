@@ -2,7 +2,7 @@
 //
 // Clients write the syntax that RE2 and Rust's regex share: it has no look-around and no back
 // references. The result spells out \w, \d, \s and \b, because PCRE2's own meanings lack combining
-// marks, and change with its version. All repeats become lazy, so that they advance by one
+// marks, and change with its version. Repeats become lazy, so that they advance by one
 // character for each callout. That changes no answer, since only the existence of a match counts.
 #pragma once
 
@@ -25,13 +25,19 @@ struct PatternItem {
 };
 
 struct RewrittenPattern {
+  static constexpr size_t kMostBytes = 256 << 10;  // a longer text is incomplete
+
   std::string text;
   std::vector<PatternItem> items;  // for each offset, and for the end
   uint64_t test_work = 0;          // of one character against the largest class
   uint64_t folded_characters = 0;  // at most so many lie in ranges that ignore case
 };
 
+// Copies of a large group have their own joins. Calls of a subroutine need less of PCRE2's 64 KiB.
+enum class CountedGroups : uint8_t { kCopied, kCalled };
+
 // The error is a phrase. PCRE2 finds the other faults.
-tl::expected<RewrittenPattern, std::string> RewritePattern(std::string_view pattern);
+tl::expected<RewrittenPattern, std::string> RewritePattern(std::string_view pattern,
+                                                           CountedGroups groups);
 
 }  // namespace cartwheel

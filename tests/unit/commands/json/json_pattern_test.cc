@@ -67,14 +67,24 @@ TEST(JsonPatterns, HaveTheSyntaxOfRe2) {
                   {"^[]:a-][:x:]$", "]x", "bx"},
                   {R"(\Aa\b*b\z)", "ab", "abb"}});
   for (const char* const source :
-       {"(",       ")",         "[a",     "a**",   "a++",
-        "*",       "\\",        "(a)\\1", "(?=a)", "(?<!a)b>",
-        "(?R)",    "(*ANY)",    "\\X",    "\\C",   "a{1001}",
-        "a{2,1}",  "\\p{None}", "\\x{",   "[b-a]", "((a{999}){999}){999}",
-        "(a){2,1}"}) {
+       {"(",       ")",      "[a",        "a**",  "a++",    "*",       "\\",
+        "(a)\\1",  "(?=a)",  "(?<!a)b>",  "(?R)", "(*ANY)", "\\X",     "\\C",
+        "a{1001}", "a{2,1}", "\\p{None}", "\\x{", "[b-a]",  "(a){2,1}"}) {
     JsonBudget budget(nullptr);
     EXPECT_NE(JsonPattern(source, &budget).error(), "") << source;
   }
+}
+
+TEST(JsonPatterns, GroupsTakeEachCount) {
+  ExpectPatterns(
+      {{R"(^(\w|\.|-){1,1000}$)", std::string(1000, '-'), std::string(100, '-') + "!"},
+       {R"(^(\b\w+\b\s*){1,150}$)", "hello world", "hello world!"},
+       {R"(^((\w+ ?){1,20}\.){1,50}$)", "a b.c.", "a b.c"},
+       {"^((a|b){300}c){2}(?i:(d){300,})$",
+        std::string(300, 'a') + "c" + std::string(300, 'b') + "c" + std::string(301, 'D'),
+        std::string(300, 'a') + "c" + std::string(299, 'b') + "c" + std::string(301, 'D')},
+       {"((a{999}){999}){999}|b", "b", "a"},
+       {"(a|^){0}b", "xb", "xa"}});
 }
 
 TEST(JsonPatterns, NestedRepeatsGetAnAnswer) {
@@ -94,7 +104,13 @@ TEST(JsonPatterns, WorkAndMemoryHaveBounds) {
   EXPECT_NE(PatternFinds("^(a|b)*$", std::string(1'000'000, 'a')).find("too long"),
             std::string::npos);
   const std::string all = R"([\x{100}-\x{10ffff}])";
-  EXPECT_EQ(PatternFinds("(?i)" + all + all + all, ""), "its ranges are too wide for (?i)");
+  EXPECT_EQ(PatternFinds("(?i)" + all + all + all, ""),
+            "ERR the ranges of a regular expression are too wide for (?i)");
+  for (const int groups : {5, 400}) {
+    std::string source;
+    for (int i = 0; i < groups; ++i) source += "(ab){999}";
+    EXPECT_TRUE(PatternFinds(source, "").starts_with("ERR a regular expression is too large"));
+  }
 }
 
 TEST(JsonPatterns, ALongMatchPauses) {
@@ -124,8 +140,8 @@ struct PatternModel {
 
 PatternModel DrawRepeated(const PatternModel& one, Random* random) {
   constexpr std::tuple<std::string_view, int, int> kRepeats[] = {
-      {"", 1, 1},  {"", 1, 1},    {"*", 0, 20},    {"+", 1, 20},
-      {"?", 0, 1}, {"{2}", 2, 2}, {"{2,}", 2, 20}, {"{0,2}", 0, 2}};
+      {"", 1, 1},    {"", 1, 1},      {"*", 0, 20},    {"+", 1, 20}, {"?", 0, 1},
+      {"{2}", 2, 2}, {"{2,}", 2, 20}, {"{0,2}", 0, 2}, {"{0}", 0, 0}};
   const auto [spelling, least, most] = kRepeats[random->Below(std::size(kRepeats))];
   PatternModel all{one.source + std::string(spelling), std::vector<uint32_t>(one.ends.size())};
   for (size_t at = 0; at < one.ends.size(); ++at) {
