@@ -244,9 +244,9 @@ std::optional<Answer> Aggregation::Advance(uint64_t cursor) {
 
 bool Aggregation::HasLostIndex() {
   const KeptIndex* const index = uses_.catalog->Find({operation_.db, operation_.name});
-  const bool has_it = index != nullptr && index->definition()->hash == definition_->hash;
-  has_seen_index_ = has_seen_index_ || has_it;
-  return has_seen_index_ && !has_it;
+  if (!kept_ && index != nullptr && index->definition()->hash == definition_->hash)
+    kept_ = index->definition();
+  return kept_ && (index == nullptr || index->definition() != kept_);
 }
 
 bool Aggregation::Shed() { return !pipeline_ || pipeline_->Shed(&turn_->work); }

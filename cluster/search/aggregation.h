@@ -55,7 +55,7 @@ class Aggregation {
   std::unique_ptr<ClientSearch> search_;
   SearchRound round_;
   bool is_over_ = false;
-  bool has_seen_index_ = false;
+  SharedDefinition kept_;  // each KeptIndex has its own, also if the words are equal
 
   // Of the present page.
   Answer answer_;

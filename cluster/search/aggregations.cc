@@ -149,6 +149,7 @@ void Aggregations::Serve(const Asker& asker, const CursorCall& call) {
 
 void Aggregations::OpenCursor(const std::shared_ptr<Entry>& entry) {
   NodeContext* const context = turn_->context;
+  if (cursors_.size() >= kMostCursorsOfUser) Expire();
   const SearchOperation& own = entry->aggregation->operation();
   const auto alike = std::ranges::count_if(cursors_, [&own](const auto& open) {
     const SearchOperation& other = open.second->aggregation->operation();

@@ -101,6 +101,7 @@ class OnARing(unittest.TestCase):
         self.assertEqual(len(found(self.other)), 20)
         _, cursor = self.aggregate(KEYS)
         self.other.call("FT.DROPINDEX", "books")
+        self.other.call(*CREATE)
         self.assertRegex(self.refusal("FT.CURSOR READ books", cursor), "^Cursor not found.*index")
 
     def test_errors_name_their_cause(self):
