@@ -203,6 +203,16 @@ void SearchIndex::Change(IndexRow* row, DocumentState state, int64_t until_ms,
     work_ += kTreeWork;
   }
   row->until_ms = until_ms;
+  // The old and the new terms of a long row must not need memory at the same time.
+  if (is_changing()) ChangeFields(row, cells, true);
+  ChangeFields(row, cells, false);
+  if (!definition_->indexes_missing) return;
+  const std::string_view old = MissingFieldsOf(*definition_, row->cells());
+  const std::string_view missing = MissingFieldsOf(*definition_, cells);
+  if (old != missing) ChangeCodes(kListOfMissing, row->id, old, missing);
+}
+
+void SearchIndex::ChangeFields(IndexRow* row, std::string_view cells, bool only_unlinks) {
   std::vector<Posting>* postings = row->postings.get();
   for (size_t i = 0; i < definition_->fields.size(); ++i) {
     const IndexField& field = definition_->fields[i];
@@ -210,16 +220,12 @@ void SearchIndex::Change(IndexRow* row, DocumentState state, int64_t until_ms,
     const std::string_view old = CellOf(*definition_, row->cells(), i).values;
     const std::string_view values = CellOf(*definition_, cells, i).values;
     if (HasTokens(field.type)) {
-      if (old != values) ChangeTerms(i, row, values, postings);
+      if (old != values) ChangeTerms(i, row, only_unlinks ? "" : values, postings);
       ++postings;
-    } else if (old != values) {
+    } else if (old != values && !only_unlinks) {
       ChangeCodes(i, row->id, old, values);
     }
   }
-  if (!definition_->indexes_missing) return;
-  const std::string_view old = MissingFieldsOf(*definition_, row->cells());
-  const std::string_view missing = MissingFieldsOf(*definition_, cells);
-  if (old != missing) ChangeCodes(kListOfMissing, row->id, old, missing);
 }
 
 // Follows the row in all that only scores need.

@@ -184,6 +184,7 @@ class SearchIndex {
   void Spend(uint64_t work);
   IndexRow* AddRow(const Position& position);
   void Change(IndexRow* row, DocumentState state, int64_t until_ms, std::string_view cells);
+  void ChangeFields(IndexRow* row, std::string_view cells, bool only_unlinks);
   void ChangeText(IndexRow* row, DocumentState state, std::string_view cells);
   void ChangeCodes(size_t field, uint32_t id, std::string_view old, std::string_view values);
   void ChangeTerms(size_t field, const IndexRow* row, std::string_view values,

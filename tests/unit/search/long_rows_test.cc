@@ -82,6 +82,13 @@ TEST_F(LongRowsTest, AreAddedReplacedAndRemovedInSteps) {
   }
 }
 
+TEST_F(LongRowsTest, ReplacingOneNeedsNoRoomForBothTexts) {
+  Run({"hset", "long", "t", NumberedWords(100'000)});
+  const size_t before = sliced_.index.bytes();
+  BeginPut({"hset", "long", "t", NumberedWords(200'000)});
+  while (!put_->Step()) ASSERT_LT(sliced_.index.bytes(), before + before / 20);
+}
+
 TEST_F(LongRowsTest, ASearchHoldsTheIndexWhileItJudgesOne) {
   Run({"hset", "long", "t", NumberedWords(0)});
   IndexSearch search(&sliced_.index, sliced_.Parse({"w39999"}).value(), 10);
