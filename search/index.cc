@@ -59,7 +59,16 @@ SearchIndex::~SearchIndex() {
   CHECK(counts_.terms == 0 && words_.empty() && codes_.empty() && expiries_.empty());
 }
 
+void SearchIndex::GiveUp(std::unique_ptr<LongWork> put) {
+  put->GiveUp();
+  given_up_ = std::move(put);
+}
+
 bool SearchIndex::Dismantle(uint64_t budget) {
+  for (uint64_t work = 0; given_up_; work += LongWork::kStepWork) {
+    if (work > budget) return false;
+    if (given_up_->Step()) given_up_.reset();
+  }
   CHECK(!is_changing());
   is_dismantled_ = true;
   word_counts_.reset();

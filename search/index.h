@@ -22,6 +22,7 @@
 
 #include "search/document.h"
 #include "search/linear_table.h"
+#include "search/long_work.h"
 #include "search/scores.h"
 #include "storage/position.h"
 
@@ -128,6 +129,9 @@ class SearchIndex {
   // Frees a part, and returns true once little is left. From the first call on, only bytes() and
   // Dismantle may be called, and no search may take a step.
   bool Dismantle(uint64_t budget);
+  // Gives up the work of a long Put, which Dismantle then ends first. It must own all but the
+  // index.
+  void GiveUp(std::unique_ptr<LongWork> put);
 
   const SharedDefinition& definition() const { return definition_; }
   const IndexCounts& counts() const { return counts_; }
@@ -211,6 +215,7 @@ class SearchIndex {
   uint64_t work_ = 0;           // of the present change
   WorkMeter* meter_ = nullptr;  // likewise, if it is long
   size_t holders_ = 0;
+  std::unique_ptr<LongWork> given_up_;
   bool is_dismantled_ = false;
 };
 

@@ -17,12 +17,13 @@ class LongWork {
   explicit LongWork(std::function<void(WorkMeter*)> function)
       : fiber_([this, function = std::move(function)] { function(&meter_); }) {}
   LongWork(const LongWork&) = delete;
-  // An unfinished function runs to its end with a stopped meter, which ends each walk of tokens.
   ~LongWork() {
-    meter_.Stop();
+    GiveUp();
     while (!fiber_.done()) fiber_.Resume();
   }
 
+  // The function still runs to its end, but the stopped meter ends each walk of tokens.
+  void GiveUp() { meter_.Stop(); }
   // Returns true at the end. Do not call it again then.
   bool Step() {
     fiber_.Resume();

@@ -48,7 +48,7 @@ void KeptIndex::Note(const Position& position, std::string_view key) {
 
 bool KeptIndex::OnDrop(const Position& position) {
   expired_.erase(position);
-  if (reading_ && reading_->first == position) Note(position, reading_->second);
+  if (reading_ && reading_->position == position) Note(position, reading_->key);
   if (overflow_) overflow_->has_changed = true;
   const auto row = rows_->Find(position);
   if (row) Note(position, row->key);
@@ -56,7 +56,7 @@ bool KeptIndex::OnDrop(const Position& position) {
 }
 
 void KeptIndex::Clear() {
-  long_put_.reset();
+  if (reading_) rows_->GiveUp(std::move(reading_->put));
   if (rows_) {
     retired_->push_back(std::move(rows_));
     plain_->is_void = freezing_->is_void = true;
@@ -205,14 +205,13 @@ bool KeptIndex::IndexFirst(Turn* turn) {
   }
   turn->Spend(kCommandWork + document_.work);
   if (rows_->IsLongPut(position, document_)) {
-    reading_.emplace(position, key);
-    ++long_readings_;
-    long_put_.emplace([this, position, key](WorkMeter* meter) {
-      EndSearchDocument(*definition_, meter, &document_);
-      if (!meter->stopped()) PutDocument(position, key, meter);
-    });
+    BeginLongPut(position, key);
   } else {
-    turn->Spend(PutDocument(position, key, nullptr));
+    constexpr size_t kMostKeptCellBytes = 1 << 20;
+    const uint64_t failed = rows_->counts().failed;
+    turn->Spend(rows_->Put(position, key, document_));
+    NoteFailures(position.slot, failed);
+    if (document_.cells.capacity() > kMostKeptCellBytes) std::string().swap(document_.cells);
   }
   if (HoldsExpired(version.object, view_.wall_ms)) {
     expired_[position] = key;
@@ -223,27 +222,33 @@ bool KeptIndex::IndexFirst(Turn* turn) {
   return true;
 }
 
+void KeptIndex::BeginLongPut(const Position& position, const std::string& key) {
+  ++long_readings_;
+  reading_ = {position, key, rows_->counts().failed, document_.long_texts.bytes(), nullptr};
+  reading_->put = std::make_unique<LongWork>(
+      [rows = rows_.get(), position, key,
+       document = std::exchange(document_, {})](WorkMeter* meter) mutable {
+        EndSearchDocument(*rows->definition(), meter, &document);
+        if (!meter->stopped()) rows->Put(position, key, document, meter);
+      });
+}
+
 void KeptIndex::ReadOn(Turn* turn, bool is_owed) {
   // Otherwise writers of long texts could outrun the slices, and a search would wait for ever.
   constexpr size_t kMostSlicedReadings = 4;
   const bool must_end = is_owed && long_readings_ > kMostSlicedReadings;
   do {
     turn->Spend(LongWork::kStepWork);
-    if (!long_put_->Step()) continue;
-    long_put_.reset();
+    if (!reading_->put->Step()) continue;
+    NoteFailures(reading_->position.slot, reading_->failed);
     reading_.reset();
   } while (must_end && reading_);
 }
 
-uint64_t KeptIndex::PutDocument(const Position& position, std::string_view key, WorkMeter* meter) {
-  constexpr size_t kMostKeptCellBytes = 1 << 20;
-  const uint64_t failed = rows_->counts().failed;
-  const uint64_t work = rows_->Put(position, key, document_, meter);
-  if (document_.cells.capacity() > kMostKeptCellBytes) std::string().swap(document_.cells);
-  if (rows_->counts().failed == failed) return work;
-  failures_[position.slot] += rows_->counts().failed - failed;
-  if (failures_[position.slot] == 0) failures_.erase(position.slot);
-  return work;
+void KeptIndex::NoteFailures(uint16_t slot, uint64_t failed) {
+  if (rows_->counts().failed == failed) return;
+  failures_[slot] += rows_->counts().failed - failed;
+  if (failures_[slot] == 0) failures_.erase(slot);
 }
 
 LocalIndexStatus KeptIndex::Status() const {

@@ -62,7 +62,7 @@ class KeptIndex {
   const SharedDefinition& definition() const { return definition_; }
   const View& view() const { return view_; }
   SearchIndex* rows() { return rows_.get(); }
-  uint64_t bytes() const { return rows_->bytes() + document_.long_texts.bytes(); }
+  uint64_t bytes() const { return rows_->bytes() + (reading_ ? reading_->text_bytes : 0); }
   // How many keys of each slot cannot be indexed.
   const std::map<uint16_t, uint64_t>& failures() const { return failures_; }
   LocalIndexStatus Status() const;
@@ -77,6 +77,15 @@ class KeptIndex {
     bool has_changed = false;
   };
 
+  // A long document that is being read and linked.
+  struct Reading {
+    Position position;
+    std::string key;
+    uint64_t failed = 0;  // the index's count before it
+    size_t text_bytes = 0;
+    std::unique_ptr<LongWork> put;
+  };
+
   void Clear();
   void Rebuild();
   void Follow(const View& view, uint64_t room, int64_t now_us);
@@ -86,8 +95,9 @@ class KeptIndex {
   bool IsFirstInMemory();
   bool IndexFirst(Turn* turn);
   void ReadOn(Turn* turn, bool is_owed);
-  // Returns its work.
-  uint64_t PutDocument(const Position& position, std::string_view key, WorkMeter* meter);
+  void BeginLongPut(const Position& position, const std::string& key);
+  // `failed`: the index's count before the key's change.
+  void NoteFailures(uint16_t slot, uint64_t failed);
 
   NodeContext* const context_;
   RetiredIndexes* const retired_;
@@ -120,9 +130,7 @@ class KeptIndex {
   size_t warm_bytes_ = 0;  // that a thread has read ahead of the build
   size_t warm_keys_ = 0;   // at the front of the backlog
   SearchDocument document_;
-  // The key of `document_`, while `long_put_` reads and links it.
-  std::optional<std::pair<Position, std::string>> reading_;
-  std::optional<LongWork> long_put_;
+  std::optional<Reading> reading_;
   size_t long_readings_ = 0;  // since the index was last current
 };
 

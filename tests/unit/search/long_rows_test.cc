@@ -1,6 +1,7 @@
 // A long document changes, is judged and is freed in steps, with the results of a single step.
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -35,7 +36,7 @@ class LongRowsTest : public testing::Test {
     BeginSearchDocument(*sliced_.index.definition(), sliced_.sides[key].object, sliced_.view,
                         &sliced_.last);
     is_long_ = sliced_.index.IsLongPut(at, sliced_.last);
-    put_.emplace([this, at, key](WorkMeter* meter) {
+    put_ = std::make_unique<LongWork>([this, at, key](WorkMeter* meter) {
       EndSearchDocument(*sliced_.index.definition(), meter, &sliced_.last);
       sliced_.index.Put(at, key, sliced_.last, meter);
     });
@@ -62,7 +63,7 @@ class LongRowsTest : public testing::Test {
 
   IndexedKeys sliced_{kLongRowSchema};
   IndexedKeys whole_{kLongRowSchema};
-  std::optional<LongWork> put_;
+  std::unique_ptr<LongWork> put_;
   bool is_long_ = false;
 };
 
@@ -122,7 +123,9 @@ TEST_F(LongRowsTest, AnIndexIsFreedInStepsAfterAChangeWasGivenUp) {
   BeginPut({"hset", "long", "t", NumberedWords(20'000)});
   for (int steps = 0; steps < 3 * kLeastLongSteps; steps += sliced_.index.is_changing() ? 1 : 0)
     ASSERT_FALSE(put_->Step());
-  put_.reset();
+  sliced_.index.GiveUp(std::move(put_));
+  EXPECT_FALSE(sliced_.index.Dismantle(0));
+  EXPECT_TRUE(sliced_.index.is_changing());
   int steps = 0;
   while (!sliced_.index.Dismantle(LongWork::kStepWork)) ++steps;
   EXPECT_GE(steps, kLeastLongSteps);
