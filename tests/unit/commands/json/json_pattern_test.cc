@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -17,10 +18,11 @@ std::string PatternFinds(std::string_view source, std::string_view text,
   JsonBudget budget(meter);
   budget.AllowFor(text.size());
   std::string result;
+  // This file has no unwinding, so a failure would not destroy a variable inside the work.
+  std::optional<JsonPattern> pattern;
   const bool ok = budget.Run([&] {
-    const JsonPattern pattern(source, &budget);
-    result = pattern.error();
-    if (result.empty()) result = pattern.IsFoundIn(text) ? "yes" : "no";
+    result = pattern.emplace(source, &budget).error();
+    if (result.empty()) result = pattern->IsFoundIn(text) ? "yes" : "no";
   });
   return ok ? result : budget.error();
 }
