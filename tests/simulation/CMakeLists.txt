@@ -133,7 +133,7 @@ pinned_seed(replaced_mint quorum/mint-already-replaced
 pinned_seed(replaced_fetch repair/fetch-replaced
             --upgrade --seed 1065 --seconds 20 --ops-per-second 69)
 pinned_seed(dropped_slices strict/sliced-call-dropped
-            --strict --seed 11828 --seconds 20 --ops-per-second 30)
+            --strict --seed 11828 --seconds 20 --ops-per-second 56)
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 49)
 pinned_seed(paged_remnants repair/paged-key-lacks-root
