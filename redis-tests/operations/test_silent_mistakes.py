@@ -1,5 +1,6 @@
 """The ring warns of an unsharded database that fills its replicas, and of a leave below N."""
 
+import os
 import subprocess
 import unittest
 
@@ -25,6 +26,7 @@ def crowding_dbs(node):
     return sorted(pairs(vitals).get("crowding-db", -1) for vitals in members.values())
 
 
+@unittest.skipIf(os.environ.get("CARTWHEEL_SANITIZE"), "a sanitizer's memory leaves no node idle")
 class Crowding(unittest.TestCase):
     def check_warnings(self, ring, consequence):
         replica, other, _ = ring.in_order_of("page:0", db=1)
