@@ -83,7 +83,9 @@ void PartGiver::Divide(const ElementTable& table, size_t first, size_t count) {
     PutVarint(&answer_, length);
     PutFixed64(&answer_, print - std::exchange(print_before, print));
     if (run > 0) {
-      PutElementKey(KeyBetween(table.At(table.Before(from)).key, table.At(from).key), &answer_);
+      // Each look-up may read a page, and a seed must repeat that order with any compiler.
+      const ElementKey first_key = table.At(from).key;
+      PutElementKey(KeyBetween(table.At(table.Before(from)).key, first_key), &answer_);
     }
     from = until;
     work_.Spend(4 * kWriteElementWork);
