@@ -21,6 +21,7 @@ from web import get, ring_with_http
 
 LISTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "offered")
 FIELDS_IN_TEXT = ("INFO", "CLUSTER INFO", "CLIENT INFO", "CLIENT LIST", "DEBUG OBJECT")
+LIBRARY = "#!lua name=first\nredis.register_function('first', function(_, all) return all[1] end)"
 MOST_WORDS = 6  # of a command that takes any number, the lists have the counts up to this
 
 
@@ -123,11 +124,11 @@ def shape_of(reply, path=""):
 
 
 def replies(ring, client):
-    node = client.call("CLUSTER", "MYID")
+    meant = {"NODE": client.call("CLUSTER", "MYID"), "LIBRARY": LIBRARY}
     for line in lines_of("calls.txt"):
         if line.startswith("DYN.PLAN"):
             ring.wait_ready()  # an earlier call may have set the ring in motion
-        reply = client.ask(*[node if word == "NODE" else word for word in shlex.split(line)])
+        reply = client.ask(*[meant.get(word, word) for word in shlex.split(line)])
         if isinstance(reply, ReplyError):
             continue
         # Only the last reply of a backup has its signature, and a busy node needs several.
