@@ -42,6 +42,7 @@ class SmallDisk:
         os.truncate(self.others, 0)
 
     def unmount(self):
+        """Stop the nodes first: one whose directory vanishes ends with a failure."""
         if self.filling is not None:
             self.filling.set()
         subprocess.run(["umount", "--lazy", self.path], check=True)

@@ -23,6 +23,7 @@ class FullDiskTest(unittest.TestCase):
         for node in users:
             node.directory = os.path.join(disk.path, str(node.port))
             node.options["logfile"] = node.directory + ".log"
+            self.addCleanup(node.stop)
         return disk
 
     def refused(self, connection, *command):

@@ -29,6 +29,7 @@ class BackupInTrouble(unittest.TestCase):
             self.skipTest("only root may mount a small disk")
         disk = SmallDisk(os.path.join(ring.directory, "small"), 200)
         self.addCleanup(disk.unmount)
+        self.addCleanup(node.stop)
         node.directory = os.path.join(disk.path, "node")
         ring.start()
         write_keys(node)

@@ -171,6 +171,7 @@ class FullDisk(Fault):
     def start(self):
         self.disk = SmallDisk(self.node.directory, 300)
         self.stack.callback(self.disk.unmount)
+        self.stack.callback(self.node.stop)
         super().start()
 
     def make(self):

@@ -147,6 +147,7 @@ class ConversionTest(unittest.TestCase):
         disk = small_disk.SmallDisk(os.path.join(ring.directory, "disk"), 256)
         self.addCleanup(disk.unmount)
         node = ring.nodes[0]
+        self.addCleanup(node.stop)
         node.directory = os.path.join(disk.path, "node")
         sample = first_release.install("killed", [node])
         room = os.statvfs(disk.path)
