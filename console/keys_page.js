@@ -32,7 +32,8 @@ function draw(own) {
 }
 
 async function scanOnce(own) {
-  const { type, onlyConflicts } = own.view;
+  const { type, onlyConflicts, tree, dropped } = own.view;
+  dropped.clear();
   const name = onlyConflicts ? "DYN.CONFLICTS" : "SCAN";
   const scan = [name, own.cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT, ...(type ? ["TYPE", type] : [])];
   const [, reply, total] = await call([["DYN.SCOPE", "RING"], scan, ...(own.cursor === 0 ? [["DBSIZE"]] : [])], {
@@ -41,7 +42,7 @@ async function scanOnce(own) {
   const [cursor, found] = good(reply);
   if (typeof total === "number") own.total = total;
   own.cursor = shown(cursor) === "0" ? null : cursor;
-  found.forEach((key) => own.view.tree.add(toBinary(key)));
+  for (const key of found.map(toBinary)) if (!dropped.has(key)) tree.add(key);
 }
 
 // Marks the first conflicts that match. Unlike a look at each key, this loads no values.

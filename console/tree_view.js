@@ -17,6 +17,8 @@ const showMark = (row, text) => Object.assign(row.firstChild.children[1], { hidd
 export class TreeView {
   tree = new KeyTree();
   conflicts = new Conflicts();
+  // The keys that have left the tree since the search asked for its next page, which may list them.
+  dropped = new Set();
   // By a key's name, or by a folder. A row stays the same element while the tree grows.
   #rows = new Map();
   #unasked = [];
@@ -46,8 +48,10 @@ export class TreeView {
       // It stays undefined for a string that is too large, or that did not load.
       const isInConflict = type === "string" ? siblings && areInConflict(siblings) : false;
       const belongs = this.onlyConflicts ? isInConflict : ["", type].includes(this.type);
-      if (type === "none" || (this.onlyConflicts && isInConflict === false)) this.tree.remove(name);
-      else if (ifThere && belongs) this.tree.add(name);
+      if (type === "none" || (this.onlyConflicts && isInConflict === false)) {
+        this.tree.remove(name);
+        this.dropped.add(name);
+      } else if (ifThere && belongs) this.tree.add(name);
       const marks = this.hasMarks && isInConflict !== undefined && this.conflicts.set(name, isInConflict);
       if (marks || count !== this.tree.root.count) this.onChange();
       this.#showFacts(name, type, ttl);

@@ -10,6 +10,15 @@ from cluster import wait_until
 from test_console_keys import KEY, KeysPage
 
 DOCUMENT = '{"id":9007199254740993,"price":3.0,"note":"<img src=x>\u202e","tags":["a","b"]}'
+# The page gets the node's answer to a SCAN only when the test calls `release`.
+HOLD_SCANS = """
+const send = fetch;
+window.fetch = async (path, request) => {
+  const response = await send(path, request);
+  if (!new TextDecoder().decode(request.body).includes("SCAN")) return response;
+  const whole = new Response(await response.arrayBuffer());
+  return new Promise((resolve) => (window.release = () => resolve(whole)));
+};"""
 
 
 class Types(KeysPage, BrowserTest):
@@ -68,6 +77,17 @@ class Types(KeysPage, BrowserTest):
             ["HGET", "{new}er", "f"], ["EXPIRETIME", "{new}er"],
             ["HEXPIRETIME", "{new}er", "FIELDS", 1, "f"], ["EXISTS", KEY], ["GET", "taken"]]),
             [HOSTILE, 5_000_000_000, [4_000_000_000], 0, b"theirs"])
+
+    def test_a_late_answer_to_the_search_does_not_list_a_deleted_key(self):
+        self.await_text("#search-note", "0 keys")
+        self.browser.execute_script(HOLD_SCANS)
+        self.client.call("MSET", "old", "v", "older", "v")
+        self.reading(lambda: self.search("old"))
+        wait_until(lambda: self.browser.execute_script("return 'release' in window"))
+        self.change("Delete")
+        wait_until(lambda: self.browser.execute_script("release(); return document.querySelector("
+                                                       "'#more-keys').hidden"), "the search ends")
+        self.assertEqual(self.text("#found .key .data"), "older")
 
     def test_siblings_that_get_does_not_show_stay(self):
         for label in ("Edit", "Delete"):
