@@ -1,5 +1,6 @@
 """The console's page Top, and its warnings of a crowded replica and of a leave below N."""
 
+import os
 import re
 import unittest
 
@@ -67,6 +68,8 @@ class Top(BrowserTest):
         self.enter("top")
         self.await_text("#top-totals", "Hit rate since the start\n25.0 %")
         wait_until(lambda: re.search("Evicted since the start\n[1-9]", self.text("#top-totals")))
+        if os.environ.get("CARTWHEEL_SANITIZE"):
+            self.skipTest("a sanitizer's memory leaves no node idle")
         self.enter("ring")
         self.await_text("#advice", "cartwheelctl layout 1 sharded")
         self.await_text("#verdict", "The unsharded database 1 fills its replicas")
