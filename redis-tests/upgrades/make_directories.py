@@ -5,7 +5,7 @@
 
 For each engine, one node stops cleanly and one is killed. Beside each archive, a JSON file has what
 that node answered before its end. parted_sites.py adds a whole ring. The script never overwrites a
-file. It needs level 3 or more, and waits a minute for a checkpoint."""
+file. It needs level 4 or more, and waits a minute for a checkpoint."""
 
 import json
 import pathlib
@@ -24,6 +24,10 @@ LIBRARY = "#!lua name=sample\nredis.register_function('echo', function(_, args) 
 DUMPED = ["string", "hash", "set", "zset", "list", "stream", "doc:1", "filter", "released"]
 PAGED = 1500  # so many elements fill several pages
 PASSWORD = "of the reader"
+EVALUATED = "return 'of EVAL'"
+RESOLVER = """#!lua name=resolving
+redis.register_function('join', function(_, values) return table.concat(values, '+') end)"""
+LEVEL4_DB = 6
 
 
 def write_strings(call: Call) -> None:
@@ -228,6 +232,45 @@ def change_level3(call: Call) -> None:
              tags TAG SEPARATOR ; CASESENSITIVE place GEO""".split())
 
 
+def write_conflicts(call: Call, prefix: str) -> None:
+    """Long values have stand-ins in their outline, and equal ones are no conflict."""
+    for key, values in {"small": "ab", "long": ["a" * 70_000, "b" * 70_000],
+                        "equal": ["a" * 70_000] * 2, "resolved": "ab"}.items():
+        for value in values:
+            call("DYN.PUT", f"{prefix}:{key}", "", value)
+    call("DYN.RESOLVER", "SET", prefix + ":resolved", "join")
+
+
+def write_level4(call: Call) -> None:
+    """Writes the forms that level 4 has added. The filter of write_level3 gets buffers, too."""
+    call("FUNCTION", "LOAD", RESOLVER)
+    call("EVAL", EVALUATED, 0)
+    call("DYN.SETTINGS", "READ-LEASE", 50)
+    call("ACL", "SETUSER", "bound", "on", "nopass", "~*", "+@all", f"db={LEVEL4_DB}")
+    call("SELECT", LEVEL4_DB)
+    write_conflicts(call, "early")
+    call("HSETEX", "timed", "PXAT", FAR_MS + 8, "FIELDS", 1, "text", "a few words " * 100)
+    call("BF.RESERVE", "buffered", 0.01, 100_000)
+    call("BF.MADD", "buffered", *range(3000))
+    call("HSET", "book:1", "title", "Häuser und Gärten", "v", b"\x00\x3c\x00\x40")
+    call("HSET", "book:2", "title", "Haus an Haus", "shelf", "")
+    call(*"""FT.CREATE books PREFIX 1 book: LANGUAGE german SCHEMA title TEXT
+             shelf TAG INDEXMISSING INDEXEMPTY
+             v VECTOR FLAT 6 TYPE FLOAT16 DIM 2 DISTANCE_METRIC L2""".split())
+    call("FT.ALIASADD", "early", "books")
+    call("SELECT", 0)
+
+
+def change_level4(call: Call) -> None:
+    """Changes what write_level4 wrote."""
+    call("SELECT", LEVEL4_DB)
+    write_conflicts(call, "late")
+    call("SET", "early:small", "settled")
+    call("BF.MADD", "buffered", *range(3000, 3100))
+    call("FT.ALIASADD", "late", "books")
+    call("SELECT", 0)
+
+
 def write_plain_row(call: Call, tree: pathlib.Path) -> None:
     """Lets the tree list a record that keeps changing. The checkpoint of a stop lists none."""
     call("SET", "changing", "the next words " * 100)
@@ -258,6 +301,7 @@ def write_second(call: Call) -> dict[str, Any]:
     change_level1(call)
     change_level2(call)
     change_level3(call)
+    change_level4(call)
     call("SET", "in parts", "abcdefghij" * 500_000)  # too large for one record of the log
     return {
         "script": samples.plain(call("SCRIPT", "LOAD", SCRIPT)),
@@ -268,6 +312,7 @@ def write_second(call: Call) -> dict[str, Any]:
         "level1": samples.read_level1(call),
         "level2": samples.read_level2(call),
         "level3": samples.read_level3(call),
+        "level4": samples.read_level4(call),
     }
 
 
@@ -280,6 +325,7 @@ def make(folder: pathlib.Path, engine: str, end: str) -> None:
             write_level1(connection.call)
             write_level2(connection.call)
             write_level3(connection.call)
+            write_level4(connection.call)
         ring.wait_ready()
         if engine == "lmdb":
             # The first writes are then in the tree, and the second ones in the log.

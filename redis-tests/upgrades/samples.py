@@ -109,7 +109,7 @@ def read_level1(call: Call) -> dict[str, Any]:
 
 def columns(call: Call, command: str, *names: str) -> list[list[Any]]:
     """Those fields of each row in the command's reply."""
-    rows = (dict(zip(row[::2], row[1::2])) for row in plain(call(command)))
+    rows = (dict(zip(row[::2], row[1::2])) for row in plain(call(*command.split())))
     return [[row[name] for name in names] for row in rows]
 
 
@@ -126,6 +126,13 @@ def read_level3(call: Call) -> dict[str, Any]:
     return {"placement": settings[settings.index("placement") + 1],
             "spread": [db for db, layout in layouts if layout == "spread"],
             "copies": dict(columns(call, "DYN.SITES", "name", "copies"))}
+
+
+def read_level4(call: Call) -> dict[str, Any]:
+    """What level 4 adds to the cluster state: the read lease and the resolvers."""
+    settings = plain(call("DYN.SETTINGS"))
+    return {"read-lease": settings[settings.index("read-lease") + 1],
+            "resolvers": columns(call, "DYN.RESOLVER LIST", "db", "prefix", "function")}
 
 
 def read_keys(call: Call) -> dict[str, str]:

@@ -4,6 +4,7 @@ make_directories.py made them. If a test fails, keep the samples and mend the re
 such directories (docs/internals/formats.md)."""
 
 import contextlib
+import hashlib
 import json
 import pathlib
 import re
@@ -14,7 +15,7 @@ import unittest
 import parted_sites
 import samples
 from cluster import Cluster, pairs, wait_until
-from make_directories import PASSWORD
+from make_directories import EVALUATED, LEVEL4_DB, PASSWORD
 
 # A level gets its directories before it is sealed.
 LEVELS = sorted({archive.parent for archive in samples.FORMATS.glob("level*/*.tar.xz")})
@@ -53,6 +54,19 @@ class ReleasedDirectories(unittest.TestCase):
         r"FT.SEARCH shops 'the @tags:{a\,b} @place:[13.4 52.5 1 km]' NOCONTENT": [1, "shop:1"],
         "FT.SEARCH shops '(@name:wheel) | (@tags:{red})'": [0],
     }
+    LEVEL4 = {
+        "GET early:resolved": "b+a",
+        "GET late:resolved": "b+a",
+        "HPEXPIRETIME timed FIELDS 1 text": [32_503_680_000_008],
+        "BF.MADD buffered 0 2999 3099 later": [0, 0, 0, 1],
+        "FT.SEARCH early haus NOCONTENT": [2, "book:2", "book:1"],
+        "FT.SEARCH late ismissing(@shelf) NOCONTENT": [1, "book:1"],
+        """FT.SEARCH books '@shelf:{""}' NOCONTENT""": [1, "book:2"],
+        "FT.SEARCH books '*=>[KNN 1 @v $p AS d]' RETURN 1 d DIALECT 2 PARAMS 2 p " + "\0" * 4:
+            [1, "book:1", ["d", "5"]],
+        f"EVALSHA {hashlib.sha1(EVALUATED.encode()).hexdigest()} 0": "of EVAL",
+    }
+    CONFLICTS = [b"early:long", b"early:resolved", b"late:long", b"late:resolved", b"late:small"]
 
     @contextlib.contextmanager
     def opened(self, level, engine, end):
@@ -115,6 +129,16 @@ class ReleasedDirectories(unittest.TestCase):
             self.assertEqual(replies(client, self.DOCUMENTS), self.DOCUMENTS, db)
         self.assertEqual(replies(client, self.LEVEL3), self.LEVEL3)
 
+    def check_level4(self, node, answers):
+        with node.connect() as client:
+            self.assertEqual(samples.read_level4(client.call), answers["level4"])
+            client.call("AUTH", "bound", "any")
+            self.assertRegex(str(client.ask("GET", "string")), "^NOPERM .* database")
+            client.call("SELECT", LEVEL4_DB)
+            self.assertEqual(replies(client, self.LEVEL4), self.LEVEL4)
+            self.assertEqual(sorted(client.call("DYN.CONFLICTS", 0, "COUNT", 100)[1]),
+                             self.CONFLICTS)
+
     def check_lmdb(self, end):
         for level in LEVELS:
             with self.subTest(level.name), self.opened(level, "lmdb", end) as (ring, answers):
@@ -131,6 +155,8 @@ class ReleasedDirectories(unittest.TestCase):
                         self.check_level2(connection.call, answers)
                     if "level3" in answers:
                         self.check_level3(connection, answers)
+                    if "level4" in answers:
+                        self.check_level4(node, answers)
                     written = samples.read_keys(connection.call)
                 node.kill()
                 node.start()
@@ -148,6 +174,8 @@ class ReleasedDirectories(unittest.TestCase):
                         self.assertEqual(samples.read_level2(connection.call), answers["level2"])
                     if "level3" in answers:
                         self.assertEqual(samples.read_level3(connection.call), answers["level3"])
+                    if "level4" in answers:
+                        self.assertEqual(samples.read_level4(connection.call), answers["level4"])
                 if level.name != "level0":
                     self.check_users(ring.nodes[0], answers)
 
