@@ -135,8 +135,12 @@ bool Pulls::has_slices() const {
 std::vector<Pulls::At> Pulls::Runnable() {
   std::vector<At> runnable;
   std::set<Position> taken;
-  for (auto pull = pulls_.begin(); pull != pulls_.end() && taken.size() < kMostAtOnce; ++pull) {
-    const bool is_first = taken.insert(pull->Ref().place()).second;
+  std::set<Position> taken_near;
+  for (auto pull = pulls_.begin(); pull != pulls_.end(); ++pull) {
+    if (taken_near.size() == kMostAtOnce) break;
+    const Position place = pull->Ref().place();
+    bool is_first = taken.size() < kMostAtOnce && taken.insert(place).second;
+    if (!context_->links.IsFar(pull->from)) is_first = taken_near.insert(place).second;
     if (pull->merge || (is_first && !pull->waits())) runnable.push_back(pull);
   }
   return runnable;

@@ -8,6 +8,7 @@
 // pull first asks the sender for an offer of its newest version.
 //
 // A node runs the pulls of one key one after the other. So a pull reuses the parts of the last one.
+// But none from its own site waits for one from another site, whose link may be slow or cut.
 // The questions to one peer take turns within the link's window (docs/internals/transfers.md).
 //
 // Invariant: a pull never has an unsent question while it awaits an answer.

@@ -51,20 +51,20 @@ class RareWarning {
   int64_t next_us_ = 0;
 };
 
-// One kind of message. Each peer gets at most one of them in kIntervalMs.
+// One kind of message. Each peer gets at most one of them in an interval.
 class PeerLimit {
  public:
-  bool Allow(ControlStep step, NodeId peer) {
+  static constexpr int64_t kIntervalMs = 100;
+
+  bool Allow(ControlStep step, NodeId peer, int64_t interval_ms = kIntervalMs) {
     if (next_us_.size() > kMaxMembers) next_us_.clear();
     int64_t& at = next_us_.try_emplace(peer, INT64_MIN).first->second;
     if (step.now.mono_us < at) return false;
-    at = step.in_ms(kIntervalMs);
+    at = step.in_ms(interval_ms);
     return true;
   }
 
  private:
-  static constexpr int64_t kIntervalMs = 100;
-
   std::map<NodeId, int64_t> next_us_;
 };
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "cluster/ring/sites.h"
+
 namespace cartwheel {
 
 bool Gossip::TakeDue(ControlStep step) {
@@ -31,8 +33,18 @@ void Gossip::PushState(ControlStep step, NodeId to, bool response, bool acknowle
   step.Say(to, response, StatePush{response, acknowledge, ring_.encoded(), nonce});
 }
 
+// All pairs of nodes share the link between two sites. If states queue up there, each message
+// arrives with an old epoch, and causes one more state.
+int64_t Gossip::RepeatMs(NodeId peer) const {
+  constexpr int64_t kFarRepeatMs = 1000;
+  const ClusterState& state = ring_.state();
+  const bool is_far = state.has_several_sites() && ring_.HasMember(peer) &&
+                      SiteOfMember(state, peer) != SiteOfMember(state, ring_.self());
+  return is_far ? kFarRepeatMs : PeerLimit::kIntervalMs;
+}
+
 void Gossip::AskState(ControlStep step, NodeId to, bool response) {
-  if (asks_.Allow(step, to)) step.Say(to, response, StateAsk{response});
+  if (asks_.Allow(step, to, RepeatMs(to))) step.Say(to, response, StateAsk{response});
 }
 
 // A node of another ring treats us as a member. If we have no ring or an empty one, it may be
@@ -83,7 +95,9 @@ void Gossip::SawEpoch(ControlStep step, NodeId from, uint64_t epoch) {
   }
   // A flush must arrive before our answer, so it takes the same connection. We may have dropped the
   // record that replaces the peer's version.
-  if (pushes_.Allow(step, from)) PushState(step, from, response || epoch < flush_epoch_, false);
+  const bool lacks_flush = epoch < flush_epoch_;
+  if (pushes_.Allow(step, from, lacks_flush ? PeerLimit::kIntervalMs : RepeatMs(from)))
+    PushState(step, from, response || lacks_flush, false);
 }
 
 void Gossip::SawPlacement(ControlStep step, NodeId from, uint64_t placement_version) {

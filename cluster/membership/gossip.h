@@ -45,6 +45,7 @@ class Gossip {
  private:
   Digest MakeDigest(bool response) const;
   void MeetOtherRing(ControlStep step, NodeId from, const Digest& digest);
+  int64_t RepeatMs(NodeId peer) const;
   void AskState(ControlStep step, NodeId to, bool response);
   void AskStranger(ControlStep step, NodeId to, bool response);
 

@@ -119,13 +119,13 @@ pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
             --no-runs --cache --seed 295 --seconds 60)
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 pinned_seed(former_site sites/write-of-former-member
-            --sites --seed 10207419 --seconds 20 --ops-per-second 105)
+            --sites --seed 10207419 --seconds 20 --ops-per-second 116)
 # A relay loses a message while round trips take seconds. Its origin must still repeat it soon.
 pinned_seed(slow_relay pubsub/relayed-message-overdue
             --sites --seed 88000014 --seconds 20)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
-            --sites --seed 10220212 --seconds 20 --ops-per-second 62)
+            --sites --seed 10220212 --seconds 20 --ops-per-second 49)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint quorum/mint-already-replaced
             --no-runs --cold --seed 22 --seconds 5 --ops-per-second 580
@@ -137,7 +137,7 @@ pinned_seed(dropped_slices strict/sliced-call-dropped
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 49)
 pinned_seed(paged_remnants repair/paged-key-lacks-root
-            --documents --seed 88000219 --seconds 20 --ops-per-second 26)
+            --documents --seed 88000219 --seconds 20 --ops-per-second 21)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.

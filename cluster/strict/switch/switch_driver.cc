@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cluster/links/link_gauge.h"
 #include "cluster/ring/layout_changes.h"
 #include "cluster/ring/strict_changes.h"
 
@@ -92,6 +93,7 @@ void SwitchDriver::OnResponse(const NodeStep& /*step*/, NodeId from,
   switch_->heard_us[from] = common_->now_us;
   if (response.evicts && switch_->strict() != nullptr && switch_->strict()->on) evicting_ = from;
   if (response.is_done) switch_->figures[from] = response.figure;
+  if (!response.is_done) switch_->far_ask_us.erase(from);
 }
 
 bool SwitchDriver::IsLate() const {
@@ -138,6 +140,17 @@ Result<bool> SwitchDriver::Decide(const NodeStep& step, LayoutChange::Kind kind)
   return true;
 }
 
+// Polls would fill a slow link. So a member of another site gets the next one only when it has said
+// that it is not done, or after a pause.
+bool SwitchDriver::MayAsk(NodeId node) {
+  constexpr int64_t kFarPollUs = 100'000;
+  if (!context_->links.IsFar(node)) return true;
+  int64_t& ask_us = switch_->far_ask_us[node];
+  if (common_->now_us < ask_us) return false;
+  ask_us = common_->now_us + kFarPollUs;
+  return true;
+}
+
 Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSelf ask_self) {
   constexpr int64_t kLongestPreparationUs = 3'600'000'000;
   const uint32_t db = switch_->db;
@@ -148,7 +161,7 @@ Result<bool> SwitchDriver::Survey(const NodeStep& step, SwitchStep asked, AskSel
   NodeId awaited = 0;
   for (const NodeId node : context_->whole().MemberIds()) {
     if (asks && node == context_->self()) OnResponse(step, node, ask_self(request));
-    if (asks && node != context_->self()) step.Request(node, request);
+    if (asks && node != context_->self() && MayAsk(node)) step.Request(node, request);
     if (switch_->figures.contains(node)) continue;
     // One slow request marks a node as down, even if it answers all others.
     const auto heard = switch_->heard_us.find(node);
@@ -302,6 +315,7 @@ void SwitchDriver::Work(const NodeStep& step, AskSelf ask_self, Check check_forc
       return End(step, NoSwitch("another change of the ring came between: try again"));
     switch_->stages.pop_front();
     switch_->request = 0;
+    switch_->far_ask_us.clear();
     switch_->figures.clear();
     switch_->wait = {};
     if (check != nullptr) switch_->since_us = common_->now_us;

@@ -55,6 +55,7 @@ class SwitchDriver {
     // Of the first stage:
     uint64_t request = 0;
     int64_t ask_us = 0;
+    std::map<NodeId, int64_t> far_ask_us = {};  // a member of another site is not asked before then
     std::map<NodeId, uint64_t> figures = {};
     int comparisons = 0;
     ForceWait wait = {};
@@ -70,6 +71,7 @@ class SwitchDriver {
   // Returns true if the stage is over.
   Result<bool> Decide(const NodeStep& step, StrictMode mode);
   Result<bool> Decide(const NodeStep& step, LayoutChange::Kind kind);
+  bool MayAsk(NodeId node);
   Result<bool> Survey(const NodeStep& step, SwitchStep asked, AskSelf ask_self);
   Result<bool> Judge(SwitchStep asked);
   Result<bool> JudgeLayout(const NodeStep& step, SwitchStep asked);
