@@ -120,11 +120,8 @@ Element Collection::ElementAt(ElementTable::Place place) const {
 }
 
 Element Collection::ShownOf(Element element) const {
-  if (kind_ == ElementKind::kHash && (expired_ > 0 || element.entries.size() > 1)) {
+  if (kind_ == ElementKind::kHash && (expired_ > 0 || element.entries.size() > 1))
     KeepShownEntries(view_.wall_ms, &element);
-  } else if (element.entries.size() > 1 && IsRooted(kind_)) {
-    HideEnded(view_, *object_->elements, &element);
-  }
   if (element.IsBare()) element.entries.clear();
   return element;
 }

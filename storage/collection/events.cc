@@ -23,6 +23,26 @@ void DropIfEmpty(Object* object) {
   if (object->elements && object->elements->empty()) object->elements = {};
 }
 
+// The minter's context must not join the delta's: it also names events of other elements. A
+// receiver that lacks these would take them for dead, and would delete their entries everywhere.
+CausalContext CoverToSend(const Object& object, const Element& old, const Object& delta) {
+  CausalContext cover = object.context;
+  cover.Join(object.elements->cover);
+  cover.Join(old.cover);
+  for (const Entry& seen : old.entries) cover.Add(seen.dot);
+  cover.Subtract(delta.context);
+  cover.Subtract(delta.elements->cover);
+  return cover;
+}
+
+Element ElementWithout(const CausalContext& dots, Element element) {
+  auto& entries = element.entries;
+  const auto is_named = [&](const Entry& entry) { return dots.Contains(entry.dot); };
+  entries.erase(std::remove_if(entries.begin(), entries.end(), is_named), entries.end());
+  element.cover.Subtract(dots);
+  return element;
+}
+
 // The event without a journal: it writes the element into the object, and into the delta.
 [[gnu::noinline]] void ChangeAndSend(const Elements::Located& located, Element&& changed,
                                      Object* object, Events* events) {
@@ -31,18 +51,20 @@ void DropIfEmpty(Object* object) {
   Elements* const elements = &*object->elements;
   const Element& old = located.element;
 
-  // The minter's context must not join the delta's: it also names events of other elements. A
-  // receiver that lacks these would take them for dead, and would delete their entries everywhere.
   Object* delta = &events->delta;
   Elements* sent = ElementsOf(delta);
   delta->context.Add(dot);
-  changed.cover = object->context;
-  changed.cover.Join(elements->cover);
-  changed.cover.Join(old.cover);
-  for (const Entry& seen : old.entries) changed.cover.Add(seen.dot);
-  changed.cover.Subtract(delta->context);
-  changed.cover.Subtract(sent->cover);
-  sent->Set(located.kind, located.key, changed);
+  // An entry that stays from an earlier program is neither sent again nor covered.
+  CausalContext staying;
+  for (const Entry& entry : changed.entries) {
+    if (!delta->context.Contains(entry.dot)) staying.Add(entry.dot);
+  }
+  changed.cover = CoverToSend(*object, old, *delta);
+  if (staying.empty()) {
+    sent->Set(located.kind, located.key, changed);
+  } else {
+    sent->Set(located.kind, located.key, ElementWithout(staying, changed));
+  }
   sent->NoteTime(events->time);
   DropIfEmpty(delta);
 
@@ -105,6 +127,11 @@ void ChangeElement(const Elements::Located& located, std::optional<Entry> entry,
     return DropIfEmpty(object);
   }
   ChangeAndSend(located, std::move(changed), object, events);
+}
+
+void KeepEntries(ElementKind kind, const ElementKey& key, Element kept, Object* object,
+                 Events* events) {
+  ChangeAndSend(object->elements->Locate(kind, key), std::move(kept), object, events);
 }
 
 void CoverReplaced(CausalContext seen, uint64_t time, Object* next) {

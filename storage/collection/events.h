@@ -60,6 +60,9 @@ void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry>
 // The same for an element that the caller has located in the object.
 void ChangeElement(const Elements::Located& located, std::optional<Entry> entry, Object* object,
                    Events* events);
+// Removes an element's entries, except those of `kept`. These keep their dots and times.
+void KeepEntries(ElementKind kind, const ElementKey& key, Element kept, Object* object,
+                 Events* events);
 
 // Completes `next`, which has replaced a whole object. That object had seen the dots `seen`. Those
 // dots are dead, too. If the context of `next` lacks some, they become its cover.

@@ -180,13 +180,6 @@ bool SomeMayHaveEnded(const View& view, const Elements& elements) {
   return Endings(view, elements).any();
 }
 
-[[gnu::noinline]] void HideEnded(const View& view, const Elements& elements, Element* element) {
-  const Endings endings(view, elements);
-  const auto has_ended = [&](const Entry& entry) { return endings.HasEnded(entry); };
-  auto& entries = element->entries;
-  entries.erase(std::remove_if(entries.begin(), entries.end(), has_ended), entries.end());
-}
-
 int64_t DropEnded(const View& view, Object* object, Events* events) {
   const Endings endings(view, *object->elements);
   int64_t latest_ms = 0;
@@ -212,7 +205,10 @@ int64_t DropEnded(const View& view, Object* object, Events* events) {
     entries.erase(std::remove_if(entries.begin(), entries.end(), goes), entries.end());
     if (events == nullptr) {
       object->elements->Set(name.kind, name.key(), element);
-    } else if (!IsRooted(name.kind) || entries.empty()) {
+    } else if (IsRooted(name.kind) && !entries.empty()) {
+      // A text's id comes from its dot, and a filter needs all live entries.
+      KeepEntries(name.kind, name.key(), std::move(element), object, events);
+    } else {
       const int64_t deadline_ms = DeadlineOf(element);
       KeepShownEntries(view.wall_ms, &element);
       auto newest = element.IsBare() ? std::nullopt : std::optional(*element.NewestValue());

@@ -61,8 +61,5 @@ bool SomeMayHaveEnded(const View& view, const Elements& elements);
 // which one of them expired, or 0. Without `events` the object must not be stored: only an event
 // may end an entry that a replica has seen.
 int64_t DropEnded(const View& view, Object* object, Events* events);
-// An event keeps only one entry of an element, but a filter needs all live ones. So DropEnded
-// leaves an element of a rooted kind alone while one entry lives, and readers hide the others.
-void HideEnded(const View& view, const Elements& elements, Element* element);
 
 }  // namespace cartwheel

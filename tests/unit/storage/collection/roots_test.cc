@@ -115,6 +115,27 @@ TEST_F(Roots, ALaterRootOutlivesAFlushedRootAndItsExpiry) {
   EXPECT_EQ(VersionHash({}, a_), VersionHash({}, b_));
 }
 
+TEST_F(Roots, AnExpiredRootGoesWithItsExpiryAndSparesAConcurrentRoot) {
+  Put(1, &a_, kRootName, "old");
+  Write(1, &a_, [&](Collection& elements) { elements.SetExpiry(view_.wall_ms + 500); });
+  Object lacks_new = a_;
+  const Object fresh = Put(2, &b_, kRootName, "new");
+  MergeInto(&a_, fresh);
+  Object peer = a_;
+  const Object delta = Put(1, &a_, kPatch);
+  MergeInto(&peer, delta);
+  MergeInto(&lacks_new, delta);
+  EXPECT_EQ(TypeOf(lacks_new, view_), KeyType::kNone);
+  MergeInto(&lacks_new, fresh);
+  const Object deletion = Write(2, &b_, [](Collection& elements) { elements.Remove(kRootName); });
+  for (Object* const copy : {&a_, &peer, &lacks_new}) {
+    EXPECT_EQ(Read(copy).Get(kRootName), "new");
+    MergeInto(copy, deletion);
+    EXPECT_EQ(TypeOf(*copy, view_), KeyType::kNone);
+    EXPECT_EQ(VersionHash({}, *copy), VersionHash({}, a_));
+  }
+}
+
 TEST_F(Roots, AKeyWithGapsIsDueForTheReaperOnceItsRootHasExpired) {
   Put(1, &a_, kRootName);
   Put(2, &b_, kRootName);
