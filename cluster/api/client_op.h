@@ -27,6 +27,8 @@ namespace cartwheel {
 
 // The id of an operation whose answer is not needed.
 inline constexpr uint64_t kNobody = UINT64_MAX;
+// A node's driver uses the ids below this. Those from here on are for the node's own operations.
+inline constexpr uint64_t kFirstOwnOperation = uint64_t{3} << 61;
 // A guest is an operation of another site's client (cluster/sites/home/gateway.h).
 inline constexpr uint64_t kFirstGuest = uint64_t{1} << 63;
 constexpr bool IsGuest(uint64_t client) { return client != kNobody && client >= kFirstGuest; }

@@ -8,7 +8,7 @@ KeyQuestions::Pending KeyQuestions::Ask(const Asked& operation) {
 }
 
 KeyQuestions::Pending KeyQuestions::Expect(ClientOp* op) {
-  op->id = ++last_id_ - kFirstGuest;
+  op->id = kFirstOwnOperation + ++expected_;
   return open_[op->id] = std::make_shared<std::optional<Answer>>();
 }
 

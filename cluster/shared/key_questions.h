@@ -31,6 +31,7 @@ class KeyQuestions {
 
  private:
   uint64_t last_id_ = uint64_t{3} << 62;  // the ids of clients' and guests' operations are below
+  uint64_t expected_ = 0;
   std::vector<std::pair<uint64_t, Asked>> unsent_;
   std::map<uint64_t, Pending> open_;
 };

@@ -55,7 +55,9 @@ class CallPool {
   std::vector<Call*> free_;
   size_t operations_ = 0;
   std::map<uint64_t, std::function<void(Answer&)>> expected_;
-  uint64_t last_expected_ = uint64_t{1} << 62;  // above the ids of calls
+  static constexpr uint64_t kFirstExpected = uint64_t{1} << 62;  // above those of calls and runs
+  static_assert(kFirstExpected < kFirstOwnOperation);
+  uint64_t last_expected_ = kFirstExpected;
 };
 
 }  // namespace cartwheel

@@ -79,6 +79,23 @@ TEST(RingSearch, ACursorGivesEachRowOnceThroughAllNodesWhileOneHangs) {
   EXPECT_EQ(std::set(keys.begin(), keys.end()).size(), SearchedRing::kDocuments);
 }
 
+TEST(RingSearch, TakesNoAnswerOfAnotherOperation) {
+  for (int bit = 56; uint64_t{1} << bit < kFirstOwnOperation; ++bit) {
+    SearchedRing ring(3);
+    const uint64_t query = ring.Begin(0, {0, DrawnQuery().Operation(0)});
+    const uint64_t first = uint64_t{1} << bit;
+    constexpr uint64_t kOthers = 200;
+    for (uint64_t id = first; id < first + kOthers; ++id)
+      ring.world.Submit(0, {id, MakeProgram({0, "n"}, {"incr", "n"})});
+    ring.Run(1000);
+    const auto answers = ring.Take();
+    ASSERT_EQ(answers.size(), kOthers + 1) << bit;
+    for (const auto& [id, answer] : answers)
+      EXPECT_EQ(std::holds_alternative<ProgramAnswer>(answer.result), id != query) << bit;
+    EXPECT_EQ(SearchedRing::FindingsOf(answers.at(query)).hits.size(), SearchedRing::kDocuments);
+  }
+}
+
 TEST(RingSearch, NoQueryFailsIfANodeDiesOrHangs) {
   for (const int variant : {0, 1, 2, 3}) {
     const bool is_strict = variant >= 2;

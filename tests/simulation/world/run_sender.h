@@ -49,6 +49,7 @@ class RunSender {
 
  private:
   static constexpr uint64_t kFirstId = uint64_t{1} << 62;  // clients' operations are below
+  static_assert(kFirstId < kFirstOwnOperation);
 
   struct Asked {
     uint64_t id = 0;
