@@ -107,14 +107,25 @@ void Registers::OnFlushed(int node) {
   });
 }
 
+uint64_t Registers::LatestFlush() const {
+  uint64_t latest = 0;
+  for (int node = 0; node < world_->size(); ++node) {
+    if (world_->IsUp(node) && world_->node(node).ready())
+      latest = std::max(latest, world_->node(node).state().FlushedBefore(0));
+  }
+  return latest;
+}
+
 void Registers::OnRead(uint64_t id, const Asked& asked, const ReadAnswer& read, bool is_sloppy) {
   const uint64_t flush_known = world_->node(asked.node).state().FlushedBefore(0);
   int64_t value = 0;
+  uint64_t time = 0;
   bool has_unknown = false;
   for (const Sibling& sibling : read.object.siblings) {
     if (!sibling.LiveAt({0, flush_known})) continue;
     const int64_t own = ParseInteger(sibling.bytes.view()).value_or(0);
     value = std::max(value, own);
+    time = std::max(time, sibling.time);
     has_unknown = has_unknown || unknown_.contains(own);
     if (asked.is_leased && sibling.time < asked.flushed_before)
       Fail(asked, fmt::format("a read under a lease shows {}, which is flushed", own));
@@ -122,6 +133,9 @@ void Registers::OnRead(uint64_t id, const Asked& asked, const ReadAnswer& read, 
   const bool may_miss = value == 0 && (rules_.is_cache || flushes_ != 0);
   if (is_sloppy || has_unknown || may_miss) return;
   if (value < asked.value) {
+    // A peer has flushed the newer version. It sends the flush ahead of its answer, but this
+    // network also loses and reorders the messages of one connection.
+    if (value != 0 && !asked.is_leased && time < LatestFlush()) return;
     Fail(asked, fmt::format("a read{} shows {} after the acknowledged write of {}",
                             asked.is_leased ? " under a lease" : "", value, asked.value));
   }

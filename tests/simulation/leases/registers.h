@@ -71,6 +71,7 @@ class Registers {
     int64_t longest_us = 0;
   };
 
+  uint64_t LatestFlush() const;
   void OnRead(uint64_t id, const Asked& asked, const ReadAnswer& read, bool is_sloppy);
   void OnWritten(const Asked& asked, const Answer& answer);
   void OnFlushed(int node);
