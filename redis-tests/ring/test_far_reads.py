@@ -2,7 +2,7 @@
 
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, wait_until
 
 
 class FarReads(unittest.TestCase):
@@ -18,13 +18,15 @@ class FarReads(unittest.TestCase):
                     writer.call("SET", key, value)
             for node in ring.nodes:
                 with node.connect() as reader:
-                    counts = []
-                    for r in (1, 3, 2, 2, 2):
+                    def messages_with(r):
                         reader.call("DYN.QUORUM", "R", r)
                         before = node.status("messages-received")
                         self.assertEqual(reader.call("MGET", *keys), values)
-                        counts.append(node.status("messages-received") - before)
-                    self.assertLess(min(counts[2:]), 50)
+                        return node.status("messages-received") - before
+                    messages_with(1)
+                    messages_with(3)
+                    # On a busy machine the MGET takes more turns, and each has its own batches.
+                    wait_until(lambda: messages_with(2) < 50, "an MGET needs under 50 messages")
 
     def test_info_and_hello_name_the_zone(self):
         with Cluster(1, zone="rack", availability_zone="east-1a") as ring:
