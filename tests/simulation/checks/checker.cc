@@ -249,8 +249,11 @@ void Checker::Overwrite(KeyState* state, int64_t began_us, int64_t now_us) {
     const Version& old = state->versions[index];
     if (old.acknowledged_us >= began_us) return !old.acknowledged;
     for (const size_t twin : state->by_operation.at(old.sibling.operation)) {
-      int64_t& overwritten_us = state->versions[twin].overwritten_us;
-      overwritten_us = std::min(overwritten_us, now_us);
+      Version& one = state->versions[twin];
+      // Only a network that duplicates a request makes its minter mint again after the answer.
+      const bool is_duplicate =
+          one.sibling.dot.actor == old.sibling.dot.actor && one.minted_us > old.acknowledged_us;
+      if (!is_duplicate) one.overwritten_us = std::min(one.overwritten_us, now_us);
     }
     return true;
   });
