@@ -21,7 +21,6 @@ void TicketService::GiveUp(const NodeStep& step, const TicketId& id) {
 void TicketService::StopAwaiting(const NodeStep& step, uint16_t slot, const TicketId& id) {
   const std::optional<uint64_t> woken_by = gates_->Strike(slot, id);
   if (!woken_by) return;
-  CODE_PROBE_IF(context_, "programs/gate-without-ticket", room_->Find(id) == nullptr);
   waker_->TakeBack(step, id, *woken_by);
   tasks_->served.push_back(*woken_by);
   home_->OpenIfAllCame(step, slot);

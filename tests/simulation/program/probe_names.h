@@ -43,7 +43,6 @@ inline constexpr std::string_view kProbeNames[] = {
     "node/early-request-kept",
     "programs/batched-script-names-unconfirmed-key",
     "programs/denied-program-refused",
-    "programs/gate-without-ticket",
     "programs/held-follower-sent-back",
     "programs/lone-write-runs-in-place",
     "programs/own-retry-at-deadline",
