@@ -19,6 +19,7 @@ LEVEL0 = Release(0, "0.1.0", os.environ["CARTWHEEL_LEVEL0"], "this node is at le
 LEVEL1 = Release(1, "0.2.0", os.environ["CARTWHEEL_LEVEL1"], "levels up to 1: upgrade this node")
 LEVEL2 = Release(2, "0.3.0", os.environ["CARTWHEEL_LEVEL2"], "levels up to 2: upgrade this node")
 LEVEL3 = Release(3, "0.4.0", os.environ["CARTWHEEL_LEVEL3"], "levels up to 3: upgrade this node")
+LEVEL4 = Release(4, "0.5.0", os.environ["CARTWHEEL_LEVEL4"], "levels up to 4: upgrade this node")
 
 
 def ask(node: Node, *command: str) -> Any:

@@ -3,6 +3,7 @@
 
     CARTWHEEL_LEVEL0=BINARY_OF_0.1.0 CARTWHEEL_LEVEL1=BINARY_OF_0.2.0 \\
         CARTWHEEL_LEVEL2=BINARY_OF_0.3.0 CARTWHEEL_LEVEL3=BINARY_OF_0.4.0 \\
+        CARTWHEEL_LEVEL4=BINARY_OF_0.5.0 \\
         PYTHONPATH=redis-tests redis-tests/upgrades/rolling_upgrade.py
 
 `make soak` builds the old binaries, and runs this. Each ring also goes back before its level rises.
@@ -22,7 +23,7 @@ from cluster import (BINARY, PATIENT_SECONDS, Cluster, Node, ReplyError, free_po
                      wait_until)
 from ctl import run_ctl
 from foreseen_pipelines import ForeseenPipelines
-from old_releases import LEVEL0, LEVEL1, LEVEL2, LEVEL3, Release, ask, start_in_vain
+from old_releases import LEVEL0, LEVEL1, LEVEL2, LEVEL3, LEVEL4, Release, ask, start_in_vain
 from relay import Relay
 
 CLIENTS = 8
@@ -344,6 +345,12 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_from_level_3_and_back_in_two_sites(self) -> None:
         self.mix_in_two_sites_with(LEVEL3)
+
+    def test_from_level_4_and_back_with_a_strict_database(self) -> None:
+        self.mix_with(LEVEL4)
+
+    def test_from_level_4_and_back_in_two_sites(self) -> None:
+        self.mix_in_two_sites_with(LEVEL4)
 
     def test_three_releases_serve_together_and_rise_as_far_as_the_oldest_can(self) -> None:
         self.begin(LEVEL0)

@@ -192,7 +192,7 @@ class Offered(unittest.TestCase):
     maxDiff = None
 
     def test_nothing_that_a_release_offered_is_gone(self):
-        self.assertGreaterEqual(len(glob.glob("*/", root_dir=LISTS)), 5)
+        self.assertGreaterEqual(len(glob.glob("*/", root_dir=LISTS)), 6)
         gone = []
         lists = offered()
         for path in glob.glob("*/*", root_dir=LISTS):

@@ -180,8 +180,8 @@ class ReleasedDirectories(unittest.TestCase):
                     self.check_users(ring.nodes[0], answers)
 
     def test_the_released_levels_have_samples(self):
-        self.assertEqual([level.name for level in LEVELS[:4]],
-                         ["level0", "level1", "level2", "level3"])
+        self.assertEqual([level.name for level in LEVELS[:5]],
+                         ["level0", "level1", "level2", "level3", "level4"])
 
     def test_each_level_rises_to_the_highest_and_keeps_every_key(self):
         for level in LEVELS:

@@ -28,7 +28,7 @@ std::set<std::string> SumsOfFiles(const std::filesystem::path& folder) {
 }
 
 TEST(FormatSamples, SealedLevelsAreUntouched) {
-  ASSERT_TRUE(std::filesystem::exists(FolderOfLevel(3) / kSealName));
+  ASSERT_TRUE(std::filesystem::exists(FolderOfLevel(4) / kSealName));
   for (int level = 0; std::filesystem::exists(FolderOfLevel(level)); ++level) {
     const std::filesystem::path folder = FolderOfLevel(level);
     if (!std::filesystem::exists(folder / kSealName)) {
