@@ -20,6 +20,7 @@ class RateLimit {
     rate_ = bytes_per_second;
     ready_us_ = 0;
   }
+  uint64_t rate() const { return rate_; }
 
   bool Ready(int64_t mono_us) const { return rate_ == 0 || ready_us_ <= mono_us; }
   // The mono_us at which Ready becomes true, unless a caller takes more.

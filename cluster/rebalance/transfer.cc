@@ -23,8 +23,14 @@ constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 }  // namespace
 
 void Transfer::SetRate(uint64_t bytes_per_second) {
+  if (bytes_per_second == asking_.rate()) return;
   asking_.SetRate(bytes_per_second);
   giving_.SetRate(bytes_per_second);
+  // A flow may rest until the old rate has paid for its last answer.
+  for (auto& [source, flow] : flows_) {
+    if (!flow.waits) flow.due_us = 0;
+  }
+  next_us_ = 0;
 }
 
 // slots := { slot:varint depth:varint first:varint count:varint { sum:fixed64 } x count

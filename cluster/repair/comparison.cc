@@ -40,7 +40,7 @@ void Comparison::GoOn(const NodeStep& step) {
     if (suspects_.empty()) return End(ComparisonState::kDone);
     SortSuspects();
     phase_ = ComparePhase::kWaiting;
-    due_us_ = step.now.mono_us + std::max(kMinPauseUs, 2 * slowest_us_);
+    due_ = {step.now.mono_us + std::max(kMinPauseUs, 2 * slowest_us_)};
     return;
   }
   if (phase_ == ComparePhase::kConfirming) {
@@ -49,7 +49,7 @@ void Comparison::GoOn(const NodeStep& step) {
   }
   if (FetchNext(step)) return;
   if (!to_send_.empty()) sending_ = sender_->Begin(step, peer_, std::exchange(to_send_, {}));
-  due_us_ = kNever;  // the sender knows when to give up
+  due_ = {kNever};  // the sender knows when to give up
   if (sending_) return;
   suspects_.clear();
   phase_ = ComparePhase::kLooking;
@@ -92,7 +92,7 @@ void Comparison::Ask(const NodeStep& step, TreeLevel level, const std::deque<uin
   }
   waits_for_answer_ = true;
   asked_us_ = step.now.mono_us;
-  due_us_ = asked_us_ + PatienceUs();
+  due_ = {asked_us_ + PatienceUs()};
   const size_t frames_before = step.effects->outbox.frames.size();
   step.Request(peer_,
                TreeRequest{.request = ++last_request_,
@@ -157,7 +157,7 @@ BucketReads Comparison::ReadsFor(const TreeResponse& response) const {
 }
 
 void Comparison::CompareWhenRead(const NodeStep& step) {
-  due_us_ = step.now.mono_us + BucketReads::kPollUs;
+  due_ = {step.now.mono_us + BucketReads::kPollUs};
   if (!held_->reads.AreDone(context_->replica.disk_reads())) return;
   TreeResponse& response = held_->response;
   response.groups = held_->groups;
@@ -229,7 +229,7 @@ void Comparison::TakeMissed(const NodeStep& step, const TreeResponse& response) 
     look_.leaves.pop_front();
   }
   // The peer's objects obey the rate, as this node's own do.
-  due_us_ = std::max(step.now.mono_us, asked_us_ + sender_->limit().CostUs(response.groups.size()));
+  due_ = {asked_us_, response.groups.size()};
 }
 
 // Compares the leaves as far as both nodes' lists reach.
@@ -336,7 +336,7 @@ bool Comparison::FetchNext(const NodeStep& step) {
     to_fetch_.pop_front();
   }
   waits_for_answer_ = true;
-  due_us_ = step.now.mono_us + PatienceUs();
+  due_ = {step.now.mono_us + PatienceUs()};
   const size_t frames_before = step.effects->outbox.frames.size();
   step.Request(peer_, FetchRequest{.request = ++last_request_,
                                    .epoch = context_->epoch(),
@@ -357,7 +357,7 @@ void Comparison::OnMerged(const NodeStep& step, const KeyRef& key, uint64_t byte
   }
   fetching_.erase(fetched);
   // The peer obeys a rate, too.
-  due_us_ = step.now.mono_us + PatienceUs() + sender_->limit().CostUs(bytes);
+  due_ = {step.now.mono_us + PatienceUs(), bytes};
 }
 
 void Comparison::OnSent(const NodeStep& step, const ObjectSender::Ended& sent) {
@@ -369,13 +369,13 @@ void Comparison::OnSent(const NodeStep& step, const ObjectSender::Ended& sent) {
 }
 
 void Comparison::Tick(const NodeStep& step) {
-  if (state_ != ComparisonState::kRunning || step.now.mono_us < due_us_) return;
+  if (state_ != ComparisonState::kRunning || step.now.mono_us < DueUs()) return;
   if (held_) return CompareWhenRead(step);
   const bool pauses =
       phase_ == ComparePhase::kWaiting || (phase_ == ComparePhase::kMissed && !waits_for_answer_);
-  const bool is_slow = context_->links.IsUnderWay(peer_, due_us_ - PatienceUs(), step.now.mono_us);
+  const bool is_slow = context_->links.IsUnderWay(peer_, DueUs() - PatienceUs(), step.now.mono_us);
   if (!pauses && (is_slow || (fetches() && context_->pulls.HasAnyFrom(peer_)))) {
-    due_us_ = step.now.mono_us + PatienceUs();
+    due_ = {step.now.mono_us + PatienceUs()};
     return;
   }
   if (!pauses) return End(ComparisonState::kFailed);

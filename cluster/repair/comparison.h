@@ -54,7 +54,7 @@ class Comparison {
   void OnMerged(const NodeStep& step, const KeyRef& key, uint64_t bytes);
   void OnSent(const NodeStep& step, const ObjectSender::Ended& sent);
   void Tick(const NodeStep& step);
-  int64_t NextDeadline() const { return state_ == ComparisonState::kRunning ? due_us_ : 0; }
+  int64_t NextDeadline() const { return state_ == ComparisonState::kRunning ? DueUs() : 0; }
   // Ends the comparison. It sends nothing more.
   void End(ComparisonState state);
 
@@ -88,6 +88,11 @@ class Comparison {
     std::string groups;  // of the response
     BucketReads reads;
   };
+  // A time, plus what some bytes cost. The rate may change during the wait.
+  struct Due {
+    int64_t us = 0;
+    uint64_t bytes = 0;
+  };
 
   static constexpr size_t kMaxSuspects = 16384;
   static constexpr uint32_t kMaxSlotsBelow = 4096;
@@ -99,6 +104,7 @@ class Comparison {
 
   MerkleTree Tree() const;
   int64_t PatienceUs() const { return 2 * context_->timeouts.ReplicaUs(); }
+  int64_t DueUs() const { return due_.us + sender_->limit().CostUs(due_.bytes); }
   LeafQueue* LeavesInHand() { return phase_ == ComparePhase::kConfirming ? &confirm_ : &look_; }
 
   void GoOn(const NodeStep& step);
@@ -132,7 +138,7 @@ class Comparison {
   bool waits_for_answer_ = false;
   int64_t asked_us_ = 0;
   int64_t slowest_us_ = 0;  // the slowest answer so far
-  int64_t due_us_ = kNever;
+  Due due_{kNever};
   TreeLevel asked_level_ = TreeLevel::kRoot;
   std::vector<uint64_t> asked_;
   std::optional<HeldResponse> held_;

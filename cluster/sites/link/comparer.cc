@@ -110,16 +110,21 @@ void Comparer::Begin(const NodeStep& step) {
   }
   pass.is_whole = shares.erase(0) == 0;
   // A new or emptied site gets a transfer, and all others a repair.
-  const NodeOptions& options = context_->options;
-  limit_.SetRate(is_needed_ || site_->status() == SiteStatus::kJoining ? options.transfer_rate_bytes
-                                                                       : options.repair_rate_bytes);
+  pass.is_transfer = is_needed_ || site_->status() == SiteStatus::kJoining;
+  limit_.SetRate(RateOf(pass));
   for (auto& [peer, partitions] : shares) {
     pass.descents.try_emplace(peer, Descent::Uses{context_, compressor_, queue_, &limit_}, peer,
                               std::move(partitions));
   }
 }
 
+uint64_t Comparer::RateOf(const Pass& pass) const {
+  const NodeOptions& options = context_->options;
+  return pass.is_transfer ? options.transfer_rate_bytes : options.repair_rate_bytes;
+}
+
 void Comparer::GoOn(const NodeStep& step, Pass* pass) {
+  if (limit_.rate() != RateOf(*pass)) limit_.SetRate(RateOf(*pass));
   const int64_t now_us = step.now.mono_us;
   next_us_ = now_us + kWaitUs;
   if (pass->queued_us == 0) {

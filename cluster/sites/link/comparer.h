@@ -47,6 +47,7 @@ class Comparer {
     uint64_t placement = 0;
     uint64_t demand = 0;
     std::map<NodeId, Descent> descents = {};
+    bool is_transfer = false;
     bool is_whole = true;   // each partition has a live replica there
     int64_t queued_us = 0;  // when the last descent ended
   };
@@ -56,6 +57,7 @@ class Comparer {
   bool IsFit(uint16_t slot) const;
   bool Covers(uint32_t partition) const;
   void Begin(const NodeStep& step);
+  uint64_t RateOf(const Pass& pass) const;
   void GoOn(const NodeStep& step, Pass* pass);
   void End(const NodeStep& step, const Pass& pass, bool is_stored);
   void Announce(const NodeStep& step, const SiteMarks& marks);

@@ -142,6 +142,54 @@ TEST_F(SlowLink, StrictBatchesCrossOnce) {
   ExpectCrossesOnce();
 }
 
+TEST_F(SlowLink, ATransferToANewSiteFollowsANewRate) {
+  const auto set_rate = [this](uint64_t rate) {
+    for (int node = kA; node < kB; ++node) {
+      world_.Reconfigure(node, [rate](LiveOptions* live) { live->transfer_rate_bytes = rate; });
+    }
+  };
+  Fill({"Strings", 800, 0});
+  set_rate(1);
+  StartB();
+  ring_.Run(30'000);
+  EXPECT_LT(Crossed(), kBytes / 2);
+  set_rate(64 << 20);
+  Rest();
+}
+
+// A node misses a write of its own site while it pulls the same key from the other site.
+TEST_F(SlowLink, ALocalRepairDoesNotWaitForAFarPull) {
+  StartB();
+  Rest();
+  SetLinkSpeed(0, 1, kMbit, &world_);
+  const auto add = [this](int node, size_t members) {
+    std::vector<std::string> words{"sadd", "k"};
+    while (words.size() < members + 2) words.push_back(Noise(1000));
+    EXPECT_EQ(Ask(node, Words(words.begin(), words.end())), std::to_string(members));
+  };
+  int puller = -1;
+  int near_questions = 0;
+  world_.set_tamper([&](Delivery* delivery) {
+    if (!delivery->Is(PartsRequest::kType) || world_.SiteOf(delivery->from) != 1) return;
+    if (world_.SiteOf(delivery->to) == 0) puller = delivery->from;
+    if (world_.SiteOf(delivery->to) == 1 && delivery->from == puller) ++near_questions;
+  });
+  Cut();
+  add(kA, 8000);
+  ring_.Run(2000);
+  SetCutOff(&world_, 1, false);
+  ASSERT_TRUE(RunUntil([&] { return puller >= 0; }));
+
+  for (int node = kB; node < kB + 3; ++node) world_.network().Swallow(node, puller, true);
+  add(puller == kB ? kB + 1 : kB, 2000);
+  for (int node = kB; node < kB + 3; ++node) world_.network().Swallow(node, puller, false);
+  EXPECT_FALSE(HasRecord(puller, "k"));
+  ring_.Run(10'000);
+  EXPECT_TRUE(HasRecord(puller, "k"));
+  EXPECT_GT(near_questions, 0);
+  world_.set_tamper({});
+}
+
 class SlowLinkAndShortAge : public SlowLink {
  protected:
   SlowLinkAndShortAge() : SlowLink(8000) {}

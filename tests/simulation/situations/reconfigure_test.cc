@@ -141,6 +141,19 @@ TEST(Reconfigure, ChangesTheRateOfTransfer) {
   }
 }
 
+TEST(Reconfigure, SpeedsUpATransferThatHasBegun) {
+  ChangingRing ring;
+  ring.Fill();
+  ring.Change([](LiveOptions* options) { options->transfer_rate_bytes = 0; });
+  ring.world.Start(3);
+  ring.world.Reconfigure(3, [](LiveOptions* options) { options->transfer_rate_bytes = 1; });
+  ring.Run(15'000);
+  EXPECT_TRUE(ring.world.node(0).ring().in_motion());
+  ring.world.Reconfigure(3, [](LiveOptions* options) { options->transfer_rate_bytes = 64 << 20; });
+  ring.Run(15'000);
+  EXPECT_FALSE(ring.world.node(0).ring().in_motion());
+}
+
 TEST(Reconfigure, ChangesTheUpgradeDelay) {
   WorldOptions old = ChangingRing::Nodes(3);
   old.release = Release();

@@ -97,5 +97,17 @@ TEST(MissedWritesTest, TheyComeAtTheRateOfRepairs) {
   EXPECT_TRUE(peers.Equal());
 }
 
+TEST(MissedWritesTest, AHigherRateEndsTheWaitForTheOldOne) {
+  ReplicaPeers peers(2, 256, [](NodeOptions* options) { options->repair_rate_bytes = 1; });
+  Part(&peers);
+  for (int i = 0; i < 3000; ++i) peers.Set(1, Tagged(i), std::string(100, 'v'));
+  peers.Call(2, [&](const NodeStep& step) { peers[2].anti_entropy.OnAlive(step, 1); });
+  peers.Run(10'000);
+  EXPECT_FALSE(peers.Equal());
+  for (const NodeId id : {1, 2}) peers[id].anti_entropy.SetRate(16 << 20);
+  peers.Run(3000);
+  EXPECT_TRUE(peers.Equal());
+}
+
 }  // namespace
 }  // namespace cartwheel
