@@ -67,7 +67,7 @@ class Jobs(Machine):
     def test_the_limit_of_a_parent_cgroup_counts_less_what_is_in_use(self):
         self.write("proc/self/cgroup", "0::/a/b\n")
         self.write("sys/fs/cgroup/a/b/memory.max", "max\n")
-        self.write("sys/fs/cgroup/a/memory.max", f"{7 << 30}\n")
+        self.write("sys/fs/cgroup/a/memory.max", f"{8 << 30}\n")
         self.write("sys/fs/cgroup/a/memory.stat", f"anon {2 << 30}\nfile {4 << 30}\n")
         self.assertIn("-j 3 ", self.build().stdout)
 
