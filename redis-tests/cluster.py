@@ -26,7 +26,7 @@ from resp_connection import encoded as encoded  # noqa: F401
 from resp_connection import pairs as pairs
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-BINARY = os.environ.get("CARTWHEEL", os.path.join(ROOT, "build", "cartwheel"))
+BINARY = os.path.abspath(os.environ.get("CARTWHEEL", os.path.join(ROOT, "build", "cartwheel")))
 IO_THREADS = os.environ.get("CARTWHEEL_IO_THREADS")  # for its nodes, unless a test chooses
 # A wait for something that must happen fails after this time. It only ends a test that hangs.
 PATIENT_SECONDS = 60
