@@ -12,6 +12,7 @@
 #include "storage/record.h"
 #include "tests/unit/cluster/replica/lone_replica.h"
 #include "tests/unit/formats/frozen_values.h"
+#include "tests/unit/formats/old_objects.h"
 #include "tests/unit/formats/samples.h"
 
 namespace cartwheel::frozen {
@@ -233,9 +234,17 @@ TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
   Samples samples(0, "merged_records");
   const Copy both = After({{"hset", "k", "a", "1", "b", "2", "n", "10"}});
   const Copy other = {.home = kActorB, .object = both.object};
-  const Copy left = After({{"hset", "k", "a", "left"}, {"hincrby", "k", "n", "1"}}, both);
-  const Copy right =
-      After({{"hset", "k", "a", "right"}, {"hincrby", "k", "n", "2"}, {"hdel", "k", "b"}}, other);
+  OldObjects old("merged_sides");
+  const auto side = [&old](const std::string& name, const Copy& copy) {
+    return Copy{.object = old.Get(name, copy.object),
+                .delta = old.Get(name + ".last_delta", copy.delta)};
+  };
+  // Both sides have overwritten "a", and added to "n". The right one has then removed "b".
+  const Copy left =
+      side("left", After({{"hset", "k", "a", "left"}, {"hincrby", "k", "n", "1"}}, both));
+  const Copy right = side(
+      "right",
+      After({{"hset", "k", "a", "right"}, {"hincrby", "k", "n", "2"}, {"hdel", "k", "b"}}, other));
   CheckRecord(&samples, "concurrent_fields", Merged(left.object, right.object));
   CheckRecord(&samples, "delta_before_its_past", Merged({}, left.delta));
   CheckRecord(&samples, "removal_before_its_element",
@@ -266,7 +275,8 @@ TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
   const Copy ahead = After({{"xadd", "k", "1700000000999-0", "side", "a"},
                             {"xreadgroup", "group", "group", "a", "streams", "k", ">"}},
                            stream);
-  CheckRecord(&samples, "stream_of_two_sides", Merged(added.object, ahead.object));
+  CheckRecord(&samples, "stream_of_two_sides",
+              Merged(old.Get("stream", added.object), old.Get("stream_ahead", ahead.object)));
 }
 
 TEST(FormatOfRecords, AForkedStreamStaysAsFrozen) {
@@ -368,9 +378,10 @@ TEST(FormatOfSums, StaysAsFrozen) {
   // WATCH takes these at one node, and EXEC compares them at another.
   const View view{kWallMs, 0};
   const View flushed{kWallMs, kTime + 1000};
-  samples.Check("watched_versions", BytesOfNumbers({WatchedVersion(StringOf("v"), view),
-                                                    WatchedVersion(BusyStream().object, view),
-                                                    WatchedVersion(StringOf("v"), flushed)}));
+  const Object stream = OldObjects("stream").Get("busy", BusyStream().object);
+  samples.Check("watched_versions",
+                BytesOfNumbers({WatchedVersion(StringOf("v"), view), WatchedVersion(stream, view),
+                                WatchedVersion(StringOf("v"), flushed)}));
 }
 
 TEST(FormatOfTokens, StaysAsFrozen) {

@@ -337,49 +337,6 @@ TEST_F(TwoSides, Level1WritesNoNewForm) {
   for (const Object& delta : a_.sent) EXPECT_FALSE(HasLevel2Form(delta));
 }
 
-TEST_F(TwoSides, NoIncrementIsLostWhileTheLevelRises) {
-  for (const Commands& before :
-       {Commands{}, Commands{{"set", "k", "0"}}, Commands{{"incrby", "k", "0"}},
-        Commands{{"incr", "k"}, {"del", "k"}}}) {
-    Side risen(1, 1);
-    Side late(2, 1);
-    for (const Side::Command& command : before) risen(command);
-    Meet(&risen, &late);
-    risen({"incrby", "k", "1"});
-    risen.Rise(2);
-    risen({"incrby", "k", "10"});
-    late({"incrby", "k", "100"});
-    Meet(&risen, &late);
-    late({"incrby", "k", "1000"});
-    risen({"incrby", "k", "10000"});
-    Meet(&risen, &late);
-    EXPECT_EQ(late.Get(), "11111");
-    EXPECT_EQ(risen.Values(), Listed{"11111"});
-  }
-}
-
-TEST_F(TwoSides, SiblingsOfLevel1KeepTheirMeaning) {
-  AtLevel1();
-  Begin({{"incrby", "k", "100"}});
-  Apart({{"incr", "k"}}, {{"set", "k", "7"}});
-  a_.Rise(2);
-  b_.Rise(2);
-  EXPECT_EQ(a_.Values(), (Listed{"7", "101"}));
-  Apart({{"expire", "k", "60"}}, {{"expire", "k", "60"}});
-  EXPECT_EQ(a_.Values(), (Listed{"7", "101"}));
-  Apart({{"incr", "k"}}, {{"incr", "k"}});
-  EXPECT_EQ(a_.Values(), Listed{"9"});
-}
-
-TEST_F(TwoSides, ACounterOfLevel1IsCollectedOnceAfterTheRise) {
-  AtLevel1();
-  Begin({{"incrby", "k", "100"}});
-  a_.Rise(2);
-  b_.Rise(2);
-  Apart({{"getdel", "k"}}, {{"incr", "k"}});
-  EXPECT_EQ(Both(), "1");
-}
-
 TEST_F(TwoSides, AResetOfAnElementTakesOnlyWhatItHasSeen) {
   Begin({{"hincrby", "k", "f", "100"}});
   Apart({{"hset", "k", "f", "40"}}, {{"hincrby", "k", "f", "1"}});

@@ -1,0 +1,34 @@
+// OldObjects: the objects in one file of tests/formats/legacy/. Earlier releases have stored them,
+// and today's commands would write other bytes.
+#pragma once
+
+#include <cstdlib>
+#include <string>
+#include <string_view>
+
+#include "storage/object.h"
+#include "tests/unit/formats/samples.h"
+
+namespace cartwheel {
+
+class OldObjects {
+ public:
+  explicit OldObjects(std::string_view file)
+      : samples_(FolderOfLevel(0).parent_path() / "legacy", file,
+                 std::getenv("CARTWHEEL_ADD_SAMPLES") != nullptr) {}
+
+  // `written` comes from the writers of the old level.
+  Object Get(const std::string& name, const Object& written) {
+    std::string bytes;
+    EncodeObject(written, &bytes);
+    Object object;
+    samples_.Check(name, bytes,
+                   [&object](const std::string& frozen) { return DecodeObject(frozen, &object); });
+    return object;
+  }
+
+ private:
+  Samples samples_;
+};
+
+}  // namespace cartwheel
