@@ -31,10 +31,6 @@ find_archives(common_archives "uv|uv_a" ssl crypto ${crypto_needs} xxhash lz4 zs
 # cjson and bitop are C. Lua's C++ build gives its functions C names, so it serves them too.
 find_archives(server_archives "jemalloc_pic|jemalloc" lmdb lua5.1-c++ lua5.1-cjson lua5.1-bitop
               http_parser pcre2-8 stemmer utf8proc)
-find_path(RAPIDJSON_HEADERS rapidjson/reader.h)
-if(NOT RAPIDJSON_HEADERS)
-  set(portable_obstacle "RapidJSON is missing. Run scripts/install-deps portable.")
-endif()
 if(SANITIZE)
   set(portable_obstacle "sanitizers need shared libraries. Use a build directory without them.")
 endif()

@@ -100,7 +100,7 @@ class Portable(MachinesTest):
         licences = self.folder / "licences"
         sources = re.findall(r"^(\S+)=\d", (licences / "SOURCES").read_text(), re.M)
         for library in ("abseil bitop chart cjson cli11 expected fmt gcc glibc http-parser "
-                        "jemalloc libuv lmdb lua5.1 lz4 openssl pcre2 rapidjson snowball "
+                        "jemalloc libuv lmdb lua5.1 lz4 openssl pcre2 snowball "
                         "spdlog utf8proc xxhash zstd").split():
             self.assertIn(library, " ".join(sources))
         for source in sources:
@@ -130,9 +130,12 @@ class Portable(MachinesTest):
         self.assert_ends(demo)
 
     def test_it_reads_json_as_the_ordinary_program_does(self):
+        # A long text is checked in pieces, and its odd part lies in the second one.
+        texts = ODD_TEXTS + [b'["%s",0,%s]' % (b"x" * 140_000, text) for text in ODD_TEXTS]
+        texts.append(b"[" * 128 + b"1," * 140_000 + b"1" + b"]" * 128)
+
         def results(ask):
-            return [(str(ask("JSON.SET", "k", "$", text)), ask("JSON.GET", "k"))
-                    for text in ODD_TEXTS]
+            return [(str(ask("JSON.SET", "k", "$", text)), ask("JSON.GET", "k")) for text in texts]
         self.await_serving(self.start("bin/cartwheel cartwheel.conf"))
         with self.network.machine().inside(), Cluster(1) as ring:
             with ring.nodes[0].connect() as ordinary:

@@ -15,6 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   } else {
     CHECK(!text);
   }
+  // So the portable programs, which ask only WhyNoJson, accept the same texts.
   CHECK(cartwheel::WhyNoJson(input, nullptr).empty() == text.has_value());
   if (!text) return 0;
   const auto again = cartwheel::ParseJson(text->json, nullptr);

@@ -1,8 +1,8 @@
-// Checks the grammar and the UTF-8 of a JSON text with a library. The portable programs link
-// deploy/portable/json_grammar.cc in the place of grammar.cc.
+// Checks the grammar and the UTF-8 of a JSON text with simdjson. The portable programs link
+// deploy/portable/json_grammar.cc in the place of grammar.cc, and so check with refusal.h.
 //
-// The libraries differ on depth, the range of numbers and lone surrogates, so compact.h decides
-// those. A library must accept kMostJsonDepth levels, and numbers with two digits in each part.
+// The two may differ on depth, the range of numbers and lone surrogates, so compact.h decides
+// those. Each must accept kMostJsonDepth levels, and numbers with two digits in each part.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
 // Says why and where a text is no JSON. It reads the text again, because simdjson gives no
 // position. So all builds refuse with the same words, and a right text pays nothing for them.
+// The portable programs have no simdjson, so there it also decides whether a text is right.
 #pragma once
 
 #include <string>
