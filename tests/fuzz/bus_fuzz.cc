@@ -155,9 +155,6 @@ class Play : public sim::WorldObserver {
   void OnNodeDown(int node) override {
     std::erase_if(unanswered_, [node](const auto& asked) { return asked.second == node; });
   }
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
  private:
   void Wait(int64_t us) {

@@ -63,9 +63,6 @@ class Stage : public WorldObserver {
       return true;
     });
   }
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
  private:
   struct Asked {

@@ -8,17 +8,15 @@
 #include "tests/simulation/checks/stored_copies.h"
 #include "tests/simulation/clients/field_clients.h"
 #include "tests/simulation/faults/faults.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-class FieldRun : public WorldObserver {
+class FieldRun : public SeedRun {
  public:
-  explicit FieldRun(const SimulationOptions& options)
-      : options_(options), random_(options.seed), shape_(DrawWorld()) {}
-
-  SimulationResult Play();
+  explicit FieldRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
   void OnAnswer(int node, const Answer& answer) override { clients_.OnAnswer(node, answer); }
   void OnNodeDown(int node) override {
@@ -26,20 +24,18 @@ class FieldRun : public WorldObserver {
     nemesis_.OnNodeDown(node);
   }
   void OnPut(int node, const Position&, std::string_view) override { clients_.NoteClock(node); }
-  void OnDrop(int, const Position&, std::string_view) override {}
   void OnStep(int node, const CausalContext*) override { clients_.NoteClock(node); }
 
  private:
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
-  bool IsWell() const { return !world_.broken() && !clients_.failure(); }
   // Says what is still to do. Gives the copy of one replica.
-  std::optional<std::string> Unsettled(const Key& key, Object* object);
-  std::optional<std::string> Settle();
+  Finding Unsettled(const Key& key, Object* object);
+  void Settle();
+  Checker::Counts PlayPhases() override;
+  Finding FailureOfClients() const override { return clients_.failure(); }
 
-  const SimulationOptions& options_;
-  Random random_;
-  WorldOptions shape_;
+  WorldOptions shape_ = DrawWorld();
   World world_{shape_, this};
   FieldClients clients_{&world_, random_.Next()};
   FaultSet faults_ = DrawFaults();
@@ -50,18 +46,14 @@ WorldOptions FieldRun::DrawWorld() {
   constexpr QuorumSettings kFieldQuorums[] = {
       {3, 2, 2}, {3, 2, 2}, {3, 2, 2}, {3, 3, 1}, {3, 1, 3}};
   const QuorumSettings& quorum = kFieldQuorums[random_.Below(std::size(kFieldQuorums))];
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options_);
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + static_cast<int>(random_.Below(4));
   world.settings.n = quorum.n;
   world.settings.r = quorum.r;
   world.settings.w = quorum.w;
-  world.settings.partitions = 16;
   world.tombstone_min_age_ms = random_.Chance(1, 2) ? 1500 : 600'000;
   if (options_.seed % 2 == 1) world.max_read_us = 2 * kMs;
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
-  if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }
 
@@ -79,7 +71,7 @@ FaultSet FieldRun::DrawFaults() {
   return faults;
 }
 
-std::optional<std::string> FieldRun::Unsettled(const Key& key, Object* object) {
+Finding FieldRun::Unsettled(const Key& key, Object* object) {
   constexpr int64_t kSweepMs = 1000;
   for (int node = 0; node < world_.size(); ++node) {
     if (!world_.IsUp(node) || !world_.node(node).ready()) return "a node does not serve";
@@ -99,46 +91,30 @@ std::optional<std::string> FieldRun::Unsettled(const Key& key, Object* object) {
   return std::nullopt;
 }
 
-std::optional<std::string> FieldRun::Settle() {
-  constexpr int64_t kRestPatienceUs = 120 * kSecond;
+void FieldRun::Settle() {
   nemesis_.Stop();
-  const int64_t until_us = world_.now_us() + kRestPatienceUs;
-  world_.RunUntil(world_.now_us() + 5 * kSecond);
-  for (size_t hash = 0; hash < clients_.key_count() && IsWell();) {
-    Object object;
-    auto unsettled = Unsettled(clients_.key(hash), &object);
-    if (!unsettled) {
-      clients_.Final(hash++, object);
-    } else if (world_.now_us() > until_us) {
-      return unsettled;
-    } else {
-      world_.RunUntil(world_.now_us() + 330 * kMs);
+  Pass(5 * kSecond);
+  size_t judged = 0;
+  const auto judge_settled = [&]() -> Finding {
+    while (judged < clients_.key_count()) {
+      Object object;
+      if (Finding unsettled = Unsettled(clients_.key(judged), &object)) return unsettled;
+      clients_.Final(judged++, object);
     }
-  }
-  return std::nullopt;
+    return std::nullopt;
+  };
+  FailIf(Await(115 * kSecond, judge_settled, 330 * kMs));
 }
 
-SimulationResult FieldRun::Play() {
-  world_.set_on_probe(options_.on_probe);
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(std::to_string(world_.now_us()) + " " + line);
-    });
-  }
-  for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
-  world_.RunUntil(10 * kSecond);
+Checker::Counts FieldRun::PlayPhases() {
+  StartNodes();
+  Pass(10 * kSecond);
   nemesis_.Begin();
-  const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
-  const uint64_t gap_us = 2 * kSecond / options_.ops_per_second;
-  while (world_.now_us() < end_us && IsWell()) {
-    const auto node = static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size())));
-    if (world_.IsUp(node)) clients_.Act(node);
-    world_.RunUntil(world_.now_us() + 1 + static_cast<int64_t>(random_.Below(gap_us)));
-  }
-  std::optional<std::string> failure = IsWell() ? Settle() : std::nullopt;
-  if (!IsWell()) failure = world_.broken() ? world_.broken() : clients_.failure();
-  return {failure,         world_.trace_hash(), world_.now_us(),
-          world_.events(), world_.hits(),       clients_.counts()};
+  ActFor(options_.seconds * kSecond, [this] {
+    if (const int node = AnyNode(); world_.IsUp(node)) clients_.Act(node);
+  });
+  if (IsWell()) Settle();
+  return clients_.counts();
 }
 
 }  // namespace

@@ -14,25 +14,18 @@
 #include "cluster/users/ring_users.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/programs.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-using Finding = std::optional<std::string>;
-
-class ForcedRun : public WorldObserver {
+class ForcedRun : public SeedRun {
  public:
-  explicit ForcedRun(const SimulationOptions& options)
-      : options_(options), random_(options.seed), shape_(DrawWorld()) {}
+  explicit ForcedRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
-  SimulationResult Play();
-
-  void OnAnswer(int, const Answer& answer) override;
+  void OnAnswer(int node, const Answer& answer) override;
   void OnNodeDown(int node) override { nemesis_.OnNodeDown(node); }
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
  private:
   WorldOptions DrawWorld();
@@ -40,8 +33,6 @@ class ForcedRun : public WorldObserver {
   std::vector<int> Serving() const;
   std::optional<int> AnyServing();
   std::vector<NodeId> LostMembers(int node) const;
-  uint64_t Send(int node, ClientOp op);
-  std::optional<Answer> Ask(int node, ClientOp op);
 
   void Work(int64_t us);
   void Act(int node);
@@ -54,15 +45,11 @@ class ForcedRun : public WorldObserver {
   Finding CheckService(int node);
   Finding CheckAll();
   Finding Recover();
+  Checker::Counts PlayPhases() override;
 
-  const SimulationOptions& options_;
-  Random random_;
-  WorldOptions shape_;
+  WorldOptions shape_ = DrawWorld();
   World world_{shape_, this};
   Nemesis nemesis_{&world_, DrawFaults(), shape_, random_.Next()};
-  Checker::Counts counts_;
-  uint64_t last_id_ = 0;
-  std::map<uint64_t, std::optional<Answer>> awaited_;
   std::vector<Key> keys_;  // each has its own name as its value
   bool has_lost_ = false;
   int64_t next_force_us_ = 0;
@@ -78,20 +65,16 @@ WorldOptions ForcedRun::DrawWorld() {
   constexpr QuorumSettings kForcedQuorums[] = {{3, 2, 2}, {3, 2, 2}, {3, 2, 2}, {3, 3, 1},
                                                {3, 1, 3}, {2, 1, 2}, {5, 3, 3}};
   const QuorumSettings& quorum = kForcedQuorums[random_.Below(std::size(kForcedQuorums))];
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options_);
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : 2 + static_cast<int>(random_.Below(6));
   world.spares = 2;
   world.settings.n = quorum.n;
   world.settings.r = quorum.r;
   world.settings.w = quorum.w;
-  world.settings.partitions = 16;
   world.shares_users = true;
   world.sync = SyncPolicy::kAlways;
   if (random_.Chance(1, 2)) world.transfer_rate_bytes = 3000;
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
-  if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }
 
@@ -127,23 +110,9 @@ std::vector<NodeId> ForcedRun::LostMembers(int node) const {
   return lost;
 }
 
-uint64_t ForcedRun::Send(int node, ClientOp op) {
-  const uint64_t id = op.id = ++last_id_;
-  ++counts_.operations;
-  world_.Submit(node, std::move(op));
-  return id;
-}
-
-std::optional<Answer> ForcedRun::Ask(int node, ClientOp op) {
-  const std::optional<Answer>& answer = awaited_[last_id_ + 1];
-  const uint64_t id = Send(node, std::move(op));
-  for (int waited = 0; !answer && waited < 5000; ++waited) world_.RunUntil(world_.now_us() + kMs);
-  return awaited_.extract(id).mapped();
-}
-
-void ForcedRun::OnAnswer(int, const Answer& answer) {
+void ForcedRun::OnAnswer(int node, const Answer& answer) {
+  SeedRun::OnAnswer(node, answer);
   if (std::holds_alternative<PutAnswer>(answer.result)) ++counts_.acknowledged_writes;
-  if (const auto found = awaited_.find(answer.id); found != awaited_.end()) found->second = answer;
   const auto force = forces_.find(answer.id);
   if (force == forces_.end() || !std::holds_alternative<Done>(answer.result)) return;
   world_.hits().Count(FaultKind::kRemove);
@@ -153,29 +122,28 @@ void ForcedRun::OnAnswer(int, const Answer& answer) {
 // --- while faults strike ---
 
 void ForcedRun::Work(int64_t us) {
-  const uint64_t gap_us = 4 * kSecond / options_.ops_per_second;
-  for (const int64_t end_us = world_.now_us() + us; world_.now_us() < end_us && !world_.broken();) {
+  const auto act = [this] {
     if (const auto node = AnyServing()) Act(*node);
     if (has_lost_) AskToForce();
     if (has_lost_) NoteWhatSurvives();
-    world_.RunUntil(world_.now_us() + 1 + static_cast<int64_t>(random_.Below(gap_us)));
-  }
+  };
+  ActFor(us, act, 4 * kSecond / options_.ops_per_second);
 }
 
 void ForcedRun::Act(int node) {
   const auto db = static_cast<uint32_t>(random_.Below(2));
   RingUsers& users = *world_.node(node).users();
   if (random_.Chance(1, 20) && users.state() == RingUsers::State::kKnown) {
-    users.Change({{std::to_string(random_.Below(4)), std::to_string(last_id_)}},
+    users.Change({{std::to_string(random_.Below(4)), std::to_string(counts_.operations)}},
                  world_.NowOf(node).wall_ms);
-    Send(node, {0, UsersOperation{}});
+    Send(node, UsersOperation{});
   } else if (random_.Chance(1, 2) || has_lost_) {
-    Send(node, {0, MakeProgram({db, "count"}, {"incr", "count"})});
+    Send(node, MakeProgram({db, "count"}, {"incr", "count"}));
   } else {
     PutOperation put;
     put.key = keys_.emplace_back(Key{db, fmt::format("key{}", keys_.size())});
     put.bytes = keys_.back().bytes;
-    Send(node, {0, std::move(put)});
+    Send(node, std::move(put));
   }
 }
 
@@ -186,7 +154,7 @@ void ForcedRun::ChangeMembers() {
   }
   while (random_.Chance(2, 5)) {
     world_.hits().Count(FaultKind::kLeave);
-    if (const auto node = AnyServing()) Send(*node, {0, LeaveOperation{}});
+    if (const auto node = AnyServing()) Send(*node, LeaveOperation{});
   }
 }
 
@@ -215,8 +183,8 @@ void ForcedRun::AskToForce() {
   if (!node) return;
   const std::vector<NodeId> lost = LostMembers(*node);
   if (std::ranges::all_of(lost, [this](NodeId id) { return forced_out_.contains(id); })) return;
-  forces_[last_id_ + 1] = lost;
-  Send(*node, {0, RemoveOperation{lost, true}});
+  forces_[next_id()] = lost;
+  Send(*node, RemoveOperation{lost, true});
 }
 
 // Until a node knows of the removal, it may hand a key over to a member that is lost.
@@ -265,10 +233,10 @@ Finding ForcedRun::AwaitRest() {
   constexpr int kMostSeconds = 120;
   constexpr int kCalmSeconds = 15;  // anti-entropy has then compared the replicas
   Finding finding;
-  for (int second = 0, calm = 0; calm < kCalmSeconds && !world_.broken(); ++second) {
+  for (int second = 0, calm = 0; calm < kCalmSeconds && IsWell(); ++second) {
     AskToForce();
     NoteWhatSurvives();
-    world_.RunUntil(world_.now_us() + kSecond);
+    Pass(kSecond);
     finding = WhyNotAtRest();
     calm = finding ? 0 : calm + 1;
     if (finding && second >= kMostSeconds) break;
@@ -278,7 +246,7 @@ Finding ForcedRun::AwaitRest() {
 
 Finding ForcedRun::CheckService(int node) {
   const auto gives = [&](const Key& key) {
-    const auto answer = Ask(node, {0, ReadOperation{key}});
+    const auto answer = Ask(node, ReadOperation{key});
     const auto* const read = answer ? std::get_if<ReadAnswer>(&answer->result) : nullptr;
     ++counts_.reads;
     return read != nullptr && !read->object.siblings.empty() &&
@@ -288,8 +256,8 @@ Finding ForcedRun::CheckService(int node) {
     if (!gives(keys_[key])) return fmt::format("does not read {}", keys_[key].bytes);
   }
   for (const uint32_t db : {0U, 1U}) {
-    const Key key{db, fmt::format("last{}", last_id_)};
-    const auto answer = Ask(node, {0, MakeProgram(key, {"append", key.bytes, key.bytes})});
+    const Key key{db, fmt::format("last{}", counts_.operations)};
+    const auto answer = Ask(node, MakeProgram(key, {"append", key.bytes, key.bytes}));
     const bool has_run = answer && std::holds_alternative<ProgramAnswer>(answer->result);
     if (!has_run || !gives(key)) return "does not write";
   }
@@ -322,24 +290,19 @@ Finding ForcedRun::Recover() {
   return std::ranges::count(members_, newcomer) > 0 ? std::nullopt : Finding("no node can join");
 }
 
-SimulationResult ForcedRun::Play() {
-  world_.set_on_probe(options_.on_probe);
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(std::to_string(world_.now_us()) + " " + line);
-    });
-  }
-  for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
-  world_.RunUntil(10 * kSecond);
+Checker::Counts ForcedRun::PlayPhases() {
+  StartNodes();
+  Pass(10 * kSecond);
   nemesis_.Begin();
   const int64_t third_us = options_.seconds * kSecond / 3;
   Work(third_us);
   ChangeMembers();
   Work(static_cast<int64_t>(random_.Below(uint64_t{kMs} << random_.Below(13))));
-  for (; !has_lost_ && !world_.broken(); Work(kSecond)) LoseMajority();
+  for (; !has_lost_ && IsWell(); Work(kSecond)) LoseMajority();
   Work(2 * third_us);
   nemesis_.Stop();
-  return {Recover(), world_.trace_hash(), world_.now_us(), world_.events(), world_.hits(), counts_};
+  FailIf(Recover());
+  return counts_;
 }
 
 }  // namespace

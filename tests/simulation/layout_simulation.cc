@@ -13,23 +13,18 @@
 #include "storage/collection/liveness.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/programs.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-class LayoutRun : public WorldObserver {
+class LayoutRun : public SeedRun {
  public:
-  explicit LayoutRun(const SimulationOptions& options)
-      : options_(options), random_(options.seed), shape_(DrawWorld()) {}
+  explicit LayoutRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
-  SimulationResult Play();
-
-  void OnAnswer(int, const Answer& answer) override;
+  void OnAnswer(int node, const Answer& answer) override;
   void OnNodeDown(int node) override { nemesis_.OnNodeDown(node); }
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
  private:
   struct Write {
@@ -42,13 +37,7 @@ class LayoutRun : public WorldObserver {
   static bool Flushes(int driver) { return driver % 2 == 0; }
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
-  bool IsFine() const { return !failure_ && !world_.broken(); }
-  void Fail(std::string why) { failure_ = failure_.value_or(std::move(why)); }
-  void Pass(int64_t us) { world_.RunUntil(world_.now_us() + us); }
   bool Serves(int node) const { return world_.IsUp(node) && world_.node(node).ready(); }
-  int AnyNode() { return static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size()))); }
-  uint64_t Send(int node, ClientOp op);
-  std::optional<Answer> Ask(int node, ClientOp op);
   LayoutOperation OtherLayoutAt(int node) const;
 
   void Act(int node, uint32_t db);
@@ -59,17 +48,12 @@ class LayoutRun : public WorldObserver {
   void CheckRecords(const KeyPlacement& keys, std::string_view what, const IsWrong& is_wrong);
   void CheckKeys(int node, uint32_t db);
   void CheckAtRest();
+  Checker::Counts PlayPhases() override;
 
-  const SimulationOptions& options_;
-  Random random_;
   const bool is_calm_ = options_.seed % 4 == 0;
-  WorldOptions shape_;
+  WorldOptions shape_ = DrawWorld();
   World world_{shape_, this};
   Nemesis nemesis_{&world_, DrawFaults(), shape_, random_.Next()};
-  Checker::Counts counts_;
-  std::optional<std::string> failure_;
-  uint64_t last_id_ = 0;
-  std::map<uint64_t, std::optional<Answer>> awaited_;
   std::map<uint64_t, Write> writes_;  // by the operation's id
   std::set<uint64_t> unserved_;       // the clients' operations that have not succeeded
   ClusterState changed_;              // the state of the last change of layout
@@ -78,7 +62,7 @@ class LayoutRun : public WorldObserver {
 
 WorldOptions LayoutRun::DrawWorld() {
   constexpr int kLayoutSizes[] = {1, 3, 3, 4, 5, 5};
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options_);
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : kLayoutSizes[random_.Below(6)];
   if (options_.seed % 5 == 0) {
@@ -88,10 +72,7 @@ WorldOptions LayoutRun::DrawWorld() {
   if (options_.seed % 5 == 1) world.evicts = Evicts::kAll;
   if (options_.seed % 5 == 2) world.max_read_us = 5 * kMs;
   world.site_distance_us = 5 * kMs;
-  world.settings.partitions = 16;
   world.sync = SyncPolicy::kAlways;
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
   if (options_.runs) world.runs_in_four = static_cast<uint32_t>(random_.Below(5));
   return world;
 }
@@ -108,27 +89,13 @@ FaultSet LayoutRun::DrawFaults() {
   return faults;
 }
 
-uint64_t LayoutRun::Send(int node, ClientOp op) {
-  const uint64_t id = op.id = ++last_id_;
-  ++counts_.operations;
-  world_.Submit(node, std::move(op));
-  return id;
-}
-
-std::optional<Answer> LayoutRun::Ask(int node, ClientOp op) {
-  const std::optional<Answer>& answer = awaited_[last_id_ + 1];
-  const uint64_t id = Send(node, std::move(op));
-  for (int waited = 0; !answer && waited < 5000; ++waited) Pass(kMs);
-  return awaited_.extract(id).mapped();
-}
-
 LayoutOperation LayoutRun::OtherLayoutAt(int node) const {
   return {.together = !world_.node(node).state().settings.keys.together.Contains(0),
           .flushes = Flushes(node)};
 }
 
-void LayoutRun::OnAnswer(int, const Answer& answer) {
-  if (const auto found = awaited_.find(answer.id); found != awaited_.end()) found->second = answer;
+void LayoutRun::OnAnswer(int node, const Answer& answer) {
+  SeedRun::OnAnswer(node, answer);
   if (const auto* const status = std::get_if<Status>(&answer.result))
     world_.Trace(fmt::format("client {} is refused: {}", answer.id, status->message));
   const auto* const program = std::get_if<ProgramAnswer>(&answer.result);
@@ -147,26 +114,26 @@ void LayoutRun::OnAnswer(int, const Answer& answer) {
 
 void LayoutRun::Act(int node, uint32_t db) {
   if (!Serves(node)) return;
-  unserved_.insert(last_id_ + 1);
-  const Key key{db, fmt::format("key{}", last_id_ + 1)};
+  unserved_.insert(next_id());
+  const Key key{db, fmt::format("key{}", next_id())};
   const ClusterState& state = world_.node(node).state();
   const uint64_t kind = random_.Below(6);
-  if (kind < 4) writes_[last_id_ + 1] = {key, state.epoch + (state.layouts.closed == db ? 1 : 0)};
+  if (kind < 4) writes_[next_id()] = {key, state.epoch + (state.layouts.closed == db ? 1 : 0)};
   if (kind < 2) {
-    Send(node, {0, PutOperation{key, std::nullopt, Kind::kValue, std::string_view("v")}});
+    Send(node, PutOperation{key, std::nullopt, Kind::kValue, std::string_view("v")});
   } else if (kind < 4) {
-    Send(node, {0, MakeProgram(key, {kind == 2 ? "append" : "rpush", key.bytes, "v"})});
+    Send(node, MakeProgram(key, {kind == 2 ? "append" : "rpush", key.bytes, "v"}));
   } else if (kind == 4) {
-    Send(node, {0, MakeProgram(key, {"blpop", key.bytes, "0.5"}, true)});
+    Send(node, MakeProgram(key, {"blpop", key.bytes, "0.5"}, true));
   } else {
-    Send(node, {0, ReadOperation{writes_.empty() ? key : writes_.rbegin()->second.key}});
+    Send(node, ReadOperation{writes_.empty() ? key : writes_.rbegin()->second.key});
   }
 }
 
 // A change takes a few round trips, so the clients and some faults aim at those.
 void LayoutRun::PlayChange() {
   const int driver = AnyNode();
-  if (Serves(driver)) Send(driver, {0, OtherLayoutAt(driver)});
+  if (Serves(driver)) Send(driver, OtherLayoutAt(driver));
   // Half of the flushes leave the database empty, so that a change without FLUSH may close it.
   const bool writes = random_.Chance(Flushes(driver) ? 2 : 3, 4);
   for (int moment = 0; moment < 16; ++moment) {
@@ -176,8 +143,8 @@ void LayoutRun::PlayChange() {
     const int node = random_.Chance(1, 2) ? driver : AnyNode();
     if (!Serves(node) || !random_.Chance(1, 50)) continue;
     if (is_calm_ || random_.Chance(1, 3)) {
-      Send(node, random_.Chance(1, 2) ? ClientOp{0, OtherLayoutAt(node)}
-                                      : ClientOp{0, FlushOperation{2}});
+      Send(node, random_.Chance(1, 2) ? AnyOperation{OtherLayoutAt(node)}
+                                      : AnyOperation{FlushOperation{2}});
     } else if (random_.Chance(1, 2)) {
       world_.Pause(node, world_.now_us() + 50 * kMs);
     } else {
@@ -229,7 +196,7 @@ void LayoutRun::CheckKeys(int node, uint32_t db) {
   std::set<std::string> listed;
   ScanOperation scan{.db = db, .count = 1000};
   do {
-    const auto answer = Ask(node, {0, scan});
+    const auto answer = Ask(node, scan);
     const auto* const page = answer ? std::get_if<ScanAnswer>(&answer->result) : nullptr;
     if (page == nullptr) return Fail(fmt::format("node {} lists no keys", node + 1));
     for (const ScanAnswer::Found& found : page->keys) {
@@ -257,37 +224,26 @@ void LayoutRun::CheckAtRest() {
   CheckRecords(changed_.settings.keys, "is not swept",
                [](const Object&, bool is_misplaced) { return is_misplaced; });
   for (const uint32_t db : {0U, 1U}) CheckKeys(AnyNode(), db);
-  const auto answer = Ask(0, {0, OtherLayoutAt(0)});
+  const auto answer = Ask(0, OtherLayoutAt(0));
   if (!answer || !std::holds_alternative<Done>(answer->result))
     Fail("a whole ring cannot change the layout");
 }
 
-SimulationResult LayoutRun::Play() {
-  world_.set_on_probe(options_.on_probe);
+Checker::Counts LayoutRun::PlayPhases() {
   world_.set_on_control([this](int node) { OnControl(node); });
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(fmt::format("{} {}", world_.now_us(), line));
-    });
+  StartNodes();
+  Pass(10 * kSecond);
+  if (!shape_.sites.empty()) {
+    StartNodes(1);
+    Pass(20 * kSecond);
   }
-  for (int node = 0; node < world_.size(); ++node) {
-    if (node == world_.founders()) Pass(10 * kSecond);
-    world_.Start(node);
-  }
-  Pass((shape_.sites.empty() ? 10 : 20) * kSecond);
   nemesis_.set_longest_downtime_us(kSecond);
   nemesis_.Begin();
-  const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
-  while (world_.now_us() < end_us && IsFine()) PlayChange();
+  Repeat(options_.seconds * kSecond, [this] { PlayChange(); });
   nemesis_.Stop();
-  if (IsFine()) Pass(30 * kSecond);
-  if (IsFine()) CheckAtRest();
-  return {world_.broken() ? world_.broken() : failure_,
-          world_.trace_hash(),
-          world_.now_us(),
-          world_.events(),
-          world_.hits(),
-          counts_};
+  if (IsWell()) Pass(30 * kSecond);
+  if (IsWell()) CheckAtRest();
+  return counts_;
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "tests/simulation/simulation.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <iterator>
 #include <memory>
 #include <utility>
@@ -16,6 +15,7 @@
 #include "tests/simulation/clients/workload.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/faults/placements.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
@@ -35,7 +35,7 @@ constexpr Quorum kQuorums[] = {{3, 2, 2}, {3, 2, 2}, {3, 2, 2}, {3, 2, 2},
 constexpr int64_t kUnsyncedUs = 1200 * kMs;
 
 WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options);
   const int sizes[] = {3, 4, 4, 4, 5, 5, 5, 5, 6, 6};
   world.nodes = sizes[random->Below(std::size(sizes))];
   if (options.nodes != 0) world.nodes = options.nodes;
@@ -57,9 +57,6 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
   if (options.seed % 2 == 0) world.programs = kSmallSlices;
   if (options.cold || options.seed % 4 == 3) world.chunks_from_bytes = 16;
   if (options.cold) world.max_read_us = disks_us[random->Below(3)] / 2;
-  world.mutant = options.mutant;
-  world.read_lease_ms = options.read_lease_ms;
-  if (options.runs) world.runs_in_four = RunsInFour(options.seed);
   if (options.cell) {
     // Every change has the nodes that it needs, and takes a while.
     world.nodes = 5;
@@ -88,11 +85,10 @@ FaultSet FaultsOf(const SimulationOptions& options, Random* random) {
   return set;
 }
 
-class Run : public WorldObserver {
+class Run : public SeedRun {
  public:
   explicit Run(const SimulationOptions& options)
-      : options_(options),
-        random_(options.seed * 0x9e3779b97f4a7c15ULL + 1),
+      : SeedRun(options, &world_, options.seed * 0x9e3779b97f4a7c15ULL + 1),
         world_options_(WorldOf(options, &random_)),
         faults_(FaultsOf(options, &random_)),
         checker_(TombstonesGo()),
@@ -121,37 +117,29 @@ class Run : public WorldObserver {
       workload_.CheckOrder(world_options_.settings.w > 1);
     checker_.set_writes_overlap(2 * world_options_.settings.w > world_options_.settings.n);
     checker_.set_ripe_ms([this](size_t key) { return RipeMs(key); });
-    world_.set_on_probe(options.on_probe);
-    if (options.trace) {
-      world_.set_trace([this](const std::string& line) {
-        char time[32];
-        std::snprintf(time, sizeof(time), "%12.3f ", static_cast<double>(world_.now_us()) / 1000);
-        options_.trace(time + line);
-      });
-    }
   }
 
   SimulationResult Go() {
-    Form();
-    if (Fine()) Safety();
-    if (Fine() && upgrades_) CompleteUpgrade();
-    if (Fine()) Liveness();
-    if (Fine() && upgrades_) upgrades_->CheckRisen();
-    SimulationResult result;
-    result.failure = checker_.failure();
-    if (upgrades_ && upgrades_->failure()) result.failure = upgrades_->failure();
+    SimulationResult result = Play();
     if (upgrades_) result.upgrades = upgrades_->counts();
-    if (world_.broken()) result.failure = world_.broken();
-    result.trace_hash = world_.trace_hash();
-    result.simulated_us = world_.now_us();
-    result.events = world_.events();
-    result.hits = world_.hits();
-    result.counts = checker_.counts();
-    result.counts.popped = queues_.popped();
-    for (int i = 0; i < world_.size(); ++i) {
-      if (world_.IsUp(i)) result.counts.dropped += world_.node(i).counters().tombstones_dropped;
-    }
     return result;
+  }
+
+  Checker::Counts PlayPhases() override {
+    StartNodes();
+    const auto unformed = [this] { return Unformed(); };
+    if (const Finding why = Await(60 * kSecond, unformed, 100 * kMs))
+      Fail("no ring of all nodes after 60 s: " + *why);
+    if (IsWell()) Safety();
+    if (IsWell() && upgrades_) CompleteUpgrade();
+    if (IsWell()) Liveness();
+    if (IsWell() && upgrades_) upgrades_->CheckRisen();
+    Checker::Counts counts = checker_.counts();
+    counts.popped = queues_.popped();
+    for (int i = 0; i < world_.size(); ++i) {
+      if (world_.IsUp(i)) counts.dropped += world_.node(i).counters().tombstones_dropped;
+    }
+    return counts;
   }
 
   void OnAnswer(int node, const Answer& answer) override {
@@ -214,8 +202,8 @@ class Run : public WorldObserver {
     world_.Trace("node " + std::to_string(node + 1) + what + std::string(record->key) + " " +
                  world_.describer().Of(*DecodeObject(record->object)));
   }
-  bool Fine() const {
-    return !checker_.failed() && !world_.broken() && !(upgrades_ && upgrades_->failure());
+  Finding FailureOfClients() const override {
+    return upgrades_ && upgrades_->failure() ? upgrades_->failure() : checker_.failure();
   }
 
   std::vector<int> Members() const {
@@ -248,15 +236,6 @@ class Run : public WorldObserver {
     }
     return world_.Unreached();
   }
-  bool Formed() const { return !Unformed(); }
-
-  void Form() {
-    for (int i = 0; i < world_.founders(); ++i) world_.Start(i);
-    while (Fine() && !Formed()) {
-      if (world_.now_us() > 60 * kSecond) checker_.Fail("no ring of all nodes after 60 s");
-      world_.RunUntil(world_.now_us() + 100 * kMs);
-    }
-  }
 
   void Safety() {
     workload_.Begin();
@@ -277,7 +256,7 @@ class Run : public WorldObserver {
 
   // A rise needs a moment in which all members answer. So the faults go on for a while.
   void AwaitRise() {
-    for (int64_t i = 0; Fine() && !upgrades_->has_risen() && i < options_.seconds; ++i) {
+    for (int64_t i = 0; IsWell() && !upgrades_->has_risen() && i < options_.seconds; ++i) {
       RunFor(3 * kSecond);
     }
     upgrades_->Stop();
@@ -291,9 +270,7 @@ class Run : public WorldObserver {
   // Runs in pieces, so that a failure ends the run.
   void RunFor(int64_t us) {
     const int64_t end_us = world_.now_us() + us;
-    while (Fine() && world_.now_us() < end_us) {
-      world_.RunUntil(std::min(end_us, world_.now_us() + 100 * kMs));
-    }
+    Repeat(us, [&] { Pass(std::min(end_us - world_.now_us(), 100 * kMs)); });
   }
 
   void Liveness() {
@@ -303,23 +280,14 @@ class Run : public WorldObserver {
                     " was never answered");
     }
     // No client reads, so anti-entropy alone must repair the missed writes.
-    for (int i = 0; Fine() && (nemesis_.RingIsAsked() || !Formed()) && i < kMoveSeconds; ++i) {
-      RunFor(kSecond);
-    }
-    if (const auto why = Unformed(); why && Fine()) checker_.Fail(*why);
-    std::optional<std::string> difference = Difference();
-    for (int second = 0; Fine() && difference && second < kConvergeSeconds; ++second) {
-      RunFor(kSecond);
-      difference = Difference();
-    }
-    if (difference && Fine()) checker_.Fail(*difference);
+    const auto wait = [this] { RunFor(kSecond); };
+    Repeat(kMoveSeconds * kSecond, wait, [this] { return !nemesis_.RingIsAsked() && !Unformed(); });
+    FailIf(Unformed());
+    const auto difference = [this] { return Difference(); };
+    FailIf(Await(kConvergeSeconds * kSecond, difference, wait));
     // A clock that was ahead gave out future times, and these have to pass.
-    std::optional<std::string> dead = DeadVersion();
-    for (int i = 0; Fine() && dead && i < kDropSeconds; ++i) {
-      RunFor(kSecond);
-      dead = DeadVersion();
-    }
-    if (dead && Fine()) checker_.Fail(*dead);
+    const auto dead_version = [this] { return DeadVersion(); };
+    FailIf(Await(kDropSeconds * kSecond, dead_version, wait));
     // Every node shows what the replicas agree on.
     workload_.ReadAll();
     feeds_.Close();
@@ -327,9 +295,10 @@ class Run : public WorldObserver {
     RunFor(2 * kSecond);
     queues_.EndWaits();
     workload_.BeginOrdered(kOrderedRounds);
-    for (int i = 0; Fine() && !workload_.ordered_done() && i < 600; ++i) RunFor(100 * kMs);
+    const auto wait_briefly = [this] { Pass(100 * kMs); };
+    Repeat(60 * kSecond, wait_briefly, [this] { return workload_.ordered_done(); });
     RunFor(2 * kSecond);
-    if (Fine()) CheckEnd();
+    if (IsWell()) CheckEnd();
   }
 
   std::optional<std::string> Difference() {
@@ -472,8 +441,6 @@ class Run : public WorldObserver {
     if (const auto wrong = queues_.Judge()) checker_.Fail(*wrong);
   }
 
-  const SimulationOptions options_;
-  Random random_;
   const WorldOptions world_options_;
   const FaultSet faults_;
   Checker checker_;

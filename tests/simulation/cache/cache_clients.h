@@ -49,10 +49,8 @@ class CacheClients : public WorldObserver {
   std::string ShownBy(int node, const Asked& asked, const Answer& answer) const;
 
   void OnAnswer(int node, const Answer& answer) override;
-  void OnNodeDown(int) override {}
   void OnPut(int, const Position&, std::string_view) override { ++counts_.versions; }
   void OnDrop(int, const Position&, std::string_view) override { ++counts_.dropped; }
-  void OnStep(int, const CausalContext*) override {}
 
   World* world_;
   Random random_;

@@ -8,16 +8,14 @@
 #include "tests/simulation/cache/cache_clients.h"
 #include "tests/simulation/cache/refill_check.h"
 #include "tests/simulation/faults/placements.h"
+#include "tests/simulation/seed_run.h"
 
 namespace cartwheel::sim {
 namespace {
 
-class CacheRun {
+class CacheRun : public SeedRun {
  public:
-  explicit CacheRun(const SimulationOptions& options)
-      : options_(options), random_(options.seed), shape_(DrawWorld()) {}
-
-  SimulationResult Play();
+  explicit CacheRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   static constexpr int64_t kUs = 1'000'000;  // in a second
@@ -25,8 +23,6 @@ class CacheRun {
   static constexpr int64_t kNotesUs = 2 * kUs;
 
   bool IsOrderly() const { return options_.seed % 2 == 0; }
-  int64_t Within(int64_t us) { return static_cast<int64_t>(random_.Below(us)); }
-  int AnyNode() { return static_cast<int>(random_.Below(world_.size())); }
   WorldOptions DrawWorld();
   std::vector<Position> EvictableAt(int node) const;
   void EvictOne(int node);
@@ -35,10 +31,9 @@ class CacheRun {
   void CutUntil(int from, int to, int64_t until_us, FaultKind kind);
   void ChangeRing(int node);
   std::optional<std::string> CheckRepair();
+  Checker::Counts PlayPhases() override;
 
-  const SimulationOptions& options_;
-  Random random_;
-  WorldOptions shape_;
+  WorldOptions shape_ = DrawWorld();
   CacheClients clients_{&world_, random_.Next(), shape_.evicts == Evicts::kExpiring};
   World world_{shape_, &clients_};
   int cut_off_ = -1;  // by the latest fault
@@ -49,20 +44,16 @@ class CacheRun {
 WorldOptions CacheRun::DrawWorld() {
   constexpr QuorumSettings kQuorums[] = {{2, 1, 2}, {2, 1, 2}, {3, 2, 2}, {3, 2, 2}, {1, 1, 1}};
   const QuorumSettings& quorum = kQuorums[random_.Below(std::size(kQuorums))];
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options_);
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + static_cast<int>(random_.Below(3));
   world.spares = 1;
   world.settings.n = quorum.n;
   world.settings.r = quorum.r;
   world.settings.w = quorum.w;
-  world.settings.partitions = 16;
   world.tombstone_min_age_ms = random_.Chance(1, 2) ? 10'000 : 600'000;
   world.evicts = random_.Chance(1, 5) ? Evicts::kExpiring : Evicts::kAll;
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
   ShapePlacement(options_.seed, &world);
-  if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }
 
@@ -144,20 +135,14 @@ std::optional<std::string> CacheRun::CheckRepair() {
   for (const Position& position : held) world_.Evict(0, position);
   for (int node = 0; node < world_.size(); ++node)
     world_.Submit(node, {kNobody, RepairOperation{}});
-  world_.RunUntil(world_.now_us() + 5 * kUs);
+  Pass(5 * kUs);
   for (const Position& position : EvictableAt(0)) {
     if (std::ranges::binary_search(held, position)) return "repair has brought an evicted key back";
   }
   return std::nullopt;
 }
 
-SimulationResult CacheRun::Play() {
-  world_.set_on_probe(options_.on_probe);
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(std::to_string(world_.now_us()) + " " + line);
-    });
-  }
+Checker::Counts CacheRun::PlayPhases() {
   clients_.sloppy_binds_us = [this](int node) {
     if (!IsOrderly()) return CacheHistory::kNever;
     // With W = 1 a node that is cut off acknowledges alone. It cannot hand its notes over.
@@ -168,12 +153,11 @@ SimulationResult CacheRun::Play() {
   clients_.notes_taken_us = [this] {
     return IsOrderly() ? std::max(world_.now_us(), healed_us_) + kNotesUs : CacheHistory::kNever;
   };
-  for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
-  world_.RunUntil(10 * kUs);
-  const int64_t end_us = world_.now_us() + options_.seconds * kUs;
+  StartNodes();
+  Pass(10 * kUs);
   const uint64_t operations_per_eviction = 3 + random_.Below(20);
   int64_t strike_us = world_.now_us() + 3 * kUs;
-  while (world_.now_us() < end_us && !world_.broken()) {
+  ActFor(options_.seconds * kUs, [&] {
     if (world_.now_us() >= strike_us) {
       cut_off_ = -1;
       healed_us_ = Strike(AnyNode());
@@ -182,15 +166,11 @@ SimulationResult CacheRun::Play() {
     }
     if (const int node = AnyNode(); world_.IsUp(node)) clients_.Act(node);
     if (random_.Chance(1, operations_per_eviction)) EvictOne(AnyNode());
-    world_.RunUntil(world_.now_us() + 1 + Within(2 * kUs / options_.ops_per_second));
-  }
-  std::optional<std::string> failure = IsOrderly() ? CheckRepair() : std::nullopt;
-  if (!failure && IsOrderly() && !world_.broken()) {
-    failure = CheckRefill(&world_, &clients_, random_.Next());
-  }
-  if (!failure) failure = world_.broken() ? world_.broken() : clients_.Violation();
-  return {failure,         world_.trace_hash(), world_.now_us(),
-          world_.events(), world_.hits(),       clients_.counts()};
+  });
+  if (IsOrderly() && IsWell()) FailIf(CheckRepair());
+  if (IsOrderly() && IsWell()) FailIf(CheckRefill(&world_, &clients_, random_.Next()));
+  FailIf(clients_.Violation());
+  return clients_.counts();
 }
 
 }  // namespace

@@ -13,18 +13,16 @@
 #include "tests/simulation/documents/document_history.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/programs.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-class DocumentRun : public WorldObserver {
+class DocumentRun : public SeedRun {
  public:
-  explicit DocumentRun(const SimulationOptions& options)
-      : options_(options), random_(options.seed) {}
-
-  SimulationResult Play();
+  explicit DocumentRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   enum class Layout : uint8_t { kPlain, kEvicting, kStrict, kSites };
@@ -39,25 +37,19 @@ class DocumentRun : public WorldObserver {
   static constexpr size_t kRequestsOfAKey = 16;
 
   void OnAnswer(int node, const Answer& answer) override;
-  void OnStep(int, const CausalContext*) override {}
   void OnNodeDown(int node) override { nemesis_.OnNodeDown(node); }
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnPut(int, const Position&, std::string_view) override {}
 
-  bool IsWell() const { return !world_.broken() && !failure_; }
-  void Pass(uint64_t us) { world_.RunUntil(world_.now_us() + static_cast<int64_t>(us)); }
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
   Promise PromiseOf(const Answer& answer) const;
   DocumentHistory* DrawKey();
-  void Ask(int node, DocumentHistory* history, decltype(ClientOp::operation) operation);
+  void Request(int node, DocumentHistory* history, decltype(ClientOp::operation) operation);
   void Act(int node);
-  std::optional<std::string> WhyRestless(bool has_reaped) const;
+  Finding WhyRestless(bool has_reaped) const;
   void AwaitRest();
   void ReadAll();
+  Checker::Counts PlayPhases() override;
 
-  const SimulationOptions& options_;
-  Random random_;
   const Layout layout_ = static_cast<Layout>(options_.seed % 4);
   const WorldOptions shape_ = DrawWorld();
   const FaultSet faults_ = DrawFaults();
@@ -68,16 +60,11 @@ class DocumentRun : public WorldObserver {
   std::map<uint64_t, Asked> asked_;
   bool are_sites_cut_ = false;
   bool is_final_ = false;
-  Checker::Counts counts_;
-  std::optional<std::string> failure_;
 };
 
 WorldOptions DocumentRun::DrawWorld() {
-  WorldOptions world;
-  world.settings.partitions = 16;
+  WorldOptions world = WorldOptionsOf(options_);
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + static_cast<int>(random_.Below(4));
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
   world.seed = random_.Next();
   if (random_.Chance(1, 2)) world.tombstone_min_age_ms = 1500;
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed / 4);
@@ -124,7 +111,7 @@ void DocumentRun::OnAnswer(int /*node*/, const Answer& answer) {
   for (const std::string& text : TextsOf(program->outcome.reply)) line += " " + text;
   world_.Trace(line + (answer.sloppy ? " (sloppy)" : ""));
   const auto wrong = asked.history->Judge(asked.number, program->outcome.reply, PromiseOf(answer));
-  if (wrong) failure_ = line + " " + *wrong;
+  if (wrong) Fail(line + " " + *wrong);
 }
 
 DocumentHistory* DocumentRun::DrawKey() {
@@ -141,7 +128,8 @@ DocumentHistory* DocumentRun::DrawKey() {
   return history = &histories_.emplace_back(std::move(setting));
 }
 
-void DocumentRun::Ask(int node, DocumentHistory* history, decltype(ClientOp::operation) operation) {
+void DocumentRun::Request(int node, DocumentHistory* history,
+                          decltype(ClientOp::operation) operation) {
   const size_t number = history->size() - 1;
   std::string line = history->key().bytes + ": request " + std::to_string(number) + " to node " +
                      std::to_string(node + 1);
@@ -158,18 +146,17 @@ void DocumentRun::Act(int node) {
     are_sites_cut_ = !are_sites_cut_;
     SetCutOff(&world_, 1, are_sites_cut_);
   }
-  if (random_.Chance(1, 200))
-    world_.Submit(node, {++counts_.operations, FlushOperation{kFlushedDb}});
+  if (random_.Chance(1, 200)) Send(node, FlushOperation{kFlushedDb});
   if (!world_.IsUp(node)) return;
   DocumentHistory* const history = DrawKey();
   if (layout_ == Layout::kEvicting && random_.Chance(1, 3)) {
     const Position victim = PositionOf(history->key().db, history->key().bytes, world_.keys());
     if (!world_.engine(node).Written(victim).empty()) world_.Evict(node, victim);
   }
-  Ask(node, history, history->DrawRequest(&random_));
+  Request(node, history, history->DrawRequest(&random_));
 }
 
-std::optional<std::string> DocumentRun::WhyRestless(bool has_reaped) const {
+Finding DocumentRun::WhyRestless(bool has_reaped) const {
   // A cache's replicas may differ, and eviction takes what they have left.
   if (layout_ == Layout::kEvicting) return world_.Unreached();
   if (auto why = WhySitesDiffer(world_)) return why;
@@ -189,35 +176,28 @@ std::optional<std::string> DocumentRun::WhyRestless(bool has_reaped) const {
 }
 
 void DocumentRun::AwaitRest() {
-  const int64_t until_us = world_.now_us() + 180 * kSecond;
-  while (IsWell()) {
-    Pass(5 * kSecond);
-    if (!WhyRestless(true)) return;
-    if (world_.now_us() <= until_us) continue;
-    // Elements that await a lost root stay as long as a tombstone.
-    const bool has_reaped = world_.now_us() > until_us + shape_.tombstone_min_age_ms * kMs;
-    if (auto why = WhyRestless(has_reaped)) failure_ = std::move(why);
-  }
+  constexpr int64_t kPatienceUs = 180 * kSecond;
+  const int64_t until_us = world_.now_us() + kPatienceUs;
+  // Elements that await a lost root stay as long as a tombstone.
+  AwaitCalm(kPatienceUs + shape_.tombstone_min_age_ms * kMs, [&] {
+    if (world_.now_us() > until_us) FailIf(WhyRestless(false));
+    return WhyRestless(true);
+  });
 }
 
 void DocumentRun::ReadAll() {
   counts_.unknown_writes = std::exchange(asked_, {}).size();
   is_final_ = true;
-  for (DocumentHistory& history : histories_) Ask(0, &history, history.Read());
+  for (DocumentHistory& history : histories_) Request(0, &history, history.Read());
   Pass(3 * kSecond);
-  if (IsWell() && !asked_.empty()) failure_ = "a read of the ring at rest has failed";
+  if (IsWell() && !asked_.empty()) Fail("a read of the ring at rest has failed");
 }
 
-SimulationResult DocumentRun::Play() {
-  if (const auto& trace = options_.trace) {
-    world_.set_trace(
-        [&](const std::string& line) { trace(std::to_string(world_.now_us()) + " " + line); });
-  }
-  world_.set_on_probe(options_.on_probe);
-  const int nodes = shape_.nodes * (layout_ == Layout::kSites ? 2 : 1);
-  for (int node = 0; node < nodes; ++node) {
-    world_.Start(node);
-    if ((node + 1) % shape_.nodes == 0) AwaitRest();
+Checker::Counts DocumentRun::PlayPhases() {
+  const int sites = layout_ == Layout::kSites ? 2 : 1;
+  for (int site = 0; site < sites; ++site) {
+    StartNodes(site);
+    AwaitRest();
   }
   nemesis_.Begin();
   // Lost writes let patches arrive before their roots.
@@ -225,18 +205,14 @@ SimulationResult DocumentRun::Play() {
     const bool writes = delivery->Is(WritesRequest::kType) || delivery->Is(MergeRequest::kType);
     if (writes && !faults_.empty() && random_.Chance(1, 3)) delivery->Lose();
   });
-  for (const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
-       IsWell() && world_.now_us() < end_us;) {
-    Act(static_cast<int>(random_.Below(nodes)));
-    Pass(1 + random_.Below(2 * kSecond / options_.ops_per_second));
-  }
+  const int nodes = sites * shape_.nodes;
+  ActFor(options_.seconds * kSecond, [&] { Act(static_cast<int>(random_.Below(nodes))); });
   if (are_sites_cut_) SetCutOff(&world_, 1, false);
   world_.set_tamper({});
   nemesis_.Stop();
   AwaitRest();
   if (IsWell()) ReadAll();
-  if (world_.broken()) failure_ = world_.broken();
-  return {failure_, world_.trace_hash(), world_.now_us(), world_.events(), world_.hits(), counts_};
+  return counts_;
 }
 
 }  // namespace

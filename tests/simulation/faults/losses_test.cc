@@ -25,10 +25,6 @@ class LossesTest : public testing::Test, public WorldObserver {
   void Run(int64_t seconds) { world_.RunUntil(world_.now_us() + seconds * kSecond); }
 
   void OnAnswer(int, const Answer&) override {}
-  void OnNodeDown(int) override {}
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
   World world_;
   Losses losses_;

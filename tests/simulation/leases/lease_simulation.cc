@@ -4,29 +4,22 @@
 
 #include "cluster/api/read_lease.h"
 #include "tests/simulation/leases/registers.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-class LeaseRun : public WorldObserver {
+class LeaseRun : public SeedRun {
  public:
-  explicit LeaseRun(const SimulationOptions& options) : options_(options), random_(options.seed) {}
-
-  SimulationResult Play();
+  explicit LeaseRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   enum class Turn : uint8_t { kDurable, kCache, kChanges, kOneFault };
 
   void OnAnswer(int, const Answer& answer) override { registers_.OnAnswer(answer); }
   void OnNodeDown(int node) override;
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
-  bool IsWell() const { return !world_.broken() && !registers_.failure(); }
-  int64_t Within(int64_t us) { return static_cast<int64_t>(random_.Below(us)); }
-  int AnyNode() { return static_cast<int>(random_.Below(world_.size())); }
   WorldOptions DrawWorld();
   void SetDrift(int node, int64_t ppm);
   void CutUntil(int from, int to, int64_t until_us);
@@ -37,9 +30,9 @@ class LeaseRun : public WorldObserver {
   void Strike(int node);
   void StrikeOnce();
   void Work(int64_t us);
+  Checker::Counts PlayPhases() override;
+  Finding FailureOfClients() const override { return registers_.failure(); }
 
-  const SimulationOptions& options_;
-  Random random_;
   const Turn turn_ = static_cast<Turn>(options_.seed % 4);
   const WorldOptions shape_ = DrawWorld();
   World world_{shape_, this};
@@ -55,19 +48,17 @@ class LeaseRun : public WorldObserver {
 };
 
 WorldOptions LeaseRun::DrawWorld() {
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options_);
   world.seed = random_.Next();
   world.nodes = turn_ == Turn::kOneFault || random_.Chance(1, 2) ? 3 : 5;
   if (options_.nodes != 0) world.nodes = options_.nodes;
   world.spares = turn_ == Turn::kChanges ? 1 : 0;
-  world.settings.partitions = 16;
   if (turn_ == Turn::kDurable && world.nodes == 5 && random_.Chance(1, 3))
     world.settings = {.n = 5, .r = 3, .w = 3, .partitions = 16};
   world.read_lease_ms = kCacheReadLeaseMs;
   if (turn_ != Turn::kOneFault && random_.Chance(1, 2))
     world.read_lease_ms = random_.Chance(1, 3) ? kShortestReadLeaseMs : kLongestReadLeaseMs;
   if (turn_ == Turn::kCache) world.evicts = Evicts::kAll;
-  world.mutant = options_.mutant;
   if (options_.runs) world.runs_in_four = 2;
   return world;
 }
@@ -177,46 +168,34 @@ void LeaseRun::StrikeOnce() {
 }
 
 void LeaseRun::Work(int64_t us) {
-  const int64_t end_us = world_.now_us() + us;
-  while (world_.now_us() < end_us && IsWell()) {
+  const auto act = [this] {
     const int node = AnyNode();
     const size_t key = random_.Below(Registers::kKeys);
     random_.Chance(writes_in_100_, 100) ? registers_.Write(node, key) : registers_.Read(node, key);
-    // Twenty times as dense as the other modes.
-    world_.RunUntil(world_.now_us() + 1 + Within(kSecond / 10 / options_.ops_per_second));
-  }
+  };
+  // Twenty times as dense as the other modes.
+  ActFor(us, act, kSecond / 10 / options_.ops_per_second);
 }
 
-SimulationResult LeaseRun::Play() {
-  world_.set_on_probe(options_.on_probe);
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(std::to_string(world_.now_us()) + " " + line);
-    });
-  }
-  for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
-  world_.RunUntil(10 * kSecond);
+Checker::Counts LeaseRun::PlayPhases() {
+  StartNodes();
+  Pass(10 * kSecond);
   Work(500 * kMs);
-  const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
   if (turn_ == Turn::kOneFault) {
     Work(Within(100 * kMs));
     StrikeOnce();
     Work(1900 * kMs);
+    return registers_.counts();
   }
-  while (turn_ != Turn::kOneFault && world_.now_us() < end_us && IsWell()) {
+  Repeat(options_.seconds * kSecond, [this] {
     const int node = AnyNode();
     // A cache orders its writes by the wall clocks, which would drift apart.
     if (options_.seed / 8 % 2 == 0 && turn_ != Turn::kCache)
       SetDrift(node, random_.Chance(1, 2) ? 40'000 : -40'000);
     Strike(AnyNode());
     Work(Within(random_.Chance(1, 2) ? 300 * kMs : 2 * kSecond));
-  }
-  return {world_.broken() ? world_.broken() : registers_.failure(),
-          world_.trace_hash(),
-          world_.now_us(),
-          world_.events(),
-          world_.hits(),
-          registers_.counts()};
+  });
+  return registers_.counts();
 }
 
 }  // namespace

@@ -12,18 +12,16 @@
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/faults/placements.h"
 #include "tests/simulation/pipelines/pipeline_client.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-class PipelineRun : public WorldObserver {
+class PipelineRun : public SeedRun {
  public:
-  explicit PipelineRun(const SimulationOptions& options)
-      : options_(options), random_(options.seed) {}
-
-  SimulationResult Play();
+  explicit PipelineRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   enum class RingKind : uint8_t { kPlainRing, kCacheRing, kStrictRing, kTwoSites };
@@ -35,13 +33,8 @@ class PipelineRun : public WorldObserver {
     for (PipelineClient& client : clients_) client.OnNodeDown(node);
     nemesis_.OnNodeDown(node);
   }
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
-  bool IsWell() const { return !world_.broken() && !shared_.failure; }
   bool IsCache() const { return kind_ == RingKind::kCacheRing; }
-  int64_t Within(int64_t us) { return static_cast<int64_t>(random_.Below(us)); }
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
   ReadPromise Promise() const;
@@ -52,9 +45,9 @@ class PipelineRun : public WorldObserver {
   void AddStreams();
   void AddClient(int node, int64_t streams_until_us = 0);
   void Work(int64_t us);
+  Checker::Counts PlayPhases() override;
+  Finding FailureOfClients() const override { return shared_.failure; }
 
-  const SimulationOptions& options_;
-  Random random_;
   const RingKind kind_ = static_cast<RingKind>(options_.seed % 4);
   const bool kills_homes_ = random_.Chance(IsCache() ? 1 : 3, 4);
   const bool troubles_returns_ = !IsCache() && options_.seed / 4 % 2 == 0;
@@ -71,13 +64,11 @@ class PipelineRun : public WorldObserver {
 };
 
 WorldOptions PipelineRun::DrawWorld() {
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options_);
+  world.runs_in_four = 0;  // the clients send their own runs
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + static_cast<int>(random_.Below(3));
   world.spares = 1;
-  world.settings.partitions = 16;
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
   ShapePlacement(options_.seed, &world);
   if (kind_ == RingKind::kTwoSites) ShapeSites(2, 3, &world);
   if (kind_ == RingKind::kStrictRing) world.strict = {kUnshardedDb, kUnshardedDb};
@@ -128,14 +119,17 @@ void PipelineRun::OnAnswer(int /*node*/, const Answer& answer) {
   if (answer.id == kNobody || nemesis_.OnAnswer(answer)) return;
   if (answer.id <= last_order_) {
     has_home_site_ = has_home_site_ || std::holds_alternative<Done>(answer.result);
-  } else if (IsWell()) {
-    shared_.failure = fmt::format("command {} was answered twice, or never sent", answer.id);
+  } else {
+    Fail(fmt::format("command {} was answered twice, or never sent", answer.id));
   }
 }
 
 void PipelineRun::AddSecondSite() {
-  for (int node = shape_.nodes; node < 2 * shape_.nodes; ++node) world_.Start(node);
-  while (IsWell() && (!has_home_site_ || WhySitesDiffer(world_))) {
+  StartNodes(1);
+  const auto restless = [this] {
+    return has_home_site_ && !WhySitesDiffer(world_) ? Finding() : "the sites do not come to rest";
+  };
+  FailIf(Await(110 * kSecond, restless, [this] {
     if (!WhySitesDiffer(world_)) {
       last_order_ = shared_.next_id++;
       world_.Submit(
@@ -143,8 +137,7 @@ void PipelineRun::AddSecondSite() {
               SitesOperation{SitesOperation::Change::kHome, World::SiteName(0), {}, kUnshardedDb}});
     }
     Work(2 * kSecond);
-    if (world_.now_us() > 120 * kSecond) shared_.failure = "the sites do not come to rest";
-  }
+  }));
 }
 
 // The sender of such a message is a home with open commands.
@@ -168,7 +161,7 @@ void PipelineRun::AimAtHome(const Delivery& delivery, Fields fields) {
 void PipelineRun::AimAtReturn(const Delivery& delivery) {
   if (world_.now_us() < next_strike_us_ || !delivery.Is(DutyNotice::kType)) return;
   next_strike_us_ = world_.now_us() + kSecond;
-  const auto victim = static_cast<int>(random_.Below(world_.size()));
+  const int victim = AnyNode();
   const int64_t after_us = Within(random_.Chance(1, 2) ? 3 * kMs : 600 * kMs);
   world_.Call(world_.now_us(), [this] { AddStreams(); });
   world_.Call(world_.now_us() + after_us, [this, victim] { Strike(victim); });
@@ -221,8 +214,7 @@ void PipelineRun::Work(int64_t us) {
   } while (IsWell() && world_.now_us() < end_us && world_.RunOne());
 }
 
-SimulationResult PipelineRun::Play() {
-  world_.set_on_probe(options_.on_probe);
+Checker::Counts PipelineRun::PlayPhases() {
   if (kind_ != RingKind::kStrictRing) world_.network().KeepOrder();
   // A minter relies on TCP not to repeat a frame: it would mint a plain SET again, behind later
   // writes. So the network repeats all other frames.
@@ -232,12 +224,7 @@ SimulationResult PipelineRun::Play() {
       if (mints && !seen.emplace(delivery->to, delivery->frame).second) delivery->Lose();
     });
   }
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(fmt::format("{} {}", world_.now_us(), line));
-    });
-  }
-  for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
+  StartNodes();
   Work(10 * kSecond);
   if (kind_ == RingKind::kTwoSites) AddSecondSite();
   world_.set_on_frame([this](const Delivery& delivery, Fields fields) {
@@ -246,24 +233,20 @@ SimulationResult PipelineRun::Play() {
   });
   nemesis_.set_longest_downtime_us(random_.Chance(2, 3) ? 400 * kMs : 4 * kSecond);
   nemesis_.Begin();
-  const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
-  while (IsWell() && world_.now_us() < end_us) {
-    const auto node = static_cast<int>(random_.Below(world_.size()));
+  Repeat(options_.seconds * kSecond, [this] {
+    const int node = AnyNode();
     AddClient(node, random_.Chance(1, 30) ? world_.now_us() + Within(kSecond) : 0);
     // Most clients come so soon that they meet the one before.
     Work(1 + Within(random_.Chance(2, 3) ? 3 * kMs : 20 * kSecond / options_.ops_per_second));
-  }
+  });
   next_kill_us_ = next_strike_us_ = INT64_MAX;
   Work(2 * kMs);  // a planned kill may be due
   nemesis_.Stop();
-  for (int second = 0; second < 60 && IsWell() && !clients_.empty(); ++second) Work(kSecond);
-  if (IsWell() && !clients_.empty()) shared_.failure = "a pipeline was never answered";
-  return {world_.broken() ? world_.broken() : shared_.failure,
-          world_.trace_hash(),
-          world_.now_us(),
-          world_.events(),
-          world_.hits(),
-          shared_.counts};
+  const auto unanswered = [this] {
+    return clients_.empty() ? Finding() : "a pipeline was never answered";
+  };
+  FailIf(Await(60 * kSecond, unanswered, [this] { Work(kSecond); }));
+  return shared_.counts;
 }
 
 }  // namespace

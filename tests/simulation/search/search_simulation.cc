@@ -13,17 +13,16 @@
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/search/reference.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-class SearchRun : public WorldObserver {
+class SearchRun : public SeedRun {
  public:
-  explicit SearchRun(const SimulationOptions& options) : options_(options), random_(options.seed) {}
-
-  SimulationResult Play();
+  explicit SearchRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   enum class Layout : uint8_t { kSpread, kEvicting, kStrict, kSites, kTogether };
@@ -35,18 +34,13 @@ class SearchRun : public WorldObserver {
     if (nemesis_.OnAnswer(answer)) return;
     if (const auto asked = open_.extract(answer.id); asked && IsWell()) asked.mapped()(answer);
   }
-  void OnStep(int, const CausalContext*) override {}
   void OnNodeDown(int node) override { nemesis_.OnNodeDown(node); }
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnPut(int, const Position&, std::string_view) override {}
 
-  bool IsWell() const { return !world_.broken() && !failure_; }
-  void Pass(uint64_t us) { world_.RunUntil(world_.now_us() + static_cast<int64_t>(us)); }
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
   // Whether the node must see the acknowledged writes.
   bool IsNear(int node) const { return world_.SiteOf(node) == 0 || has_home_site_ || is_strict_; }
-  void Ask(
+  void Request(
       int node, decltype(ClientOp::operation) operation, Then then = [](const Answer&) {});
   void AwaitAnswers();
   void AwaitRest();
@@ -57,9 +51,8 @@ class SearchRun : public WorldObserver {
   void Prepare();
   void QueryAll();
   void CheckAtRest();
+  Checker::Counts PlayPhases() override;
 
-  const SimulationOptions& options_;
-  Random random_;
   const Layout layout_ = static_cast<Layout>(options_.seed % 5);
   const uint64_t variant_ = options_.seed / 5;
   const bool is_strict_ =
@@ -75,18 +68,13 @@ class SearchRun : public WorldObserver {
   std::map<uint64_t, Then> open_;
   bool is_final_ = false;
   bool knows_counts_ = false;  // the replicas agree, and the reference has what they have
-  Checker::Counts counts_;
-  std::optional<std::string> failure_;
 };
 
 WorldOptions SearchRun::DrawWorld() {
-  WorldOptions world;
-  world.settings.partitions = 16;
+  WorldOptions world = WorldOptionsOf(options_);
   world.nodes = random_.Chance(1, 10) ? 1 : 3 + static_cast<int>(random_.Below(4));
   if (options_.nodes != 0) world.nodes = options_.nodes;
   world.spares = 2;
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
   world.seed = random_.Next();
   world.mode = static_cast<RedisMode>(random_.Below(3));
   if (random_.Chance(1, 2)) world.programs.slice_work = 4000;
@@ -120,28 +108,27 @@ FaultSet SearchRun::DrawFaults() {
   return faults;
 }
 
-void SearchRun::Ask(int node, decltype(ClientOp::operation) operation, Then then) {
-  open_[++counts_.operations] = std::move(then);
-  world_.Submit(node, {counts_.operations, std::move(operation)});
+void SearchRun::Request(int node, decltype(ClientOp::operation) operation, Then then) {
+  open_[next_id()] = std::move(then);
+  Send(node, std::move(operation));
 }
 
 void SearchRun::AwaitAnswers() {
-  for (int i = 0; i < 500 && !open_.empty(); ++i) Pass(20 * kMs);
-  if (IsWell() && !open_.empty()) failure_ = "a ring at rest gives no answer";
+  const auto unanswered = [this] {
+    return open_.empty() ? Finding() : "a ring at rest gives no answer";
+  };
+  FailIf(Await(10 * kSecond, unanswered, 20 * kMs));
 }
 
 void SearchRun::AwaitRest() {
-  const int64_t until_us = world_.now_us() + 300 * kSecond;
-  while (IsWell()) {
-    Pass(5 * kSecond);
+  AwaitCalm(300 * kSecond, [this] {
     // A cache's replicas may differ.
     auto why = layout_ == Layout::kEvicting ? world_.Unreached() : WhySitesDiffer(world_);
     for (const int node : NodesOfSite(world_, 0)) {
       if (!why && world_.node(node).ring().in_motion()) why = "the ring still moves";
     }
-    if (!why) return;
-    if (world_.now_us() > until_us) failure_ = std::move(why);
-  }
+    return why;
+  });
 }
 
 void SearchRun::Write(int node) {
@@ -179,7 +166,7 @@ void SearchRun::Write(int node) {
   }
   world_.Trace(
       fmt::format("{}: node {} writes {} for {} ms", key.bytes, node + 1, number, life_ms));
-  Ask(node, std::move(program), [=, this](const Answer& answer) {
+  Request(node, std::move(program), [=, this](const Answer& answer) {
     const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
     const bool is_sure = ran != nullptr && !answer.sloppy && !ran->outcome.reply.starts_with('-');
     world_.Trace(key.bytes + (is_sure ? ": written" : ": in doubt"));
@@ -212,9 +199,9 @@ bool SearchRun::MissesAFlush(int node) {
 
 void SearchRun::Query(int node, const DrawnQuery& query) {
   const int64_t from_us = is_final_ || (IsNear(node) && !MissesAFlush(node)) ? world_.now_us() : 0;
-  Ask(node, query.Operation(kSearchedDb), [=, this](const Answer& answer) {
+  Request(node, query.Operation(kSearchedDb), [=, this](const Answer& answer) {
     const auto* const found = std::get_if<SearchAnswer>(&answer.result);
-    std::optional<std::string> wrong;
+    Finding wrong;
     if (found != nullptr && found->findings->outcome == SearchFindings::Outcome::kDone) {
       ++counts_.reads;
       const bool is_sloppy = answer.sloppy && !is_strict_ && !is_final_;
@@ -227,14 +214,14 @@ void SearchRun::Query(int node, const DrawnQuery& query) {
                           found != nullptr ? found->findings->error : "");
     }
     if (!wrong) return;
-    failure_ = fmt::format("node {}'s query {} LIMIT {} {} of {} us {}", node + 1,
-                           query.Operation(0).words[0], query.offset, query.limit, from_us, *wrong);
+    Fail(fmt::format("node {}'s query {} LIMIT {} {} of {} us {}", node + 1,
+                     query.Operation(0).words[0], query.offset, query.limit, from_us, *wrong));
   });
 }
 
 void SearchRun::Act(int node) {
   if (!world_.IsUp(node)) return;
-  if (flushes_ && random_.Chance(1, 100)) return Ask(node, FlushOperation{kSearchedDb});
+  if (flushes_ && random_.Chance(1, 100)) return Request(node, FlushOperation{kSearchedDb});
   Document* const victim = in_use_[random_.Below(in_use_.size())];
   if (layout_ == Layout::kEvicting && victim != nullptr && random_.Chance(1, 4)) {
     const Position position = PositionOf(kSearchedDb, victim->key, world_.keys());
@@ -247,7 +234,7 @@ void SearchRun::Act(int node) {
     Query(node, {});
     for (int i = 0; i < 4 && world_.IsUp(node); ++i) {
       Write(node);
-      Pass(random_.Below(4 * kMs));
+      Pass(Within(4 * kMs));
     }
     return;
   }
@@ -256,23 +243,23 @@ void SearchRun::Act(int node) {
 
 // The indexes come after the first documents, and another node searches them at once.
 void SearchRun::Prepare() {
-  for (int node = 0; node < shape_.nodes * (layout_ == Layout::kSites ? 2 : 1); ++node) {
-    world_.Start(node);
-    if ((node + 1) % shape_.nodes == 0) AwaitRest();
+  for (int site = 0; site < (layout_ == Layout::kSites ? 2 : 1); ++site) {
+    StartNodes(site);
+    AwaitRest();
   }
   if (has_home_site_) {
-    Ask(0, SitesOperation{SitesOperation::Change::kHome, World::SiteName(0), {}, kSearchedDb},
-        [this](const Answer& answer) {
-          if (const auto* const refusal = std::get_if<Status>(&answer.result))
-            failure_ = refusal->message;
-        });
+    Request(0, SitesOperation{SitesOperation::Change::kHome, World::SiteName(0), {}, kSearchedDb},
+            [this](const Answer& answer) {
+              if (const auto* const refusal = std::get_if<Status>(&answer.result))
+                Fail(refusal->message);
+            });
     AwaitRest();
   }
   is_final_ = true;
   for (int i = 0; i < 12; ++i) Write(0);
   AwaitAnswers();
   for (const bool on_json : {false, true}) {
-    Ask(0, CreationOfIndex(kSearchedDb, on_json), [=, this](const Answer&) {
+    Request(0, CreationOfIndex(kSearchedDb, on_json), [=, this](const Answer&) {
       world_.Call(world_.now_us(), [=, this] { Query(shape_.nodes - 1, {.on_json = on_json}); });
     });
   }
@@ -283,7 +270,7 @@ void SearchRun::Prepare() {
 void SearchRun::QueryAll() {
   for (int node = 0; node < world_.size() && IsWell(); ++node) {
     if (world_.IsOut(node)) continue;
-    if (world_.node(node).Indexes().size() != 2) failure_ = "a node does not know the indexes";
+    if (world_.node(node).Indexes().size() != 2) Fail("a node does not know the indexes");
     for (const bool on_json : {false, true}) Query(node, {.on_json = on_json});
     Query(node, {.on_json = random_.Chance(1, 2), .order = DrawnQuery::Order::kByScore});
     for (int i = 0; i < 4; ++i) Query(node, DrawnQuery::Draw(&random_));
@@ -299,39 +286,34 @@ void SearchRun::CheckAtRest() {
     const Key key{kSearchedDb, document.key};
     const std::string get = document.is_json() ? "json.get" : "hget";
     const std::string lasting = document.is_json() ? "n" : "x";
-    Ask(node,
-        MakeTransaction(key,
-                        {{get, key.bytes, "n"}, {get, key.bytes, "t"}, {get, key.bytes, lasting}}),
-        [this, &document](const Answer& answer) {
-          const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
-          if (ran == nullptr) return void(failure_ = "a read of the ring at rest has failed");
-          const std::vector<std::string> texts = TextsOf(ran->outcome.reply);
-          // Under a wrong clock, an expiry may lie far ahead.
-          const bool may_expire = document.is_in_doubt && faults_.Has(FaultKind::kClockJump);
-          document = {.key = document.key, .may_vanish = may_expire};
-          document.is_bare = texts[0] == "(nil)" && texts[2] != "(nil)";
-          if (texts[0] != "(nil)")
-            document.versions = {{std::stoi(texts[0]), texts[1][texts[1].size() / 2]}};
-        });
+    Request(node,
+            MakeTransaction(
+                key, {{get, key.bytes, "n"}, {get, key.bytes, "t"}, {get, key.bytes, lasting}}),
+            [this, &document](const Answer& answer) {
+              const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
+              if (ran == nullptr) return Fail("a read of the ring at rest has failed");
+              const std::vector<std::string> texts = TextsOf(ran->outcome.reply);
+              // Under a wrong clock, an expiry may lie far ahead.
+              const bool may_expire = document.is_in_doubt && faults_.Has(FaultKind::kClockJump);
+              document = {.key = document.key, .may_vanish = may_expire};
+              document.is_bare = texts[0] == "(nil)" && texts[2] != "(nil)";
+              if (texts[0] != "(nil)")
+                document.versions = {{std::stoi(texts[0]), texts[1][texts[1].size() / 2]}};
+            });
   }
   AwaitAnswers();
   knows_counts_ = layout_ != Layout::kEvicting;
   QueryAll();
   // A flush spares the writes of a clock that ran ahead.
   if (faults_.Has(FaultKind::kClockJump)) return;
-  Ask(node, FlushOperation{kSearchedDb});
+  Request(node, FlushOperation{kSearchedDb});
   AwaitAnswers();
   Pass(kSecond);
   for (Document& document : reference_.documents) document = {document.key};
   QueryAll();
 }
 
-SimulationResult SearchRun::Play() {
-  if (const auto& trace = options_.trace) {
-    world_.set_trace(
-        [&](const std::string& line) { trace(std::to_string(world_.now_us()) + " " + line); });
-  }
-  world_.set_on_probe(options_.on_probe);
+Checker::Counts SearchRun::PlayPhases() {
   Prepare();
   nemesis_.set_on_loss([this] {
     for (Document& document : reference_.documents) document.is_in_doubt = true;
@@ -342,18 +324,13 @@ SimulationResult SearchRun::Play() {
     const bool writes = delivery->Is(WritesRequest::kType) || delivery->Is(MergeRequest::kType);
     if (writes && delivery->to == 1 && !faults_.empty() && random_.Chance(2, 3)) delivery->Lose();
   });
-  for (const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
-       IsWell() && world_.now_us() < end_us;) {
-    Act(static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size()))));
-    Pass(1 + random_.Below(2 * kSecond / options_.ops_per_second));
-  }
+  ActFor(options_.seconds * kSecond, [this] { Act(AnyNode()); });
   world_.set_tamper({});
   nemesis_.Stop();
   Pass(5 * kSecond);
   AwaitRest();
   if (IsWell()) CheckAtRest();
-  if (world_.broken()) failure_ = world_.broken();
-  return {failure_, world_.trace_hash(), world_.now_us(), world_.events(), world_.hits(), counts_};
+  return counts_;
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "tests/simulation/checks/stored_copies.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/programs.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/simulation/siblings/carts.h"
 #include "tests/simulation/sites/site_worlds.h"
 #include "tests/times.h"
@@ -19,12 +20,9 @@
 namespace cartwheel::sim {
 namespace {
 
-class SiblingRun : public WorldObserver {
+class SiblingRun : public SeedRun {
  public:
-  explicit SiblingRun(const SimulationOptions& options)
-      : options_(options), random_(options.seed) {}
-
-  SimulationResult Play();
+  explicit SiblingRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   enum class Layout : uint8_t { kAgreed, kCuts, kSites, kAnyFault };
@@ -34,13 +32,8 @@ class SiblingRun : public WorldObserver {
   };
 
   void OnAnswer(int node, const Answer& answer) override;
-  void OnStep(int, const CausalContext*) override {}
   void OnNodeDown(int node) override { nemesis_.OnNodeDown(node); }
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnPut(int, const Position&, std::string_view) override {}
 
-  bool IsWell() const { return !world_.broken() && !failure_; }
-  void Pass(uint64_t us) { world_.RunUntil(world_.now_us() + static_cast<int64_t>(us)); }
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
   Cart* DrawCart();
@@ -50,9 +43,8 @@ class SiblingRun : public WorldObserver {
   void AwaitRest();
   std::set<std::string> ListConflicts(int node);
   void CheckAtRest();
+  Checker::Counts PlayPhases() override;
 
-  const SimulationOptions& options_;
-  Random random_;
   const Layout layout_ = static_cast<Layout>(options_.seed % 4);
   const WorldOptions shape_ = DrawWorld();
   const FaultSet faults_ = DrawFaults();
@@ -61,19 +53,12 @@ class SiblingRun : public WorldObserver {
   std::deque<Cart> carts_;
   std::array<Cart*, 6> in_use_ = {};
   std::map<uint64_t, Asked> asked_;
-  uint64_t final_scan_ = 0;
-  std::optional<ScanAnswer> final_page_;
   bool are_sites_cut_ = false;
-  Checker::Counts counts_;
-  std::optional<std::string> failure_;
 };
 
 WorldOptions SiblingRun::DrawWorld() {
-  WorldOptions world;
-  world.settings.partitions = 16;
+  WorldOptions world = WorldOptionsOf(options_);
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + static_cast<int>(random_.Below(4));
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
   world.seed = random_.Next();
   if (options_.runs) world.runs_in_four = RunsInFour(options_.seed / 4);
   if (random_.Chance(1, 3)) world.max_read_us = 2 * kMs;
@@ -101,12 +86,9 @@ FaultSet SiblingRun::DrawFaults() {
   return faults;
 }
 
-void SiblingRun::OnAnswer(int /*node*/, const Answer& answer) {
+void SiblingRun::OnAnswer(int node, const Answer& answer) {
   if (nemesis_.OnAnswer(answer)) return;
-  if (const auto* const page = std::get_if<ScanAnswer>(&answer.result)) {
-    if (answer.id == final_scan_) final_page_ = *page;
-    return;
-  }
+  SeedRun::OnAnswer(node, answer);
   const auto found = asked_.find(answer.id);
   if (found == asked_.end() || !IsWell()) return;
   const Asked asked = std::move(found->second);
@@ -116,7 +98,7 @@ void SiblingRun::OnAnswer(int /*node*/, const Answer& answer) {
   counts_.sloppy += answer.sloppy ? 1 : 0;
   world_.Trace(asked.cart->key().bytes + ": request " + std::to_string(answer.id) + " is done");
   if (HomesAgree(faults_) && layout_ != Layout::kSites && asked.cart->has_two_winners())
-    failure_ = asked.cart->key().bytes + ": two conditional writes with one context succeeded";
+    Fail(asked.cart->key().bytes + ": two conditional writes with one context succeeded");
 }
 
 Cart* SiblingRun::DrawCart() {
@@ -169,30 +151,27 @@ void SiblingRun::CheckCount(int node) {
   for (const Cart& cart : carts_) stored += StoredValues(node, cart).size() > 1 ? 1 : 0;
   const uint64_t counted = world_.engine(node).CountConflicts();
   if (counted != stored)
-    failure_ = fmt::format("node {} counts {} conflicts, but has {}", node + 1, counted, stored);
+    Fail(fmt::format("node {} counts {} conflicts, but has {}", node + 1, counted, stored));
 }
 
 void SiblingRun::AwaitRest() {
-  const int64_t until_us = world_.now_us() + 300 * kSecond;
-  while (IsWell()) {
-    Pass(5 * kSecond);
-    auto why = nemesis_.RingIsAsked() ? "the ring has not changed" : WhySitesDiffer(world_);
-    if (!why) return;
-    if (world_.now_us() > until_us) failure_ = std::move(why);
-  }
+  AwaitCalm(300 * kSecond, [this] {
+    return nemesis_.RingIsAsked() ? "the ring has not changed" : WhySitesDiffer(world_);
+  });
 }
 
 std::set<std::string> SiblingRun::ListConflicts(int node) {
   std::set<std::string> keys;
   ScanOperation scan{.count = 3, .whole = true, .conflicts = true};
   do {
-    final_page_.reset();
-    world_.Submit(node, {final_scan_ = ++counts_.operations, scan});
-    for (int waits = 0; waits < 100 && !final_page_; ++waits) Pass(50 * kMs);
-    if (!final_page_) failure_ = "the ring at rest does not list its conflicts";
-    if (!IsWell()) break;
-    for (const ScanAnswer::Found& found : final_page_->keys) keys.insert(found.key);
-    scan.cursor = final_page_->cursor;
+    const auto answer = Ask(node, scan, 50 * kMs);
+    const auto* const page = answer ? std::get_if<ScanAnswer>(&answer->result) : nullptr;
+    if (page == nullptr) {
+      Fail("the ring at rest does not list its conflicts");
+      break;
+    }
+    for (const ScanAnswer::Found& found : page->keys) keys.insert(found.key);
+    scan.cursor = page->cursor;
   } while (scan.cursor != 0);
   return keys;
 }
@@ -212,36 +191,25 @@ void SiblingRun::CheckAtRest() {
     for (const int node : members) values.merge(StoredValues(node, cart));
     const std::string& key = cart.key().bytes;
     if (listed.contains(key) != (values.size() > 1))
-      failure_ = fmt::format("{} has {} values, against the list", key, values.size());
+      Fail(fmt::format("{} has {} values, against the list", key, values.size()));
     const auto lost = layout_ != Layout::kAnyFault ? cart.Lost(values) : std::nullopt;
-    if (lost) failure_ = fmt::format("{} has lost {}, which no writer has seen", key, *lost);
+    if (lost) Fail(fmt::format("{} has lost {}, which no writer has seen", key, *lost));
   }
 }
 
-SimulationResult SiblingRun::Play() {
-  if (const auto& trace = options_.trace) {
-    world_.set_trace(
-        [&](const std::string& line) { trace(std::to_string(world_.now_us()) + " " + line); });
-  }
-  world_.set_on_probe(options_.on_probe);
-  const int nodes = shape_.nodes * (layout_ == Layout::kSites ? 2 : 1);
-  for (int node = 0; node < nodes; ++node) {
-    world_.Start(node);
-    if ((node + 1) % shape_.nodes == 0) AwaitRest();
+Checker::Counts SiblingRun::PlayPhases() {
+  for (int site = 0; site < (layout_ == Layout::kSites ? 2 : 1); ++site) {
+    StartNodes(site);
+    AwaitRest();
   }
   nemesis_.set_on_loss([] {});
   nemesis_.Begin();
-  for (const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
-       IsWell() && world_.now_us() < end_us;) {
-    Act(static_cast<int>(random_.Below(world_.size())));
-    Pass(1 + random_.Below(2 * kSecond / options_.ops_per_second));
-  }
+  ActFor(options_.seconds * kSecond, [this] { Act(AnyNode()); });
   if (are_sites_cut_) SetCutOff(&world_, 1, false);
   nemesis_.Stop();
   AwaitRest();
   if (IsWell()) CheckAtRest();
-  if (world_.broken()) failure_ = world_.broken();
-  return {failure_, world_.trace_hash(), world_.now_us(), world_.events(), world_.hits(), counts_};
+  return counts_;
 }
 
 }  // namespace

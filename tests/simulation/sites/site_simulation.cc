@@ -13,6 +13,7 @@
 #include "cluster/messages/strict_messages.h"
 #include "tests/simulation/faults/faults.h"
 #include "tests/simulation/faults/placements.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/simulation/sites/lag_check.h"
 #include "tests/simulation/sites/link_speeds.h"
 #include "tests/simulation/sites/site_clients.h"
@@ -28,11 +29,9 @@ namespace {
 // What happens to the last site.
 enum class SitePlot : uint8_t { kStays, kJoinsLate, kIsCutOff, kGoesAway, kLeaves, kIsLost };
 
-class SiteRun : public WorldObserver {
+class SiteRun : public SeedRun {
  public:
-  explicit SiteRun(const SimulationOptions& options) : options_(options), random_(options.seed) {}
-
-  SimulationResult Play();
+  explicit SiteRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   using Order = decltype(ClientOp::operation);
@@ -49,14 +48,10 @@ class SiteRun : public WorldObserver {
     if (!clocks_.is_playing()) nemesis_.OnNodeDown(node);
   }
   void OnPublished(int node, const Published& one) override { subscribers_.OnPublished(node, one); }
-  void OnPut(int /*node*/, const Position& /*place*/, std::string_view /*image*/) override {}
-  void OnDrop(int /*node*/, const Position& /*place*/, std::string_view /*image*/) override {}
-  void OnStep(int /*node*/, const CausalContext* /*given*/) override {}
 
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
   SiteClients::Promises DrawPromises() const;
-  bool IsWell() const { return !world_.broken() && !clients_.failure() && !failure_; }
   void StartSite(int site);
   void StopFaults() {
     if (std::exchange(has_faults_, false)) nemesis_.Stop();
@@ -82,9 +77,11 @@ class SiteRun : public WorldObserver {
   void BreakTransfers();
   void EmptySite(int home);
   void Settle();
+  Checker::Counts PlayPhases() override;
+  Finding FailureOfClients() const override {
+    return clients_.failure() ? clients_.failure() : subscribers_.failure();
+  }
 
-  const SimulationOptions& options_;
-  Random random_;
   const int sites_ = random_.Chance(1, 3) ? 3 : 2;
   const int last_ = sites_ - 1;
   const SitePlot plot_ = static_cast<SitePlot>(random_.Below(6));
@@ -104,11 +101,10 @@ class SiteRun : public WorldObserver {
   int home_ = -1;  // no client works without one
   bool has_faults_ = true;
   bool checks_lags_ = false;
-  std::optional<std::string> failure_;
 };
 
 WorldOptions SiteRun::DrawWorld() {
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options_);
   const bool is_tiny = plot_ != SitePlot::kGoesAway && random_.Chance(1, 8);
   if (is_tiny) world.settings.n = world.settings.r = world.settings.w = 1;
   ShapeSites(sites_, is_tiny ? 1 : random_.Chance(1, 3) ? 4 : 3, &world);
@@ -117,10 +113,7 @@ WorldOptions SiteRun::DrawWorld() {
   if (random_.Chance(2, 3)) world.tombstone_min_age_ms = 1500;
   if (!is_calm_ && random_.Chance(1, 3)) world.site_buffer_bytes = 2000;
   if (random_.Chance(1, 3)) world.max_read_us = 2 * kMs;
-  world.mutant = options_.mutant;
-  world.read_lease_ms = options_.read_lease_ms;
   ShapePlacement(options_.seed, &world);
-  if (options_.runs) world.runs_in_four = RunsInFour(options_.seed);
   return world;
 }
 
@@ -153,24 +146,22 @@ void SiteRun::StartSite(int site) {
 }
 
 void SiteRun::Work(int64_t us) {
-  const uint64_t gap_us = 2 * kSecond / options_.ops_per_second;
-  for (const int64_t end_us = world_.now_us() + us; world_.now_us() < end_us && IsWell();) {
-    const auto node = static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size())));
+  ActFor(us, [this] {
+    const int node = AnyNode();
     if (world_.IsUp(node) && home_ >= 0) clients_.Act(node);
     subscribers_.Act(node);
-    if (checks_lags_) failure_ = lags_.Look();
-    world_.RunUntil(world_.now_us() + 1 + static_cast<int64_t>(random_.Below(gap_us)));
-  }
+    if (checks_lags_) FailIf(lags_.Look());
+  });
 }
 
 // Faults may hold a step up for any time. So they end if it takes long.
 void SiteRun::WorkUntil(const std::string& what, const std::function<bool()>& holds) {
   const int64_t began_us = world_.now_us();
-  for (; IsWell() && !holds(); Work(100 * kMs)) {
-    const int64_t waited_us = world_.now_us() - began_us;
-    if (waited_us > 30 * kSecond) StopFaults();
-    if (waited_us > 90 * kSecond) failure_ = "in vain: " + what;
-  }
+  const auto in_vain = [&] { return holds() ? Finding() : "in vain: " + what; };
+  FailIf(Await(90 * kSecond, in_vain, [&] {
+    if (world_.now_us() - began_us > 30 * kSecond) StopFaults();
+    Work(100 * kMs);
+  }));
 }
 
 void SiteRun::InsistOn(const std::string& what, const std::function<Order()>& next) {
@@ -306,13 +297,13 @@ void SiteRun::PlayPlot() {
 
 void SiteRun::AwaitRest() {
   home_ = -1;
-  std::optional<std::string> why;
   const int64_t until_us = world_.now_us() + 90 * kSecond;
-  do {
-    Work(500 * kMs);
-    why = clients_.IsIdle() ? WhySitesDiffer(world_) : "a client has no answer";
-  } while (why && IsWell() && world_.now_us() < until_us);
-  if (why && IsWell()) failure_ = why;
+  const auto work = [this] { Work(500 * kMs); };
+  const auto restless = [this] {
+    return clients_.IsIdle() ? WhySitesDiffer(world_) : "a client has no answer";
+  };
+  work();
+  FailIf(Await(until_us - world_.now_us(), restless, work));
   // A cut leaves dead connections behind, until their nodes notice the silence.
   if (!is_calm_) Work(5 * kSecond);
 }
@@ -355,7 +346,7 @@ void SiteRun::EmptySite(int home) {
   for (const int node : nodes) world_.Crash(node, Loss::kAll);
   if (!is_cut_off && !DrawPromises().never_refuses) home_ = home;
   WorkUntil("the emptied site serves", [&] {
-    failure_ = lags_.CheckEmptied(site, is_cut_off);
+    FailIf(lags_.CheckEmptied(site, is_cut_off));
     return std::ranges::all_of(
         nodes, [this](int node) { return world_.IsUp(node) && world_.node(node).HasData(); });
   });
@@ -378,13 +369,7 @@ void SiteRun::Settle() {
   }
 }
 
-SimulationResult SiteRun::Play() {
-  world_.set_on_probe(options_.on_probe);
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(std::to_string(world_.now_us()) + " " + line);
-    });
-  }
+Checker::Counts SiteRun::PlayPhases() {
   world_.Trace("plot " + std::to_string(static_cast<int>(plot_)) + (is_calm_ ? ", calm" : "") +
                (is_strict_ ? ", strict" : ""));
   world_.set_on_frame([this](const Delivery& delivery, Fields fields) {
@@ -404,11 +389,8 @@ SimulationResult SiteRun::Play() {
   checks_lags_ = true;
   PlayPlot();
   if (IsWell()) Settle();
-  if (IsWell() && is_strict_) failure_ = clocks_.Play();
-  if (!failure_) failure_ = world_.broken() ? world_.broken() : clients_.failure();
-  if (!failure_) failure_ = subscribers_.failure();
-  return {failure_,        world_.trace_hash(), world_.now_us(),
-          world_.events(), world_.hits(),       clients_.counts()};
+  if (IsWell() && is_strict_) FailIf(clocks_.Play());
+  return clients_.counts();
 }
 
 }  // namespace

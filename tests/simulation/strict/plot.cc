@@ -5,6 +5,7 @@
 #include <initializer_list>
 
 #include "tests/simulation/faults/placements.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/simulation/strict/requests.h"
 #include "tests/times.h"
 
@@ -17,12 +18,11 @@ T DrawOne(std::initializer_list<T> values, Random* random) {
 }
 
 WorldOptions DrawStrictWorld(const SimulationOptions& options, Random* random) {
-  WorldOptions world;
+  WorldOptions world = WorldOptionsOf(options);
   world.seed = random->Next();
   world.nodes = DrawOne({1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5}, random);
   if (options.nodes != 0) world.nodes = options.nodes;
   world.spares = 2;
-  world.settings.partitions = 16;
   world.settings.keys.together = {1, 15};
   if (world.nodes > 3 && random->Chance(1, 2)) {
     world.settings.n = 5;
@@ -36,10 +36,7 @@ WorldOptions DrawStrictWorld(const SimulationOptions& options, Random* random) {
   if (random->Chance(1, 2)) world.programs = kSmallSlices;
   if (random->Chance(1, 3)) world.chunks_from_bytes = 16;
   if (random->Chance(1, 4)) world.max_read_us = 2 * kMs;
-  world.mutant = options.mutant;
-  world.read_lease_ms = options.read_lease_ms;
   ShapePlacement(options.seed, &world);
-  if (options.runs) world.runs_in_four = RunsInFour(options.seed);
   return world;
 }
 

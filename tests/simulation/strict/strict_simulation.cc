@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "storage/record.h"
+#include "tests/simulation/seed_run.h"
 #include "tests/simulation/strict/aimed_faults.h"
 #include "tests/simulation/strict/clock_faults.h"
 #include "tests/simulation/strict/element_clients.h"
@@ -26,11 +27,9 @@ namespace cartwheel::sim {
 namespace strict {
 namespace {
 
-class StrictRun : public WorldObserver {
+class StrictRun : public SeedRun {
  public:
-  explicit StrictRun(const SimulationOptions& options) : options_(options), random_(options.seed) {}
-
-  SimulationResult Play();
+  explicit StrictRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
   void OnAnswer(int node, const Answer& answer) override {
     if (nemesis_.OnAnswer(answer) || backups_.OnAnswer(answer) || clocks_.OnAnswer(answer)) return;
@@ -58,10 +57,8 @@ class StrictRun : public WorldObserver {
   // Dynamo's rules promise less. So before OFF, clients end the operations that need more.
   enum class Stage : uint8_t { kStrict, kBeforeOff, kLoose };
 
-  bool IsWell() const { return !world_.broken() && !requests_.failure(); }
   void RenewCopy(int node);
   void TraceRecord(int node, std::string_view verb, std::string_view image);
-  void RunFor(int64_t us) { world_.RunUntil(world_.now_us() + us); }
   // Fails the run unless the obstacle goes in time. Returns IsWell().
   bool Await(std::string_view when, int64_t seconds, const std::function<Finding()>& obstacle);
   bool AwaitAnswers();
@@ -83,9 +80,9 @@ class StrictRun : public WorldObserver {
   void WorkLong();
   void LoseMajority();
   void PlayOutage();
+  Checker::Counts PlayPhases() override;
+  Finding FailureOfClients() const override { return requests_.failure(); }
 
-  const SimulationOptions& options_;
-  Random random_;
   const Plot plot_ = Plot::Draw(options_, &random_);
   World world_{plot_.world, this};
   Requests requests_{&world_};
@@ -141,13 +138,9 @@ void StrictRun::TraceRecord(int node, std::string_view verb, std::string_view im
 bool StrictRun::Await(std::string_view when, int64_t seconds,
                       const std::function<Finding()>& obstacle) {
   const int64_t began_us = world_.now_us();
-  while (IsWell()) {
-    const Finding found = obstacle();
-    if (!found) break;
-    const int64_t waited_us = world_.now_us() - began_us;
-    if (waited_us > seconds * kSecond) requests_.Fail(fmt::format("{}: {}", when, *found));
-    RunFor(20 * kMs + waited_us / 8);
-  }
+  const auto wait = [&] { Pass(20 * kMs + (world_.now_us() - began_us) / 8); };
+  if (const Finding found = SeedRun::Await(seconds * kSecond, obstacle, wait))
+    requests_.Fail(fmt::format("{}: {}", when, *found));
   return IsWell();
 }
 
@@ -249,9 +242,8 @@ void StrictRun::Work() {
     AddOperation();
     requests_.Submit(node);
   });
-  const int64_t end_us = world_.now_us() + options_.seconds * kSecond;
   const uint64_t gap_us = 5 * kSecond / options_.ops_per_second;
-  while (world_.now_us() < end_us && IsWell()) {
+  Repeat(options_.seconds * kSecond, [&] {
     const int node = AnyMember();
     if (world_.IsUp(node)) Operate(node);
     if (world_.IsUp(node)) {
@@ -262,8 +254,8 @@ void StrictRun::Work() {
     }
     // Half of the turns follow so soon that they meet the one before.
     const auto soon_us = static_cast<uint64_t>(2 * plot_.world.max_latency_us);
-    RunFor(1 + static_cast<int64_t>(random_.Below(random_.Chance(1, 2) ? soon_us : gap_us)));
-  }
+    Pass(1 + static_cast<int64_t>(random_.Below(random_.Chance(1, 2) ? soon_us : gap_us)));
+  });
   aimed_.Stop();
   nemesis_.Stop();
   if (plot_.IsCalm() && requests_.errors() > 0)
@@ -313,11 +305,11 @@ void StrictRun::Heal() {
         [this] { return backups_.runs() ? "a backup does not end" : Finding(); });
   if (!Await("after the faults", 90, [this] { return Unequal(); })) return;
   // The home closes the lanes of dead coordinators, and pushes their pops back.
-  RunFor(NodeOptions().node_timeout_ms * kMs + kSecond);
+  Pass(NodeOptions().node_timeout_ms * kMs + kSecond);
   if (!Await("after the faults", 90, at_rest)) return;
   elements_.AddLookAtWaits();
   requests_.Submit(AnyMember());
-  RunFor(1200 * kMs);
+  Pass(1200 * kMs);
   elements_.EndWaits();
   AwaitAnswers();
   Await("no service after the faults", 20, [this] { return Unserved(); });
@@ -379,7 +371,7 @@ void StrictRun::WorkLong() {
 void StrictRun::LoseMajority() {
   std::vector<int> lost = ReplicasOf(world_, kMainDb);
   if (lost.size() < 3) return;
-  RunFor(kSecond);
+  Pass(kSecond);
   lost.resize(lost.size() / 2 + 1);
   for (const int node : lost) world_.Crash(node, Loss::kAll);
   for (const int node : lost) world_.Start(node);
@@ -407,15 +399,9 @@ void StrictRun::PlayOutage() {
   Await("after an outage", 60, [this] { return UnequalCopies(world_, kMainDb); });
 }
 
-SimulationResult StrictRun::Play() {
-  world_.set_on_probe(options_.on_probe);
-  if (options_.trace) {
-    world_.set_trace([this](const std::string& line) {
-      options_.trace(fmt::format("{} {}", world_.now_us(), line));
-    });
-    world_.Trace(plot_.Text());
-  }
-  for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
+Checker::Counts StrictRun::PlayPhases() {
+  world_.Trace(plot_.Text());
+  StartNodes();
   if (Await("at the start", 60, [this] { return Unequal(); })) Work();
   if (IsWell()) Heal();
   if (IsWell()) KeepHomes(&world_, &requests_);
@@ -438,12 +424,7 @@ SimulationResult StrictRun::Play() {
   }
   Checker::Counts counts = requests_.counts();
   counts.popped = elements_.popped();
-  return {world_.broken() ? world_.broken() : requests_.failure(),
-          world_.trace_hash(),
-          world_.now_us(),
-          world_.events(),
-          world_.hits(),
-          counts};
+  return counts;
 }
 
 }  // namespace

@@ -84,10 +84,6 @@ class SmallWorld : public WorldObserver {
   }
 
   void OnAnswer(int, const Answer& answer) override { answers_[answer.id] = answer; }
-  void OnNodeDown(int) override {}
-  void OnPut(int, const Position&, std::string_view) override {}
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 
   Object read_;
   std::map<uint64_t, Answer> answers_;

@@ -96,13 +96,13 @@ class WorldObserver {
   virtual ~WorldObserver() = default;
   virtual void OnAnswer(int node, const Answer& answer) = 0;
   // The node's process ended. Its unanswered operations never get an answer.
-  virtual void OnNodeDown(int node) = 0;
-  virtual void OnPut(int node, const Position& position, std::string_view image) = 0;
+  virtual void OnNodeDown(int /*node*/) {}
+  virtual void OnPut(int /*node*/, const Position& /*position*/, std::string_view /*image*/) {}
   // A node drops a copy for good: its own, or one that it kept for another node.
-  virtual void OnDrop(int node, const Position& position, std::string_view image) = 0;
+  virtual void OnDrop(int /*node*/, const Position& /*position*/, std::string_view /*image*/) {}
   // The next images that `node` stores come from this step. `given` is the context of the write
   // that the step may mint, if known.
-  virtual void OnStep(int node, const CausalContext* given) = 0;
+  virtual void OnStep(int /*node*/, const CausalContext* /*given*/) {}
   // The node gives a message to its subscribers.
   virtual void OnPublished(int /*node*/, const Published& /*published*/) {}
 };

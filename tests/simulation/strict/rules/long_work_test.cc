@@ -61,8 +61,6 @@ class WorkingRing : public WorldObserver {
   void OnPut(int node, const Position&, std::string_view) override {
     if (on_put) on_put(node);
   }
-  void OnDrop(int, const Position&, std::string_view) override {}
-  void OnStep(int, const CausalContext*) override {}
 };
 
 TEST(StrictLongWork, TurnsBeyondAllTimeoutsCauseNoElectionAndNoError) {
