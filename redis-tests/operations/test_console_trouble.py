@@ -1,7 +1,6 @@
 """Finds trouble in the console: the slow logs and clients of all nodes, and the advice."""
 
 import base64
-import contextlib
 import pathlib
 import re
 import signal
@@ -11,7 +10,6 @@ import unittest
 from browser import AS_TEXT, DESKTOP, HOSTILE, PHONE, BrowserTest, resize
 from certificates import Authority
 from cluster import ROOT, encoded, free_ports, wait_until
-from upgrades import samples
 from web import get, http_port, ring_with_http
 
 NAME = "<img/src=x/onerror=document.title=1>"
@@ -142,24 +140,11 @@ class OverTheBus(unittest.TestCase):
                 far.process.send_signal(signal.SIGCONT)
             wait_until(lambda: ask_for_trouble(near, far_id).status == 200)
 
-
-@contextlib.contextmanager
-def pair_at_level_2(tls_port=(0, 0), login=(), **options):
-    options.update(engine="memory", upgrade_delay=0)
-    ring = ring_with_http(1, tls_port=tls_port[0], login=login, **options)
-    samples.unpack(samples.FORMATS / "level2" / "memory-stopped.tar.xz", ring.nodes[0].directory)
-    with ring:
-        ring.add(tls_port=tls_port[1], **options).login = login
-        ring.wait_ready()
-        yield ring
-
-
-class BelowLevel3(unittest.TestCase):
     def test_it_needs_the_password_and_passes_on_no_command(self):
-        with pair_at_level_2(requirepass="right", login=("right",)) as ring:
+        with ring_with_http(2, requirepass="right", login=("right",)) as ring:
             near, far = ring.nodes
             far_id = far.id()
-            self.assertIn(f"laddr=127.0.0.1:{far.port} ", ask_for_trouble(near, far_id).text)
+            wait_until(lambda: ask_for_trouble(near, far_id).status == 200)
             self.assertEqual(ask_for_trouble(near, "nobody").status, 404)
             self.assertEqual(ask_for_trouble(near, far_id, Login="?").status, 400)
             self.assertEqual(ask_for_trouble(near, far_id, Origin="http://other").status, 403)
@@ -167,24 +152,8 @@ class BelowLevel3(unittest.TestCase):
             with far.connect() as client:
                 self.assertEqual(client.call("ACL", "LOG"), [], "the guess stayed at the near node")
                 self.assertEqual(client.call("EXISTS", "key"), 0)
-            far.kill()
-            self.assertEqual(ask_for_trouble(near, far_id)[:2],
-                             (502, "The console's node does not reach it: connection refused.\n"))
             self.assertTrue(any(ask_for_trouble(near, far_id, str(guess)).status == 429
                                 for guess in range(1000)))
-
-    def test_it_uses_tls_and_trusts_only_its_own_authority(self):
-        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        own, other, ports = Authority(directory / "own"), Authority(directory / "x"), free_ports(2)
-        with pair_at_level_2(tls_port=ports, **own.options()) as ring:
-            near, far = ring.nodes
-            self.assertIn(f"laddr=127.0.0.1:{ports[1]} ", ask_for_trouble(near, far.id()).text)
-            with far.connect() as client:
-                client.call("CONFIG", "SET", "tls-cert-file", other.path("server.crt"),
-                            "tls-key-file", other.path("server.key"))
-            refusal = ask_for_trouble(near, far.id())
-            self.assertEqual(refusal.status, 502)
-            self.assertIn("certificate", refusal.text)
 
 
 if __name__ == "__main__":

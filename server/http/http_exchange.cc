@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "io/network/hosts.h"
 
 namespace cartwheel {
 namespace {
@@ -16,8 +15,8 @@ constexpr uint64_t kLingerMs = 1'000;
 
 }  // namespace
 
-HttpExchange::Side::Side(HttpExchange* exchange, bool is_inner, bool is_unix_socket)
-    : stream(exchange->loop_, this, is_unix_socket), exchange_(*exchange), is_inner_(is_inner) {}
+HttpExchange::Side::Side(HttpExchange* exchange, bool is_inner)
+    : stream(exchange->loop_, this, is_inner), exchange_(*exchange), is_inner_(is_inner) {}
 
 void HttpExchange::Side::Write(std::string bytes) {
   waiting_ = waiting_.empty() ? std::move(bytes) : std::move(waiting_) + bytes;
@@ -46,7 +45,7 @@ void HttpExchange::Side::OnRead(std::string_view bytes) {
 
 void HttpExchange::Side::OnReadEnd(int error) {
   if (is_inner_) {
-    exchange_.OnInnerEnd(error);
+    exchange_.OnInnerEnd();
   } else if (error == UV_EOF && exchange_.phase_ == Phase::kAnswered) {
     exchange_.input_ended_ = true;
   } else {
@@ -62,20 +61,6 @@ void HttpExchange::Side::OnWritten(int error) {
   exchange_.GoOn();
 }
 
-void HttpExchange::Side::OnConnected(int error) {
-  if (stream.closing()) return;
-  if (error == 0) error = stream.StartReading();
-  if (error != 0) return OnReadEnd(error);
-  const std::optional<HttpDial>& dial = exchange_.relay_.dial;
-  if (!dial || dial->tls == nullptr) return OnSecured();
-  stream.Secure(TlsSession::Dial(dial->tls, {}, {}));
-}
-
-void HttpExchange::Side::OnSecured() {
-  std::optional<HttpDial>& dial = exchange_.relay_.dial;
-  if (is_inner_ && dial) Write(std::move(dial->bytes));
-}
-
 void HttpExchange::Side::OnClosed() {
   is_closed = true;
   HttpExchange& exchange = exchange_;
@@ -89,7 +74,7 @@ HttpExchange::HttpExchange(uv_loop_t* loop, const HttpHandler* handler,
       handler_(*handler),
       closed_(std::move(closed)),
       deadline_ms_(uv_now(loop) + kHeadMs),
-      browser_(this, false, false) {}
+      browser_(this, false) {}
 
 void HttpExchange::Start() {
   uv_tcp_nodelay(browser_.stream.tcp(), 1);
@@ -110,7 +95,7 @@ void HttpExchange::OnBrowserBytes(std::string_view bytes) {
   }
   bytes = bytes.substr(0, body_left_);
   body_left_ -= bytes.size();
-  if (phase_ == Phase::kRelay && !relay_.dial) inner_->Write(std::string(bytes));
+  if (phase_ == Phase::kRelay) inner_->Write(std::string(bytes));
 }
 
 void HttpExchange::Answer() {
@@ -121,16 +106,15 @@ void HttpExchange::Answer() {
     return Respond(std::move(*response));
   }
   relay_ = std::move(*std::get_if<HttpRelay>(&answer));
-  deadline_ms_ = uv_now(loop_) + kUpstreamMs;
   if (relay_.responder) return AwaitResponse();
-  inner_.emplace(this, true, !relay_.dial);
-  if (relay_.dial) return Dial();
+  inner_.emplace(this, true);
   CHECK(uv_pipe_open(reinterpret_cast<uv_pipe_t*>(inner_->stream.handle()), relay_.socket) == 0);
   BeginRelay();
 }
 
 void HttpExchange::AwaitResponse() {
   phase_ = Phase::kWait;
+  deadline_ms_ = uv_now(loop_) + kUpstreamMs;
   *relay_.responder = [this](HttpResponse response) {
     if (phase_ != Phase::kWait || closing()) return;
     Respond(std::move(response));
@@ -146,20 +130,7 @@ void HttpExchange::BeginRelay() {
   browser_.Write(HttpHead({200, {}, relay_.type, kUnbuffered}, std::nullopt));
 }
 
-void HttpExchange::Dial() {
-  CHECK(relay_.dial && inner_);
-  phase_ = Phase::kDial;
-  const char* const ip = relay_.dial->ip.c_str();
-  const uint16_t port = relay_.dial->port;
-  sockaddr_storage to{};
-  int error = IsIpv6(ip) ? uv_ip6_addr(ip, port, reinterpret_cast<sockaddr_in6*>(&to))
-                         : uv_ip4_addr(ip, port, reinterpret_cast<sockaddr_in*>(&to));
-  if (error == 0) error = inner_->stream.Connect(reinterpret_cast<sockaddr*>(&to));
-  if (error != 0) OnInnerEnd(error);
-}
-
 void HttpExchange::OnInnerBytes(std::string_view bytes) {
-  if (phase_ == Phase::kDial) BeginRelay();
   browser_.Write(fmt::format("{:x}\r\n{}\r\n", bytes.size(), bytes));
 }
 
@@ -170,13 +141,9 @@ void HttpExchange::Respond(HttpResponse response) {
   if (request().method != "HEAD") browser_.Write(std::move(response.body));
 }
 
-void HttpExchange::OnInnerEnd(int error) {
+void HttpExchange::OnInnerEnd() {
   if (phase_ == Phase::kAnswered || closing()) return;
-  const std::string reason = inner_->stream.Explain(error);
   inner_->stream.Close();
-  if (phase_ == Phase::kDial) {
-    return Respond(HttpLine(502, fmt::format("The console's node does not reach it: {}.", reason)));
-  }
   phase_ = Phase::kAnswered;
   browser_.Write("0\r\n\r\n");
 }
@@ -197,9 +164,8 @@ void HttpExchange::GoOn() {
 
 void HttpExchange::CloseIfLate() {
   if (closing() || uv_now(loop_) < deadline_ms_) return;
-  if (phase_ == Phase::kDial || phase_ == Phase::kWait) {
+  if (phase_ == Phase::kWait) {
     Respond(HttpLine(504, fmt::format("It has not answered within {} s.", kUpstreamMs / 1000)));
-    if (inner_ && !inner_->stream.closing()) inner_->stream.Close();
     return GoOn();
   }
   if (phase_ != Phase::kHead || browser_.stream.securing()) return Close();

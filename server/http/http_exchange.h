@@ -1,8 +1,7 @@
 // HttpExchange: one connection of the HTTP port, which carries one request and its response. The
 // response is either whole at once, or relayed. A relay passes the request's body into another
-// socket, and returns all that comes from there until that closes. It may also dial a server, and
-// send it given bytes. It reads from one side only while the other takes the bytes, so it holds
-// little memory. The loop's thread only.
+// socket, and returns all that comes from there until that closes. It reads from one side only
+// while the other takes the bytes, so it holds little memory. The loop's thread only.
 #pragma once
 
 #include <uv.h>
@@ -20,21 +19,13 @@
 
 namespace cartwheel {
 
-// The server gets `bytes`, and nothing of the request. If it sends nothing, the response is a 502.
-struct HttpDial {
-  std::string ip;
-  uint16_t port = 0;
-  TlsContext tls;  // null: plain text
-  std::string bytes;
-};
 // Takes a response that comes in a later turn. The exchange sets this function and owns it, so the
 // handler keeps only a weak pointer.
 using HttpResponder = std::function<void(HttpResponse)>;
-// It has a socket, which the exchange then owns, or a dial, or a responder.
+// It has a socket, which the exchange then owns, or a responder.
 struct HttpRelay {
   int socket = -1;
   std::string_view type;
-  std::optional<HttpDial> dial = std::nullopt;
   std::shared_ptr<HttpResponder> responder = nullptr;
 };
 using HttpAnswer = std::variant<HttpResponse, HttpRelay>;
@@ -43,7 +34,7 @@ using HttpHandler = std::function<HttpAnswer(const HttpRequest&)>;
 class HttpExchange {
  public:
   static constexpr uint64_t kHeadMs = 5'000;
-  // For a responder, or the first byte after a dial. Then the response is a 504.
+  // For a responder. Then the response is a 504.
   static constexpr uint64_t kUpstreamMs = 5'000;
   static constexpr uint64_t kWholeMs = 60'000;
 
@@ -61,10 +52,10 @@ class HttpExchange {
   bool relays() const { return inner_.has_value() || relay_.responder != nullptr; }
 
  private:
-  // One of the two sockets.
+  // One of the two sockets. The inner one is a Unix socket.
   class Side final : NetStream::Owner {
    public:
-    Side(HttpExchange* exchange, bool is_inner, bool is_unix_socket);
+    Side(HttpExchange* exchange, bool is_inner);
     // Queues the bytes behind those that wait.
     void Write(std::string bytes);
     bool is_drained() const { return waiting_.empty() && !stream.busy(); }
@@ -78,8 +69,6 @@ class HttpExchange {
     void OnReadEnd(int error) override;
     void OnWritten(int error) override;
     void OnClosed() override;
-    void OnConnected(int error) override;
-    void OnSecured() override;
     void Flush();
 
     HttpExchange& exchange_;
@@ -88,16 +77,15 @@ class HttpExchange {
     bool is_broken_ = false;
     std::array<char, 8 << 10> room_;
   };
-  enum class Phase : uint8_t { kHead, kDial, kWait, kRelay, kAnswered };
+  enum class Phase : uint8_t { kHead, kWait, kRelay, kAnswered };
 
   void OnBrowserBytes(std::string_view bytes);
   void Answer();
   void Respond(HttpResponse response);
   void AwaitResponse();
   void BeginRelay();
-  void Dial();
   void OnInnerBytes(std::string_view bytes);
-  void OnInnerEnd(int error);
+  void OnInnerEnd();
   // Closes when all is written, and otherwise reads as far as there is room.
   void GoOn();
 

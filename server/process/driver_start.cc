@@ -277,8 +277,7 @@ void Driver::Listen() {
   NoteUsage(&server_);
   http_clients_.emplace(&loop_, &server_, [this](const HttpRequest& request) {
     RefreshTime();
-    return RouteHttp(request, &server_, clients_.get(), &stop_request_, &*resolver_,
-                     &*trouble_requests_);
+    return RouteHttp(request, &server_, clients_.get(), &stop_request_, &*trouble_requests_);
   });
   ports_.ListenToHttp(&loop_, &*http_clients_);
 }

@@ -100,7 +100,7 @@ HttpAnswer RelayCommands(const HttpRequest& request, Clients* clients) {
 }  // namespace
 
 HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* clients,
-                     StopRequest* stop, Resolver* resolver, TroubleRequests* trouble) {
+                     StopRequest* stop, TroubleRequests* trouble) {
   if (!request.path.starts_with('/')) return HttpLine(400, "the target must be a path");
   const bool asks_member = request.path.starts_with(kTroublePath);
   const bool runs_commands = asks_member || request.path == "/commands";
@@ -121,8 +121,7 @@ HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* client
   }
   if (auto refusal = GuardConsole(request, RulesOfConsole(*server))) return *std::move(refusal);
   if (asks_member) {
-    return AskMemberForTrouble(request.path.substr(kTroublePath.size()), request, server, resolver,
-                               trouble);
+    return AskMemberForTrouble(request.path.substr(kTroublePath.size()), request, server, trouble);
   }
   return runs_commands ? RelayCommands(request, clients) : FileOfConsole(request.path);
 }

@@ -3,7 +3,6 @@
 // passwords and every limit of clients hold for it. The loop's thread only.
 #pragma once
 
-#include "io/network/resolver.h"
 #include "server/connections/clients.h"
 #include "server/execution/server.h"
 #include "server/http/http_exchange.h"
@@ -13,6 +12,6 @@
 namespace cartwheel {
 
 HttpAnswer RouteHttp(const HttpRequest& request, Server* server, Clients* clients,
-                     StopRequest* stop, Resolver* resolver, TroubleRequests* trouble);
+                     StopRequest* stop, TroubleRequests* trouble);
 
 }  // namespace cartwheel

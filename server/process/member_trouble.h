@@ -1,22 +1,19 @@
 // Fetches another member's slow log and clients for the console, which reaches only one node. This
-// node checks the browser's login, and then asks over the bus. Below level 3, it logs in at the
-// member's port for clients as that user. It sends only its own commands, so a browser gains no
-// tunnel. The loop's thread only.
+// node checks the browser's login, and then asks over the bus. The loop's thread only.
 #pragma once
 
 #include <string_view>
 
-#include "io/network/resolver.h"
 #include "server/execution/server.h"
 #include "server/http/http_exchange.h"
 #include "server/process/trouble_requests.h"
 
 namespace cartwheel {
 
-// The header `Login` has the user and the password in Base64, with a colon between them. The relay
-// carries the replies to the login, SLOWLOG GET and CLIENT LIST. With the query `load`, those to
-// INFO, HOTKEYS GET and HOTKEYS START follow. A refusal is one sentence.
+// The header `Login` has the user and the password in Base64, with a colon between them. The
+// response has the replies to the login, SLOWLOG GET and CLIENT LIST. With the query `load`, those
+// to INFO, HOTKEYS GET and HOTKEYS START follow. A refusal is one sentence.
 HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, Server* server,
-                               Resolver* resolver, TroubleRequests* trouble);
+                               TroubleRequests* trouble);
 
 }  // namespace cartwheel

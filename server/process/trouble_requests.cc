@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "base/check.h"
 #include "server/commands/hotkeys.h"
 #include "server/commands/slowlog.h"
 #include "server/http/console_guard.h"
@@ -88,7 +87,6 @@ HttpAnswer TroubleRequests::Ask(NodeId member, std::string_view user, std::strin
   if (member == server_->node->id()) {
     return HttpResponse{200, TroubleReplies(request, server_), kRespType};
   }
-  CHECK(server_->node->state().Has(Feature::kTroubleByBus));
   std::erase_if(pending_, [](const auto& entry) { return entry.second.responder.expired(); });
   const auto responder = std::make_shared<HttpResponder>();
   pending_[request.request] = {member, responder};

@@ -25,8 +25,7 @@ class TroubleRequests {
  public:
   TroubleRequests(Server* server, Bus* bus) : server_(server), bus_(bus) {}
 
-  // Needs Feature::kTroubleByBus. If the request or its response
-  // is lost, the HTTP exchange ends at its own deadline.
+  // If the request or its response is lost, the HTTP exchange ends at its own deadline.
   HttpAnswer Ask(NodeId member, std::string_view user, std::string_view browser, bool wants_load);
 
   // Returns false if the frame is for the core.
