@@ -84,7 +84,7 @@ const ringAdvice = (health, status) => [
 ];
 
 function crossSlotAdvice(members) {
-  const names = new Map(members.map(({ name, vitals }) => [vitals?.["cross-slot-db"] ?? -1, name]));
+  const names = new Map(members.map(({ name, vitals }) => [vitals["cross-slot-db"] ?? -1, name]));
   names.delete(-1);
   return [...names].map(([db, name]) => [
     `A client of ${name} got -CROSSSLOT in database ${db}, which is spread: ` +
@@ -116,7 +116,7 @@ export function showAdvice(members, health, status, sites) {
   // One sentence covers a silent site.
   const heard = members.filter((member) => !sites.some((site) => site.isSilent && site.name === member.site));
   const rows = [...heard.flatMap(memberAdvice), ...ringAdvice(health, status)].filter(([holds]) => holds);
-  const unexplained = (health.strict ?? []).filter((row) => !outagesOf(health).some(({ db }) => db === row.db));
+  const unexplained = health.strict.filter((row) => !outagesOf(health).some(({ db }) => db === row.db));
   const advice = [
     ...rows.map((row) => row.slice(1)),
     ...outageAdvice(heard, health),

@@ -127,12 +127,10 @@ export async function troubleOf(id, query = "") {
     throw isSilence(problem) ? new Error(SILENT) : problem;
   }
   good(replies[0]);
-  if (replies.length < 3) throw new Error("The node has closed the connection.");
-  // A member's port for clients also answers QUIT.
-  return replies.slice(1, query && replies.length > 5 ? 6 : 3);
+  return replies.slice(1);
 }
 
-// The same, and the replies to INFO, HOTKEYS GET and HOTKEYS START, unless the member is older.
+// The same, and the replies to INFO, HOTKEYS GET and HOTKEYS START.
 export const loadOf = (id) => troubleOf(id, "?load");
 
 // Throws an error reply.

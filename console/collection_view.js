@@ -26,7 +26,7 @@ function cellOf(item) {
   );
 }
 
-// Gives each row of a hash its `ttl` and `expiresAt`. A ring below the level of field expiry has none.
+// Gives each row of a hash its `ttl` and `expiresAt`.
 async function addExpiries({ key, db }, rows) {
   const fields = ["FIELDS", rows.length, ...rows.map(([field]) => field)];
   const [ttls, times] = await call(
@@ -36,7 +36,6 @@ async function addExpiries({ key, db }, rows) {
     ],
     { db },
   );
-  if (times instanceof ReplyError && /DYN\.UPGRADE/.test(times.message)) return;
   if (!lacksRight(times)) good(times);
   // Without the right, an edit fails in its check. It must not drop an expiry unseen.
   rows.forEach((row, index) => Object.assign(row, { ttl: ttls[index], expiresAt: times[index] ?? -1 }));

@@ -7,7 +7,6 @@ import { toBinary } from "./text.js";
 const ROWS = 10;
 // A tracking of hot keys that has run for less than this since the last sample says too little.
 const LEAST_TRACKED_MS = 500;
-const OLDER = "Its release tells no hot keys and no counts of clients: upgrade it.";
 
 // Reads such as "a=1 b=2".
 const pairsIn = (text, separator, sign = /=(.*)/) =>
@@ -24,7 +23,7 @@ export function sampleOf(replies) {
     clients: lines && new Map(lines.map((facts) => [facts.id, facts])),
     info: info && pairsIn(info, "\n", /:(.*)/),
     hot: hot?.[0],
-    gaps: replies.length > 2 ? [...new Set(refusals.map(sentenceOf))] : [OLDER],
+    gaps: [...new Set(refusals.map(sentenceOf))],
   };
 }
 

@@ -34,7 +34,7 @@ export function setMembers(nodes, health) {
     .map((node) => ({ ...node, name: `${node.host}:${node.port}` }))
     .sort((a, b) => compare(a.site, b.site) || compare(a.name, b.name))
     .map((node) => {
-      const vitals = health.members?.[node.id] ?? {};
+      const vitals = health.members[node.id] ?? {};
       const [state, tone] = stateOf(node, vitals, inSite(nodes, node.site).filter(({ alive }) => !alive).length);
       const lastPart = /^[\d.]+$/.test(node.host) ? node.host.replace(/.*\./, ".") : node.host.split(".")[0].slice(-8);
       return { ...node, vitals, state, tone, colour: colourOf(node.id), short: hasOneHost ? `:${node.port}` : lastPart };

@@ -1,5 +1,5 @@
 // The databases that DYN.HEALTH names as not serving: their advice and their verdict.
-export const outagesOf = (health) => health["not-serving"] ?? [];
+export const outagesOf = (health) => health["not-serving"];
 
 const sentence = (rows) =>
   rows.length === 1

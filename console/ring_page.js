@@ -50,7 +50,7 @@ function verdictOf(members, health, status) {
   if (site?.[1] === "bad") return site;
   const outage = outageVerdict(members, health);
   if (outage) return outage;
-  const strict = strictVerdict(health.strict ?? []);
+  const strict = strictVerdict(health.strict);
   if (strict?.[1] === "bad") return strict;
   if (late) return [`The clock of ${late.name} is wrong`, "bad"];
   const [silent] = health["silent-imports"];
@@ -113,7 +113,7 @@ function showRing(members, health, status, runs, history) {
   showAdvice(members, health, status, sites);
   showTotals(members, health);
   showSites(sites);
-  showStrict(health.strict ?? []);
+  showStrict(health.strict);
   const titles = ["Node", "State", ...(hasSites ? ["Site"] : []), "Holds", ...COLUMNS.map(([title]) => title)];
   byId("nodes").replaceChildren(
     tableRow(titles, "th", { scope: "col" }),

@@ -35,7 +35,7 @@ function toneOf(site) {
 
 // A site that joins, leaves or is away may be silent as well.
 export function sitesOf(health, members) {
-  if ((health.sites ?? []).length < 2) return [];
+  if (health.sites.length < 2) return [];
   const answers = (name) => members.some((member) => member.site === name && member.alive);
   const loads = health.sites.some((site) => site.own && ["joining", "emptied"].includes(site.state));
   const isFarAhead = (site) => !loads && site.state === "normal" && site["behind-ms"] > LARGE_LAG_MS;
