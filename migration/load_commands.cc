@@ -106,9 +106,8 @@ bool HasExpired(const RdbEntry& entry, const LoadOptions& options, int64_t now_m
          (entry.part.is_last && !IsLiveAt(entry.part.over_at_ms, now_ms));
 }
 
-std::optional<std::string> WhyUnknown(const RdbEntry& entry, const LoadOptions& options) {
+std::optional<std::string> WhyUnknown(const RdbEntry& entry) {
   if (entry.kind == RdbEntry::Kind::kForeignKey) return entry.text;
-  if (IsOfModule(entry.part.type) && !options.takes_modules) return std::string(kModulesNeedLevel);
   if (entry.name.size() <= kMostLoadedKeyBytes) return std::nullopt;
   return fmt::format("a name of {} bytes, above the limit of {}", entry.name.size(),
                      kMostLoadedKeyBytes);

@@ -32,7 +32,6 @@ struct LoadOptions {
   // Leaves out the keys that Cartwheel cannot hold, for their type or the length of their name.
   // Otherwise such a key fails the load.
   bool skips_unknown = false;
-  bool takes_modules = true;     // the ring's level has documents, filters and search
   bool marks_unfinished = true;  // migration/unfinished_key.h
   // These get each key that stays as it is, and each that `skips_unknown` leaves out.
   std::function<void(uint32_t db, std::string_view key)> on_stayed;
@@ -74,7 +73,7 @@ bool IsChosen(const RdbEntry& entry, const LoadOptions& options);
 bool HasExpired(const RdbEntry& entry, const LoadOptions& options, int64_t now_ms);
 
 // What the entry holds, if it is a key that Cartwheel cannot hold.
-std::optional<std::string> WhyUnknown(const RdbEntry& entry, const LoadOptions& options);
+std::optional<std::string> WhyUnknown(const RdbEntry& entry);
 // The limits for the reader of this load.
 RdbLimits LimitsOf(const LoadOptions& options);
 

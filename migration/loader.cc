@@ -61,8 +61,7 @@ tl::unexpected<Status> LoadFailure(const LoadCommand& command, std::string_view 
 
 bool IsRingFailure(const Reply& reply) {
   const std::string_view code = CodeOf(reply);
-  return reply.is_error() && (code == "NOQUORUM" || code == "BUSY" || code == "LOADING" ||
-                              reply.text.starts_with("ERR the program waited too long"));
+  return reply.is_error() && (code == "NOQUORUM" || code == "BUSY" || code == "LOADING");
 }
 
 Loader::Loader(RdbSource source, LoadOptions options, RdbPlace from)
@@ -129,11 +128,7 @@ Result<void> Loader::ReadEntry(int64_t now_ms) {
 Result<void> Loader::QueueIndex() {
   return IndexCommand(entry_).map([this](LoadCommand command) {
     if (options_.match || options_.only_db.value_or(command.db) != command.db) return;
-    if (options_.takes_modules) {
-      queued_.push_back({std::move(command), entry_.place});
-    } else if (options_.on_left_index && !AddsAlias(command)) {
-      options_.on_left_index(command.words[1]);
-    }
+    queued_.push_back({std::move(command), entry_.place});
   });
 }
 
@@ -151,7 +146,7 @@ Result<void> Loader::BeginKey(int64_t now_ms) {
     ++counts_.left_out;
     return {};
   }
-  if (const auto what = options_.skips_unknown ? WhyUnknown(entry_, options_) : std::nullopt) {
+  if (const auto what = options_.skips_unknown ? WhyUnknown(entry_) : std::nullopt) {
     ++counts_.unknown;
     if (options_.on_unknown) options_.on_unknown(entry_.db, entry_.name, *what);
     return {};
@@ -160,7 +155,7 @@ Result<void> Loader::BeginKey(int64_t now_ms) {
   if (has_expired_) ++counts_.expired;
   if (entry_.part.is_last || !options_.marks_unfinished) return {};
   // An earlier load may have left a part, which would then never expire.
-  if (has_expired_ && !WhyUnknown(entry_, options_)) Queue(LoadCommand::Role::kProbe);
+  if (has_expired_ && !WhyUnknown(entry_)) Queue(LoadCommand::Role::kProbe);
   return ChooseMark();
 }
 

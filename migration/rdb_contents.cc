@@ -33,7 +33,7 @@ Result<RdbContents> CheckContents(RdbSource source, std::optional<uint32_t> only
       // The ring must have its database, even if that has no key.
       if (only_db.value_or(index->db) == index->db) contents.keys.try_emplace(index->db);
     } else if (entry.kind == RdbEntry::Kind::kKey && only_db.value_or(entry.db) == entry.db) {
-      if (const auto what = WhyUnknown(entry, load);
+      if (const auto what = WhyUnknown(entry);
           what && !load.skips_unknown && IsChosen(entry, load)) {
         return Error(ErrorCode::kInvalid,
                      fmt::format("Cartwheel cannot load {}, which has {}; `cartwheelctl import "

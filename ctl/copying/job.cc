@@ -54,7 +54,7 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
                                ? FollowerName(job)
                                : fmt::format("cartwheelctl:{}@{}", getpid(), WallMs());
   Ring ring(invocation.ring, name, int64_t{1000} * seconds, console);
-  UnknownKeys unknown(job.skips_unknown, &ring, console);
+  UnknownKeys unknown(job.skips_unknown, console);
   job.ring = &ring;
   job.unknown = &unknown;
   return ring.Open().and_then([&] { return work(job); }).map([&] {

@@ -12,7 +12,6 @@ namespace cartwheel::ctl {
 
 LoadOptions UnknownKeys::With(LoadOptions options) {
   options.skips_unknown = skips_;
-  options.takes_modules = ring_->Has(Feature::kRedis8Commands);
   options.on_unknown = std::bind_front(&UnknownKeys::Name, this);
   options.on_left_index = std::bind_front(&UnknownKeys::NameIndex, this);
   return options;
@@ -35,10 +34,9 @@ Result<void> UnknownKeys::LeaveOut(uint32_t db, std::vector<DumpedKey>* keys) {
   };
   for (DumpedKey& key : *keys) {
     if (key.dump.empty()) continue;
-    const std::optional<std::string> what =
-        is_too_long(key)
-            ? "a name of more than 64 KiB"
-            : ForeignTypeOf(key.dump, RdbLimits().most_bytes, ring_->Has(Feature::kRedis8Commands));
+    const std::optional<std::string> what = is_too_long(key)
+                                                ? "a name of more than 64 KiB"
+                                                : ForeignTypeOf(key.dump, RdbLimits().most_bytes);
     if (!what) continue;
     if (!skips_) {
       return Error(ErrorCode::kInvalid,

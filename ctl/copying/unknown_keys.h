@@ -13,7 +13,6 @@
 
 #include "base/status.h"
 #include "ctl/copying/dumps.h"
-#include "ctl/copying/ring.h"
 #include "ctl/frame/console.h"
 #include "migration/load_commands.h"
 
@@ -21,8 +20,7 @@ namespace cartwheel::ctl {
 
 class UnknownKeys {
  public:
-  UnknownKeys(bool skips, const Ring* ring, Console* console)
-      : skips_(skips), ring_(ring), console_(console) {}
+  UnknownKeys(bool skips, Console* console) : skips_(skips), console_(console) {}
 
   // Options for a load that reports such keys here.
   LoadOptions With(LoadOptions options);
@@ -42,7 +40,6 @@ class UnknownKeys {
   void Name(uint32_t db, std::string_view key, std::string_view what);
 
   const bool skips_;
-  const Ring* ring_;
   Console* console_;
   std::set<std::pair<uint32_t, uint64_t>> named_;  // the database, and the hash of the name
   std::vector<std::string> indexes_;

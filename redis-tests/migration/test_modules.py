@@ -8,7 +8,7 @@ import unittest
 
 from cluster import PATIENT_SECONDS, Cluster
 from ctl import ctl_json, run_ctl
-from followers import WithFollowers, WithOneNode, url_of
+from followers import WithFollowers, url_of
 from source_writes import FAR, source_server
 
 TEXT = '{"b":[1,3.0,null],"a":"é"}'.encode()
@@ -158,18 +158,6 @@ class Modules(WithFollowers):
         self.assertEqual([self.ring.call("TYPE", key) for key in ("plain", "deep", "branching")],
                          ["ReJSON-RL", "list", "list"])
         self.assertIn("the ring does not apply JSON.SET", follower.said())
-
-
-class BelowLevel3(WithOneNode):
-    LEVEL = 2
-
-    def test_errors_name_the_upgrade_and_such_keys_can_be_left_out(self):
-        for value in (FILTER, document(TEXT)):
-            self.assertIn("DYN.UPGRADE", str(self.ours.ask("RESTORE", "new", 0, dump_of(value))))
-        words = ("-p", self.node.port, "import", file_with(self, FILE))
-        self.assertIn("DYN.UPGRADE", ctl_json(*words, status=1)["error"])
-        result = ctl_json(*words, "--skip-unknown")
-        self.assertEqual((result["keys"], result["unknown"]), (1, 3))
 
 
 if __name__ == "__main__":

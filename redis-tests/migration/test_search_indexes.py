@@ -29,7 +29,7 @@ OF_REDIS = rdb(note(1, 2, b"first", *SCHEMA, b"second", *SCHEMA))
 OWN_INDEX = b"\xfa\x0fcartwheel-index\x12\0\1\4\1i\6SCHEMA\1a\3TAG"
 
 
-class WithFile(WithOneNode):
+class Indexes(WithOneNode):
     def setUp(self):
         super().setUp()
         self.file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "dump.rdb")
@@ -41,8 +41,6 @@ class WithFile(WithOneNode):
         self.file.write_bytes(data)
         return self.ctl("import", self.file, status=status)
 
-
-class Indexes(WithFile):
     def start_on(self, name, data):
         ring = Cluster(1, redis_mode="standalone")
         folder = pathlib.Path(ring.nodes[0].directory)
@@ -101,39 +99,6 @@ class Indexes(WithFile):
         follower.hear("Copied", times=2)
         self.stop(follower)
         self.assertEqual(self.ours.call("KEYS", "*"), [b"marker"])
-
-
-class BelowLevel4(WithFile):
-    LEVEL = 3
-
-    def test_aggregations_aliases_and_far_pages_wait_for_the_upgrade(self):
-        fill(self.ours, 2)
-        lines = ("FT.AGGREGATE books *", "FT.TAGVALS books shelf", "FT.ALIASADD shop books",
-                 "FT.ALIASUPDATE shop books", "FT.ALIASDEL shop", "FT.SEARCH books * LIMIT 9999 2")
-        for line in (*lines, "FT.CURSOR READ books 1"):
-            self.assertIn("DYN.UPGRADE", str(self.ours.ask(*line.split())))
-        self.ours.call("DYN.UPGRADE")
-        for line in lines:
-            self.ours.call(*line.split())
-
-
-class BelowLevel3(WithFile):
-    LEVEL = 2
-
-    def test_search_waits_for_the_upgrade_and_earlier_rules_hold(self):
-        self.ours.call("ACL", "SETUSER", "app", "+@search", "-ft.dropindex", "+ft.aggregate")
-        commands = (CREATE, ("FT.SEARCH", "books", "*"), ("FT.INFO", "books"), ("FT._LIST",),
-                    ("FT.DROPINDEX", "books"))
-        for command in commands:
-            self.assertIn("DYN.UPGRADE", str(self.ours.ask(*command)))
-        self.assertEqual(self.load(rdb(OWN_INDEX))["left_indexes"], ["i"])
-        self.ours.call("DYN.UPGRADE")
-        for command in commands:
-            self.ours.call(*command)
-            self.assertEqual(self.ours.call("ACL", "DRYRUN", "app", *command) == "OK",
-                             command[0] != "FT.DROPINDEX")
-        self.assertEqual(self.load(rdb(OWN_INDEX))["indexes"], 1)
-        self.assertEqual(len(self.ours.call("COMMAND", "LIST", "FILTERBY", "MODULE", "search")), 11)
 
 
 if __name__ == "__main__":

@@ -154,8 +154,7 @@ std::string_view ValueOfDump(std::string_view dump) {
   return SkipKeyNotes(&input) ? value.substr(1 + input.offset()) : std::string_view();
 }
 
-std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_bytes,
-                                         bool takes_modules) {
+std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_bytes) {
   const std::string_view value = ValueOfDump(dump);
   const RdbFamily family = FamilyOfVersion(VersionOfDump(dump));
   if (value.empty() || FormOf(family, static_cast<uint8_t>(value[0]))) return std::nullopt;
@@ -164,7 +163,7 @@ std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_by
     const auto read = ReadModuleValue(&in, most_bytes);
     if (!read) return "a damaged value of a module";
     if (!read->foreign.empty()) return read->foreign;
-    return takes_modules ? std::nullopt : std::optional<std::string>(kModulesNeedLevel);
+    return std::nullopt;
   }
   RdbInput input(SourceOfBytes(value.substr(1)), UINT64_MAX);
   const auto named = NameForeignValue(family, static_cast<uint8_t>(value[0]), &input);

@@ -31,12 +31,7 @@ Result<void> SkipKeyNotes(RdbInput* input);
 // those are damaged.
 std::string_view ValueOfDump(std::string_view dump);
 // For a whole dump of a type that Cartwheel lacks: that type, in the words of ForeignValue::what.
-std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_bytes,
-                                         bool takes_modules);
-// Those words for a ring that takes no values of modules yet.
-inline constexpr std::string_view kModulesNeedLevel =
-    "a JSON document or a Bloom filter (these need level 3: upgrade all nodes, and send "
-    "DYN.UPGRADE)";
+std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_bytes);
 
 struct ForeignValue {
   uint8_t type = 0;

@@ -115,7 +115,7 @@ Result<void> ValueCutter::CutElements(RdbInput* input, ValuePart* part) {
   return {};
 }
 
-// The parts are those of a plain hash, which a ring of any level takes.
+// The parts are those of a plain hash.
 Result<void> ValueCutter::CutCompactHash(RdbInput* input, const HashTemplates& templates,
                                          ValuePart* part) {
   begun_ = true;
