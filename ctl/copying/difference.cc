@@ -8,7 +8,6 @@
 #include <string>
 
 #include "base/hash.h"
-#include "migration/held_deadline.h"
 #include "migration/json_sum.h"
 #include "values/hyperloglog_coding.h"
 #include "values/rdb/dumped_value.h"
@@ -24,18 +23,9 @@ struct Digest {
   uint64_t sum = 0;
 };
 
-// The time, and how to read a key's deadlines.
-struct Reading {
-  int64_t now_ms = 0;
-  bool is_held = false;
-
-  int64_t True(int64_t deadline_ms) const {
-    return is_held ? TrueDeadline(deadline_ms) : deadline_ms;
-  }
-  bool HasPassed(int64_t deadline_ms) const {
-    return deadline_ms != 0 && True(deadline_ms) <= now_ms;
-  }
-};
+bool IsOverAt(int64_t deadline_ms, int64_t now_ms) {
+  return deadline_ms != 0 && deadline_ms <= now_ms;
+}
 
 // Two servers may encode the same registers differently, and cache the count at other times.
 uint64_t SumOfString(std::string_view text) {
@@ -62,12 +52,12 @@ uint64_t SumOfStream(const DumpedStream& stream) {
 }
 
 // Nothing if no element is live. Only a list's order counts.
-std::optional<uint64_t> SumOfElements(const DumpedValue& value, const Reading& reading) {
+std::optional<uint64_t> SumOfElements(const DumpedValue& value, int64_t now_ms) {
   std::optional<uint64_t> sum;
   value.ForEach([&](const DumpedElement& element) {
-    if (reading.HasPassed(element.expires_at_ms)) return;
+    if (IsOverAt(element.expires_at_ms, now_ms)) return;
     const uint64_t seed = std::bit_cast<uint64_t>(element.score + 0.0) +  // -0 becomes 0
-                          static_cast<uint64_t>(reading.True(element.expires_at_ms));
+                          static_cast<uint64_t>(element.expires_at_ms);
     sum = value.type() == DumpedType::kList
               ? Hash64(element.name, sum.value_or(0))
               : sum.value_or(0) + Hash64(element.value, Hash64(element.name, seed));
@@ -85,8 +75,8 @@ uint64_t SumOfBloom(const ModuleValue& filter) {
 }
 
 // Nothing if clients see no key.
-Result<std::optional<Digest>> DigestOf(const DumpedKey& key, const Reading& reading) {
-  if (key.dump.empty() || reading.HasPassed(key.expires_at_ms)) return std::nullopt;
+Result<std::optional<Digest>> DigestOf(const DumpedKey& key, int64_t now_ms) {
+  if (key.dump.empty() || IsOverAt(key.expires_at_ms, now_ms)) return std::nullopt;
   auto value = DumpedValue::Read(key.dump, UINT64_MAX);
   if (!value) return tl::unexpected(value.error());
   const DumpedType type = value->type();
@@ -95,21 +85,18 @@ Result<std::optional<Digest>> DigestOf(const DumpedKey& key, const Reading& read
     if (!read.foreign.empty()) return Error(ErrorCode::kInvalid, read.foreign);
     return Digest{type, type == DumpedType::kJson ? SumOfJson(read.bytes) : SumOfBloom(read)};
   }
-  const std::optional<uint64_t> sum = type == DumpedType::kString ? SumOfString(value->text())
-                                      : type == DumpedType::kStream
-                                          ? SumOfStream(value->stream())
-                                          : SumOfElements(*value, reading);
+  const std::optional<uint64_t> sum = type == DumpedType::kString   ? SumOfString(value->text())
+                                      : type == DumpedType::kStream ? SumOfStream(value->stream())
+                                                                    : SumOfElements(*value, now_ms);
   if (!sum) return std::nullopt;
   return Digest{type, *sum};
 }
 
 }  // namespace
 
-std::string_view DifferenceOf(const DumpedKey& source, const DumpedKey& ring, int64_t now_ms,
-                              bool is_followed) {
-  const Reading of_ring{now_ms, is_followed};
-  const auto read_original = DigestOf(source, {now_ms});
-  const auto read_copy = DigestOf(ring, of_ring);
+std::string_view DifferenceOf(const DumpedKey& source, const DumpedKey& ring, int64_t now_ms) {
+  const auto read_original = DigestOf(source, now_ms);
+  const auto read_copy = DigestOf(ring, now_ms);
   if (!read_original || !read_copy) return "has a type that Cartwheel lacks";
   const std::optional<Digest>& original = *read_original;
   const std::optional<Digest>& copy = *read_copy;
@@ -117,7 +104,7 @@ std::string_view DifferenceOf(const DumpedKey& source, const DumpedKey& ring, in
   if (!copy) return "is missing in the ring";
   if (original->type != copy->type) return "has another type";
   if (original->sum != copy->sum) return "has another value";
-  const int64_t gap_ms = std::llabs(source.expires_at_ms - of_ring.True(ring.expires_at_ms));
+  const int64_t gap_ms = std::llabs(source.expires_at_ms - ring.expires_at_ms);
   return gap_ms > (source.is_exact ? 0 : kDeadlineSlackMs) ? "has another expiry" : "";
 }
 

@@ -11,8 +11,6 @@ namespace cartwheel::ctl {
 // Says how the two differ, or is empty if no client could tell them apart at `now_ms`. It ignores
 // encodings. It also ignores the times, delivery counts and idle consumers of a stream's groups,
 // which a replica of Redis does not get either.
-// While a follower runs, a held deadline counts as its true one.
-std::string_view DifferenceOf(const DumpedKey& source, const DumpedKey& ring, int64_t now_ms,
-                              bool is_followed);
+std::string_view DifferenceOf(const DumpedKey& source, const DumpedKey& ring, int64_t now_ms);
 
 }  // namespace cartwheel::ctl

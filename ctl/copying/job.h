@@ -14,7 +14,8 @@
 
 namespace cartwheel::ctl {
 
-// The key of a follower's record begins so (ctl/following/held_record.h).
+// FollowerName begins so. It names a follower's connections, and is the key of a held import's
+// record (ctl/following/held_import.h).
 inline constexpr std::string_view kRecordPrefix = "cartwheelctl:following:";
 
 struct ImportJob {

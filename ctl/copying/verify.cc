@@ -35,10 +35,6 @@ class Verifying {
   }
 
   Result<void> Run() {
-    const auto records =
-        job_.ring->Run(job_.ring->last_db(), {{"EXISTS", std::string(kRecordPrefix)}});
-    if (!records) return tl::unexpected(records.error());
-    is_followed_ = records->front().integer != 0;
     std::set<uint32_t> dbs = {job_.choice.only.value_or(0)};
     for (const Source::Shard& shard : source_.shards) {
       const auto found = CheckCurrent(shard.standing)
@@ -79,8 +75,7 @@ class Verifying {
   Result<void> FindExtraKeys(uint32_t db, const KeyPage& page) {
     std::vector<std::vector<Command>> questions(shards_.size());
     for (const std::string& key : page) {
-      if (!key.starts_with(kRecordPrefix))
-        questions[source_.ShardOf(key)].push_back({"EXISTS", key});
+      questions[source_.ShardOf(key)].push_back({"EXISTS", key});
     }
     for (size_t shard = 0; shard < shards_.size(); ++shard) {
       const auto server = shards_[shard].In(db);
@@ -126,8 +121,7 @@ class Verifying {
     if (!copies) return tl::unexpected(copies.error());
     const int64_t now_ms = WallMs();
     for (size_t index = 0; index < asked.size(); ++index) {
-      const std::string_view how =
-          DifferenceOf((*originals)[index], (*copies)[index], now_ms, is_followed_);
+      const std::string_view how = DifferenceOf((*originals)[index], (*copies)[index], now_ms);
       if (how.empty()) continue;
       differing->push_back(asked[index]);
       if (is_last) Note(fmt::format("{} {}", DescribeKey(db, asked[index]), how));
@@ -179,7 +173,6 @@ class Verifying {
   const Source& source_;
   Progress progress_;
   std::vector<Databases> shards_;
-  bool is_followed_ = false;
   uint64_t compared_ = 0;
   uint64_t differences_ = 0;
   std::vector<std::string> named_;

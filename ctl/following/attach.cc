@@ -106,7 +106,6 @@ class NewCopy {
       if (!copied) return tl::unexpected(copied.error());
     }
     for (const auto& link : links_) record_->places.push_back(link->place());
-    record_->is_first_copy = false;
     if (auto saved = record_->Save(); !saved) return saved;
     NameIndexesOf(job_, source_);
     job_.console->Say(fmt::format("Copied {} in {}.", Counted(keys_, "key"),

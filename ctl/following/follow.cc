@@ -11,8 +11,8 @@
 #include "ctl/copying/copy.h"
 #include "ctl/copying/dumps.h"
 #include "ctl/following/attach.h"
-#include "ctl/following/held_record.h"
-#include "ctl/following/noted_record.h"
+#include "ctl/following/held_import.h"
+#include "ctl/following/record.h"
 #include "ctl/following/rights.h"
 #include "ctl/following/streaming.h"
 #include "ctl/frame/info.h"
@@ -146,11 +146,6 @@ class Following {
     if (!source.is_cluster()) {
       if (auto goes_on = WarnIfSpread(job_, source.shards[0].keys); !goes_on) return goes_on;
     }
-    if (record_->deadlines() == Deadlines::kHeld) {
-      job_.console->Warn(
-          "below level 2, the stop walks over all keys, and a new copy deletes what clients have "
-          "written to the ring: DYN.UPGRADE before the import avoids both");
-    }
     if (auto goes_on = AskToReplaceLibraries(job_, source.shards[0].endpoint); !goes_on) {
       return goes_on;
     }
@@ -181,54 +176,45 @@ class Following {
   StreamCounts counts_;
 };
 
+Result<void> EndImport(const ImportJob& job, Record* record) {
+  const auto is_held = HasHeldImport(job);
+  if (!is_held) return tl::unexpected(is_held.error());
+  if (*is_held) return EndHeldImport(job);
+  if (auto found = record->Find(); !found) return found;
+  if (!record->exists()) {
+    return record->others().empty() ? ReleaseAllDeadlines(job)
+                                    : NoSuchImport(record->others().front());
+  }
+  if (auto taken = record->TakeOver(); !taken) return taken;
+  WarnOfDoubts(record->suspects(), job.console);
+  if (record->places.empty()) job.console->Warn(std::string(kNoCompleteCopy));
+  return record->End();
+}
+
 }  // namespace
 
 Result<void> Follow(const ImportJob& job) {
   IgnoreHangups();
-  HeldRecord held(job);
-  if (auto found = held.Find(); !found) return found;
-  if (held.exists() || !job.ring->Has(Feature::kImports)) {
-    return CheckRightsInRing(job, Deadlines::kHeld).and_then([&] {
-      return Following(job, &held).Run();
-    });
+  const auto is_held = HasHeldImport(job);
+  if (!is_held) return tl::unexpected(is_held.error());
+  if (*is_held) {
+    return Error(ErrorCode::kInvalid,
+                 "this import began below level 2, and its keys have expiries that lie far ahead: "
+                 "finish it with the cartwheelctl of 0.5.0, or end it with --detach, and then copy "
+                 "anew");
   }
-  NotedRecord noted(job);
-  return CheckRightsInRing(job, Deadlines::kTrue)
-      .and_then([&] { return noted.Find(); })
-      .and_then([&] { return Following(job, &noted).Run(); });
+  Record record(job);
+  return CheckRightsInRing(job).and_then([&] { return record.Find(); }).and_then([&] {
+    return Following(job, &record).Run();
+  });
 }
 
 Result<void> Detach(const ImportJob& job) {
-  const auto end = [&job](Record* record) {
-    return record->End().map([&] {
-      SayThatImportHasEnded(*record, record->leaves_others ? "Ended." : "The keys expire.",
-                            job.console);
-    });
-  };
-  const auto take_and_end = [&](Record* record) {
-    return record->TakeOver().and_then([&] {
-      WarnOfDoubts(record->suspects(), job.console);
-      // Below level 2, the stop drops the places too.
-      if (record->places.empty() &&
-          (record->is_first_copy || record->deadlines() == Deadlines::kTrue)) {
-        job.console->Warn("the import has no complete copy, so the ring may lack any key of it");
-      }
-      return end(record);
-    });
-  };
-  HeldRecord held(job);
-  if (auto found = held.Find(); !found) return found;
-  if (held.exists()) return take_and_end(&held);
-  if (job.ring->Has(Feature::kImports)) {
-    NotedRecord noted(job);
-    if (auto found = noted.Find(); !found) return found;
-    if (noted.exists()) return take_and_end(&noted);
-    if (!noted.others().empty()) {
-      return Error(ErrorCode::kInvalid,
-                   "the ring has no such import, but one from " + noted.others().front());
-    }
-  }
-  return held.AssumeAllIsHeld().and_then([&] { return end(&held); });
+  Record record(job);
+  return EndImport(job, &record).map([&] {
+    SayThatImportHasEnded(record, record.leaves_others ? "Ended." : "The keys expire.",
+                          job.console);
+  });
 }
 
 }  // namespace cartwheel::ctl

@@ -12,13 +12,12 @@ Result<LoadCounts> LoadFollowed(const ImportJob& job, Record* record, RdbSource 
                                 const std::function<void(const Loader&)>& show,
                                 std::set<DbKey>* doubted) {
   for (const auto& [db, keys] : contents.keys) {
-    const auto noted = record->NoteUse(job.choice.Target(db), contents.deadlines);
+    const auto noted = record->NoteUse(job.choice.Target(db));
     if (!noted) return tl::unexpected(noted.error());
   }
   LoadOptions options = job.unknown->With({});
   options.replace = true;
   options.only_db = job.choice.only;
-  options.holds_deadlines = record->deadlines() == Deadlines::kHeld;
   options.keeps_expired = true;
   size_t recorded = 0;
   const auto on_progress = [&](const Loader& loader) -> Result<void> {

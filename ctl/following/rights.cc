@@ -14,14 +14,9 @@ namespace {
 
 // A list has commands with arguments that fit, between commas. A subcommand stands as in an ACL
 // rule. A command with a ? need not exist.
-constexpr std::string_view kToWriteKeys = "restore k 0 v,del k,exists k,pexpireat k 1,persist k,";
-constexpr std::string_view kToWriteParts = "dyn.restore-part k 0 v,";
-constexpr std::string_view kToNoteImport = "dyn.import,scan 0,";
-constexpr std::string_view kToHoldKeys =
-    "hset k f v,hsetnx k f v,hget k f,hgetall k,hkeys k,hdel k f,flushdb,scan 0,pexpiretime k,"
-    "script|load s,evalsha s 0,";
-constexpr std::string_view kToHoldFields =
-    "type k,hscan k 0,hpexpiretime k FIELDS 1 f,hpexpireat k 1 FIELDS 1 f,";
+constexpr std::string_view kToImport =
+    "restore k 0 v,del k,exists k,pexpireat k 1,persist k,dyn.import,scan 0,dyn.restore-part k 0 "
+    "v,";
 constexpr std::string_view kToCompare = "scan 0,exists k,dump k,?pexpiretime k,";
 constexpr std::string_view kToFetch = "command,command|getkeys get k,dump k,?pexpiretime k,";
 constexpr std::string_view kToFence =
@@ -88,12 +83,8 @@ Result<void> CheckShard(const Endpoint& shard, std::string_view list) {
   return QueueAll(list, server->get()).and_then(FailIfLacking);
 }
 
-std::string NeedsInRing(const ImportJob& job, Deadlines deadlines) {
-  const bool holds = deadlines == Deadlines::kHeld;
-  std::string list(kToWriteKeys);
-  list += holds ? kToHoldKeys : kToNoteImport;
-  if (job.ring->Has(Feature::kParts)) list += kToWriteParts;
-  if (holds && job.ring->Has(Feature::kFieldExpiry)) list += kToHoldFields;
+std::string NeedsInRing(const ImportJob& job) {
+  std::string list(kToImport);
   if (job.verifies) list += kToCompare;
   if (job.ring->evicts()) list += "touch k,";
   return list;
@@ -101,7 +92,7 @@ std::string NeedsInRing(const ImportJob& job, Deadlines deadlines) {
 
 }  // namespace
 
-Result<void> CheckRightsInRing(const ImportJob& job, Deadlines deadlines) {
+Result<void> CheckRightsInRing(const ImportJob& job) {
   const auto node = Connection::Open(job.ring->Candidates().front());
   if (!node) return tl::unexpected(node.error());
   // Without an open MULTI, the commands would run.
@@ -114,7 +105,7 @@ Result<void> CheckRightsInRing(const ImportJob& job, Deadlines deadlines) {
       if (!lack.empty()) job.console->Warn(fmt::format("{}: {}", loss, lack));
     });
   };
-  return QueueAll(NeedsInRing(job, deadlines), node->get())
+  return QueueAll(NeedsInRing(job), node->get())
       .and_then(FailIfLacking)
       .and_then([&] { return warn("flushdb,", "a new copy will fail the import"); })
       .and_then([&] { return warn(kToFence, "after a failure, a write may count twice"); })

@@ -4,13 +4,12 @@
 
 #include "base/status.h"
 #include "ctl/copying/job.h"
-#include "migration/replay_plan.h"
 
 namespace cartwheel::ctl {
 
 // Both fail if a command is renamed or forbidden. They only warn of one that a follower may never
 // need.
-Result<void> CheckRightsInRing(const ImportJob& job, Deadlines deadlines);
+Result<void> CheckRightsInRing(const ImportJob& job);
 Result<void> CheckRightsAtSource(const ImportJob& job, const Source& source);
 
 }  // namespace cartwheel::ctl

@@ -165,7 +165,7 @@ class Streaming {
       std::erase_if(step.keys, [this](const DbKey& key) { return !job_.choice.Takes(key.db); });
       for (const DbKey& key : step.keys) {
         const uint32_t db = job_.choice.Target(key.db);
-        if (auto noted = record_->NoteUse(db, step.holds); !noted) return noted;
+        if (auto noted = record_->NoteUse(db); !noted) return noted;
       }
     }
     std::erase_if(steps_, [](const PlannedStep& step) { return step.keys.empty(); });
@@ -194,7 +194,7 @@ class Streaming {
     const auto keys = KeysOf(shard, command);
     if (!keys) return tl::unexpected(keys.error());
     const bool is_spread = job_.ring->IsSpread(job_.choice.Target(command.db));
-    PlanCommand(std::move(command), *keys, is_spread, &steps_, record_->deadlines());
+    PlanCommand(std::move(command), *keys, is_spread, &steps_, Deadlines::kTrue);
     return {};
   }
 

@@ -12,7 +12,6 @@ from cluster import PATIENT_SECONDS, Cluster, free_ports, wait_until
 from ctl import CTL
 from relay import Relay
 from source_writes import FAR, source_server
-from upgrades import samples
 
 
 class Tunnel(Relay):
@@ -111,19 +110,10 @@ class WithFollowers(unittest.TestCase):
 class WithOneNode(WithFollowers):
     """A source with 31 keys, and an empty ring of one."""
 
-    LEVEL = None  # otherwise the ring begins from that level's sample
-
     def start_node(self, **options):
         # A follower that takes over waits for twice this time. A ring of one misses no deadline.
         options["replica_timeout"] = 100
-        if self.LEVEL is None:
-            return self.enterContext(Cluster(1, redis_mode="standalone", **options)).nodes[0]
-        ring = Cluster(1, engine="memory", upgrade_delay=0, **options)
-        samples.unpack(samples.FORMATS / f"level{self.LEVEL}" / "memory-stopped.tar.xz",
-                       ring.nodes[0].directory)
-        node = self.enterContext(ring).nodes[0]
-        self.assertEqual(node.status("level"), self.LEVEL)
-        return node
+        return self.enterContext(Cluster(1, redis_mode="standalone", **options)).nodes[0]
 
     def setUp(self):
         self.source = self.enterContext(source_server())

@@ -81,15 +81,14 @@ class UnderFaults(WithFollowers):
                 self.doCleanups()
 
 
-class AtEveryLevel:
-    """The tests that hold for far expiries, and for an import that the ring notes."""
-
+class OneNode(WithOneNode):
     def test_a_key_waits_for_an_extension_that_lags(self):
         follower = self.follow(self.node, self.source)
         self.theirs.call("RPUSH", "cart", "a")
         self.theirs.call("PEXPIRE", "cart", 1000 * PATIENT_SECONDS)
         self.catch_up(self.source, self.node)
-        self.assertEqual(self.ours.call("PEXPIRETIME", "cart") > FAR, self.LEVEL is not None)
+        self.assertEqual(self.ours.call("PEXPIRETIME", "cart"),
+                         self.theirs.call("PEXPIRETIME", "cart"))
         follower.process.send_signal(signal.SIGSTOP)
         self.theirs.pipeline([("MULTI",), ("PEXPIRE", "cart", 50), ("RPUSH", "cart", "b"),
                               ("PEXPIREAT", "cart", FAR), ("EXEC",)])
@@ -161,76 +160,16 @@ class AtEveryLevel:
         self.catch_up(self.source, self.node)
         self.stop(second)
 
-
-class BelowLevel2(AtEveryLevel, WithOneNode):
-    LEVEL = 1
-
-    def test_a_new_copy_deletes_what_the_source_has_but_no_keys_of_another_follower(self):
-        follower = self.follow(self.node, self.source)
-
-        def copy_anew_without(key):
-            copies = follower.said().count("Ctrl-C")
-            follower.process.send_signal(signal.SIGSTOP)
-            self.break_stream(("DEL", key))
-            follower.process.send_signal(signal.SIGCONT)
-            follower.hear("Ctrl-C", times=copies + 1)
-        copy_anew_without(0)
-        self.assertEqual(self.ours.call("MGET", 0, 2), [None, b"3"])
-        with source_server() as other, other.connect() as client:
-            client.call("SET", "other", "x")
-            self.stop(self.follow(self.node, other))
-        copy_anew_without(2)
-        self.assertIn("has had another follower", follower.said())
-        self.stop(follower)
-        self.assertEqual(self.ours.call("GET", "other"), b"x")
-        self.assertNotIn(b"db15", self.ours.call("INFO", "keyspace"))
-
     def test_a_refused_login_ends_no_import_and_detach_does(self):
         self.follow(self.node, self.source).end(signal.SIGKILL)
         before = contents(self.source)
         self.theirs.call("CONFIG", "SET", "requirepass", "word")
-        words = ("-p", self.node.port, "import", url_of(self.source))
-        self.assertRegex(ctl_json(*words, "--follow", status=1)["error"], "NOAUTH.*--detach")
-        self.assertGreater(self.ours.call("PEXPIRETIME", "session"), FAR)
-        file = self.node.directory + "/held.rdb"
-        self.assertIn("--detach", ctl_json("-p", self.node.port, "backup", file)["warnings"][0])
-        ctl_json(*words, "--detach")
-        self.assertEqual(differences(before, contents(self.node)), [])
-        # A restore of one database brings the far expiries back, and no record.
-        ctl_json("-p", self.node.port, "restore", file, "--db", 0, "--replace")
-        self.theirs.call("CONFIG", "SET", "requirepass", "")
-        self.assertIn("another expiry", ctl_json(*words, "--verify-only", status=1)["error"])
-        ctl_json(*words, "--detach")
-        self.assertEqual(differences(before, contents(self.node)), [])
-
-    def test_an_import_keeps_its_far_expiries_when_the_level_rises(self):
-        self.follow(self.node, self.source).end(signal.SIGKILL)
-        self.ours.call("DYN.UPGRADE")
-        follower = self.follow(self.node, self.source, until="Going on to follow")
-        self.theirs.call("SET", "later", "x", "PXAT", FAR)
-        self.catch_up(self.source, self.node)
-        self.assertGreater(self.ours.call("PEXPIRETIME", "later"), FAR)
+        self.assertRegex(ctl_json(*self.words, "--follow", status=1)["error"], "NOAUTH.*--detach")
+        self.assertEqual(len(self.ours.call("DYN.IMPORT")), 1)
+        ctl_json(*self.words, "--detach")
         self.assertEqual(self.ours.call("DYN.IMPORT"), [])
-        self.stop(follower)
-        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+        self.assertEqual(differences(before, contents(self.node)), [])
 
-    def test_a_second_follower_needs_a_yes_for_a_new_copy(self):
-        self.follow(self.node, self.source).end(signal.SIGKILL)
-        self.ours.call("SET", "order", "new")
-        self.break_stream()
-        self.assertRegex(ctl_json(*self.words, "--follow", status=1)["error"], "deletes.*--yes")
-        self.assertEqual(self.ours.call("GET", "order"), b"new")
-        self.stop(self.follow(self.node, self.source, "--yes"))
-        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
-
-    def test_it_refuses_to_begin_without_the_scripts_of_its_stop(self):
-        self.ours.call("ACL", "SETUSER", "default", "-evalsha", "-flushdb")
-        error = ctl_json(*self.words, "--follow", status=1)["error"]
-        self.assertIn("needs +flushdb +evalsha", error)
-        self.assertEqual(contents(self.node), {})
-
-
-class NotedByTheRing(AtEveryLevel, WithOneNode):
     def test_the_clock_stands_until_detach_and_needs_no_scripts_or_keys(self):
         self.ours.call("ACL", "SETUSER", "default", "-@scripting", "-flushdb")
         self.ours.pipeline([("SELECT", 1), ("SET", "own", "x", "PX", 1), ("SELECT", 0)])

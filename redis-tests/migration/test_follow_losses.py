@@ -22,14 +22,21 @@ class Gate(Relay):
         super().__init__(self.port, node.port)
 
     def before_forwarding(self, piece):
-        is_write = b"\r\nNOTE\r\n" in piece or b"\r\nHSET\r\n" in piece
-        if self.is_armed and is_write and b"\r\nplaces\r\n" in piece:
+        if self.is_armed and b"\r\nNOTE\r\n" in piece and b"\r\nplaces\r\n" in piece:
             self.is_armed = False
             self.save = bytes(piece).split(b"\r\n")[2::2]
             self.opens.wait(PATIENT_SECONDS)
 
 
-class AtEveryLevel:
+class InACache(WithOneNode):
+    def start_node(self):
+        return super().start_node(engine="memory")
+
+    def lose_keys(self):
+        self.node.kill()
+        self.node.start()
+        wait_until(self.node.serves, "the cache serves")
+
     def follow_until_save(self):
         gate = self.enterContext(contextlib.closing(Gate(self.node)))
         follower = self.follow(gate, self.source)
@@ -41,7 +48,7 @@ class AtEveryLevel:
         follower, gate = self.follow_until_save()
         self.lose_keys()
         gate.opens.set()
-        follower.hear(self.COMPLAINT)
+        follower.hear("has lost its data")
         self.assertEqual(follower.end(), 1)
 
     def test_after_a_kill_the_next_follower_copies_anew(self):
@@ -49,30 +56,9 @@ class AtEveryLevel:
         follower.end(signal.SIGKILL)
         self.lose_keys()
         with self.node.connect() as client:
-            client.call("SELECT", 15)
             client.call(*gate.save)
         self.stop(self.follow(self.node, self.source, "--yes"))
         self.assertEqual(differences(contents(self.source), contents(self.node)), [])
-
-
-class BelowLevel2(AtEveryLevel, WithOneNode):
-    LEVEL = 1
-    COMPLAINT = "is gone from the ring"
-
-    def lose_keys(self):
-        self.ours.call("FLUSHALL")
-
-
-class InACache(AtEveryLevel, WithOneNode):
-    COMPLAINT = "has lost its data"
-
-    def start_node(self):
-        return super().start_node(engine="memory")
-
-    def lose_keys(self):
-        self.node.kill()
-        self.node.start()
-        wait_until(self.node.serves, "the cache serves")
 
 
 if __name__ == "__main__":
