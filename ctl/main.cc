@@ -79,6 +79,7 @@ Result<Endpoint> RingOf(const Invocation& given) {
   if (!port) return tl::unexpected(port.error());
   Endpoint ring = url->endpoint;
   ring.is_of_ring = true;
+  ring.checks_level = true;
   ring.host = given.Text("-h", ring.host);
   ring.port = static_cast<uint16_t>(port->value_or(ring.port));
   ring.user = given.Text("--user", ring.user);

@@ -138,9 +138,7 @@ Result<void> CheckFit(const ImportJob& job, const RdbContents& contents) {
                              "`databases`, or use --db and --into-db",
                              job.choice.Target(db), job.ring->last_db()));
   }
-  if (!contents.deadlines.fields || job.ring->Has(Feature::kFieldExpiry)) return {};
-  return Error(ErrorCode::kInvalid,
-               "fields with an expiry need level 1: upgrade all nodes, and send DYN.UPGRADE");
+  return {};
 }
 
 Result<void> WarnIfSpread(const ImportJob& job, const std::map<uint32_t, uint64_t>& keys) {

@@ -15,7 +15,7 @@ namespace cartwheel::ctl {
 
 Result<void> CopyOnce(const ImportJob& job, const Source& source);
 
-// Fails if the ring lacks a database or the feature level that these keys need.
+// Fails if the ring lacks a database that these keys need.
 Result<void> CheckFit(const ImportJob& job, const RdbContents& contents);
 // For a single Redis with this many keys in each database. It fails if the user then says no.
 Result<void> WarnIfSpread(const ImportJob& job, const std::map<uint32_t, uint64_t>& keys);

@@ -62,9 +62,12 @@ Result<void> GreetNode(const std::vector<Command>& greeting, Connection* node) {
   for (size_t index = 1; index < greeting.size(); ++index) {
     const Reply& reply = (*replies)[index];
     const std::string& name = greeting[index][0];
-    // A node without DYN.SCOPE has no `cluster` mode either.
-    const bool is_idle = name == "DYN.SCOPE" && reply.text.starts_with("ERR unknown command");
-    if (!reply.is_error() || is_idle) continue;
+    if (!reply.is_error()) continue;
+    if (name == "DYN.SCOPE" && reply.text.starts_with("ERR unknown command")) {
+      return Error(ErrorCode::kInvalid,
+                   node->endpoint().Name() +
+                       " has no DYN.SCOPE, so it is no node of Cartwheel; -h and -p name the ring");
+    }
     return Error(IsRingFailure(reply) ? ErrorCode::kIo : ErrorCode::kInvalid,
                  fmt::format("{} refuses {}: {}", node->endpoint().Name(), name, reply.text));
   }
@@ -102,21 +105,12 @@ std::vector<Endpoint> Ring::Candidates() const {
 Result<void> Ring::Open() {
   const auto info = node_.In(0).and_then([](Connection* node) { return node->Call({"INFO"}); });
   if (!info) return tl::unexpected(info.error());
-  if (InfoField(info->text, "cartwheel_version").empty()) {
-    return Error(ErrorCode::kInvalid,
-                 first_.Name() + " is no node of Cartwheel; -h and -p name the ring");
-  }
   if (InfoField(info->text, "loading") == "1") {
     return Error(ErrorCode::kInvalid, first_.Name() + " is still loading, or has no ring yet");
   }
   if (auto known = ReadMembers(); !known) return known;
   together_ = InfoField(info->text, "cartwheel_together");
   evicts_ = InfoField(info->text, "maxmemory_policy") != "noeviction";
-  const auto status = Call(0, {"DYN.STATUS"});
-  if (!status) return tl::unexpected(status.error());
-  if (const Reply* const level = FieldOf(*status, "level")) {
-    level_ = static_cast<uint32_t>(level->integer);
-  }
   last_db_ = static_cast<uint32_t>(ReadOption("databases", 16) - 1);
   replica_timeout_ms_ = ReadOption("replica-timeout", 500);
   return {};
@@ -143,25 +137,14 @@ Result<void> Ring::ReadMembers() {
   was_whole_ = members.has_value();
   if (!members) return tl::unexpected(members.error());
   live_members_.clear();
-  bool knows_tls_ports = false;
   for (const Reply& member : *members) {
-    const Reply* const host = FieldOf(member, "host");
-    const Reply* const port = FieldOf(member, "port");
-    const Reply* const alive = FieldOf(member, "alive");
-    if (host == nullptr || port == nullptr || alive == nullptr || alive->integer == 0) {
+    if (ValueOf(member, "alive").integer == 0) {
       was_whole_ = false;
       continue;
     }
     const int64_t tls_port = first_.tls != nullptr ? ValueOf(member, "tls-port").integer : 0;
-    knows_tls_ports = knows_tls_ports || tls_port != 0;
-    live_members_.push_back(
-        first_.At(host->text, static_cast<uint16_t>(tls_port != 0 ? tls_port : port->integer)));
-  }
-  // An older member names only its plain port. Its port for TLS is usually that of the first node.
-  const auto has_first_port = [this](const Endpoint& member) { return member.port == first_.port; };
-  if (first_.tls != nullptr && !knows_tls_ports &&
-      std::ranges::none_of(live_members_, has_first_port)) {
-    for (Endpoint& member : live_members_) member.port = first_.port;
+    const int64_t port = tls_port != 0 ? tls_port : ValueOf(member, "port").integer;
+    live_members_.push_back(first_.At(ValueOf(member, "host").text, static_cast<uint16_t>(port)));
   }
   return {};
 }

@@ -15,7 +15,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/feature.h"
 #include "base/status.h"
 #include "ctl/copying/databases.h"
 #include "ctl/frame/console.h"
@@ -35,7 +34,6 @@ class Ring {
   // The node in use, and then those to try if it fails.
   std::vector<Endpoint> Candidates() const;
 
-  bool Has(Feature feature) const { return cartwheel::Has(level_, feature); }
   uint32_t last_db() const { return last_db_; }
   int64_t replica_timeout_ms() const { return replica_timeout_ms_; }
   bool IsSpread(uint32_t db) const;
@@ -83,7 +81,6 @@ class Ring {
   std::unique_ptr<Connection> loader_node_;  // a Loader selects its databases itself
   std::vector<Endpoint> live_members_;
   bool was_whole_ = true;
-  uint32_t level_ = 0;
   uint32_t last_db_ = 0;
   int64_t replica_timeout_ms_ = 0;
   std::string together_;

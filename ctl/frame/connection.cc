@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "ctl/frame/level.h"
 #include "io/network/hosts.h"
 #include "protocol/reply_writer.h"
 
@@ -44,7 +45,8 @@ Result<std::unique_ptr<Connection>> Connection::Open(const Endpoint& endpoint,
   for (const std::string& ip : ips.value_or(std::vector<std::string>())) {
     std::unique_ptr<Connection> connection(new Connection(endpoint));
     connection->timeout_ms_ = timeout_ms.value_or(kDialTimeoutMs);
-    const auto opened = connection->Dial(ip).and_then([&] { return connection->LogIn(); });
+    auto opened = connection->Dial(ip).and_then([&] { return connection->LogIn(); });
+    if (opened && endpoint.checks_level) opened = CheckRingLevel(connection.get());
     connection->timeout_ms_ = timeout_ms.value_or(kReplyTimeoutMs);
     if (opened) return connection;
     failure = opened.error();

@@ -31,8 +31,9 @@ using Words = std::initializer_list<std::string_view>;
 
 class Connection final : NetStream::Owner {
  public:
-  // Dials, shakes hands, and logs in. A refused login is ErrorCode::kInvalid. `timeout_ms` holds
-  // for these steps, and for all later waits.
+  // Dials, shakes hands, logs in, and checks the ring's level if the endpoint asks for that. A
+  // refused login is ErrorCode::kInvalid. `timeout_ms` holds for these steps, and for all later
+  // waits.
   static Result<std::unique_ptr<Connection>> Open(const Endpoint& endpoint,
                                                   std::optional<int64_t> timeout_ms = {});
 

@@ -43,6 +43,9 @@ struct Endpoint {
   std::shared_ptr<TlsDialler> tls;                       // null: plain text
   std::string_view password_variable = "REDISCLI_AUTH";  // for the error that asks for a password
   bool is_of_ring = false;                               // false for the source of an import
+  // For a node that the user has named (ctl/frame/level.h). Its fellow members need no check, so At
+  // drops this.
+  bool checks_level = false;
 
   // host:port. It never holds the password.
   std::string Name() const;

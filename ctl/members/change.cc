@@ -46,9 +46,7 @@ Result<uint64_t> SumOfMovedBytes(const AskedNode& node, Words command) {
                           ? ask(node.connection)
                           : Connection::Open(member.endpoint).and_then(ask);
     if (!plan) return tl::unexpected(plan.error());
-    const Reply* const own = FieldOf(*plan, "own-bytes-moved");
-    if (own == nullptr) return Error(ErrorCode::kInvalid, member.Name() + " runs an older release");
-    bytes += static_cast<uint64_t>(own->integer);
+    bytes += static_cast<uint64_t>(ValueOf(*plan, "own-bytes-moved").integer);
   }
   return bytes;
 }

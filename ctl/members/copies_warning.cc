@@ -20,8 +20,7 @@ void WarnOfFewerCopies(const AskedNode& node, std::span<const std::string_view> 
     if (const MemberReport* const member = ring.WithId(id)) sites.insert(member->site());
   }
   for (const std::string_view site : sites) {
-    const auto told = static_cast<int64_t>(ring.CopiesIn(site));
-    const int64_t copies = told != 0 ? told : ValueOf(settings, "n").integer;
+    const auto copies = static_cast<int64_t>(ring.CopiesIn(site));
     const int64_t left = std::ranges::count_if(ring.MembersOf(site), [&](const MemberReport& each) {
       return each.status() != "leaving" && std::ranges::count(leavers, each.id) == 0;
     });

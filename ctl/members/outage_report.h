@@ -1,5 +1,5 @@
-// What a node says of the databases that do not serve, in words for people. A node of an earlier
-// release names none. It prints nothing itself.
+// What a node says of the databases that do not serve, in words for people. It prints nothing
+// itself.
 #pragma once
 
 #include <cstdint>

@@ -30,7 +30,7 @@ Result<RingReport> AskOnce(Connection* node) {
   if (!health && health.error().message.find("unknown command") != std::string::npos) {
     return Error(ErrorCode::kInvalid,
                  node->endpoint().Name() +
-                     " is no node of Cartwheel 0.2.0 or later: name another with -h and -p");
+                     " is no node of Cartwheel 0.5.0 or later: name another with -h and -p");
   }
   if (!health) return tl::unexpected(health.error());
   auto status = node->Call({"DYN.STATUS"});
@@ -57,13 +57,12 @@ Result<RingReport> AskOnce(Connection* node) {
 // Members and sites may change between the commands of a report.
 bool HasAgreeingParts(const RingReport& report) {
   const Reply& vitals = ValueOf(report.health, "members");
-  const Reply* const sites = FieldOf(report.health, "sites");
+  const Reply& sites = ValueOf(report.health, "sites");
   const auto is_in_health = [&](const MemberReport& member) {
     const auto is_its = [&](const Reply& row) {
       return ValueOf(row, "name").text == member.site();
     };
-    return FieldOf(vitals, member.id) != nullptr &&
-           (sites == nullptr || std::ranges::any_of(sites->elements, is_its));
+    return FieldOf(vitals, member.id) != nullptr && std::ranges::any_of(sites.elements, is_its);
   };
   return vitals.elements.size() == 2 * report.members.size() &&
          std::ranges::all_of(report.members, is_in_health);

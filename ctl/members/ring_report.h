@@ -24,11 +24,7 @@ struct MemberReport {
   std::string Name() const { return endpoint.Name(); }
   bool is_alive() const { return ValueOf(facts, "alive").integer != 0; }
   const std::string& status() const { return ValueOf(facts, "status").text; }
-  // A release without sites names none.
-  std::string_view site() const {
-    const Reply* const site = FieldOf(facts, "site");
-    return site != nullptr ? std::string_view(site->text) : "default";
-  }
+  std::string_view site() const { return ValueOf(facts, "site").text; }
   uint64_t Vital(std::string_view name) const {
     return static_cast<uint64_t>(ValueOf(vitals, name).integer);
   }
@@ -51,7 +47,7 @@ struct RingReport {
   }
   // None if no site has that name.
   std::span<const MemberReport> MembersOf(std::string_view site) const;
-  // How many copies of a key the site keeps if it has enough nodes. 0 if the release does not tell.
+  // How many copies of a key the site keeps if it has enough nodes. 0 if no site has that name.
   uint64_t CopiesIn(std::string_view site) const;
   // Whether it is another site, and the node hears none of its members.
   bool IsSilent(std::string_view site) const;

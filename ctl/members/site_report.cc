@@ -25,7 +25,7 @@ struct SiteRow {
   bool is_silent = false;  // in any state
   bool is_far_ahead = false;
   int64_t nodes = 0;
-  int64_t copies = 0;  // 0 from a release whose sites all keep N
+  int64_t copies = 0;
   int64_t round_trip_ms = 0;
   uint64_t waiting_bytes = 0;
   int64_t lag_ms = 0;
@@ -92,33 +92,33 @@ bool HasGoneApart(const RingReport& ring) {
 }
 
 // Empty if the site has none.
-std::string ProblemOfSite(const SiteRow& row, int64_t nodes_per_site) {
+std::string ProblemOfSite(const RingReport& ring, const SiteRow& row) {
   if (row.is_silent) return AdviceForSilent(row);
-  if (row.copies != 0 && nodes_per_site != 0) nodes_per_site = row.copies;
+  const bool lacks_nodes = ring.has_several_sites() && row.nodes < row.copies;
   if (row.state == "emptied") {
     return fmt::format(
         "Site {} has lost data, and loads it from the sites that it hears: use another site "
         "meanwhile. If that does not end, start all nodes, give them room, and check the link.",
         row.name);
   }
-  if (row.state == "joining" && row.nodes < nodes_per_site) {
+  if (row.state == "joining" && lacks_nodes) {
     return fmt::format(
         "Site {0} is new, and has {1} of the {2} nodes that it needs: start more, or run "
         "`cartwheelctl sites copies {0} {1}`. If its name is "
         "misspelt, run `cartwheelctl sites remove {0}`, and start its nodes with the right `site` "
         "and empty directories.",
-        row.name, row.nodes, nodes_per_site);
+        row.name, row.nodes, row.copies);
   }
   if (row.state == "leaving" && !row.down.empty()) {
     return fmt::format(
         "Site {} cannot leave without {}: start each, or take it out with `cartwheelctl remove`.",
         row.name, fmt::join(row.down, ", "));
   }
-  if (row.state == "normal" && row.nodes < nodes_per_site) {
+  if (row.state == "normal" && lacks_nodes) {
     return fmt::format(
         "Site {0} has {1} of the {2} nodes that it needs for all copies: start more, run "
         "`cartwheelctl sites copies {0} {1}`, or remove the site.",
-        row.name, row.nodes, nodes_per_site);
+        row.name, row.nodes, row.copies);
   }
   if (row.state == "normal" && row.lag_ms <= kLargeLagMs && row.is_far_ahead) {
     return fmt::format(
@@ -140,8 +140,7 @@ TextTable SiteTableOf(const RingReport& ring) {
       {"SITE", "STATE", "NODES", "COPIES", "LAG", "BEHIND", "ROUND TRIP", "WAITING", "HOME OF"});
   for (const SiteRow& row : SiteRowsOf(ring)) {
     table.Add({row.is_own ? row.name + " (here)" : row.name, row.state, std::to_string(row.nodes),
-               row.copies != 0 ? std::to_string(row.copies) : "N",
-               row.is_own ? "-" : FormatLag(row.lag_ms),
+               std::to_string(row.copies), row.is_own ? "-" : FormatLag(row.lag_ms),
                row.is_own ? "-" : FormatLag(row.behind_ms),
                row.is_own || row.is_silent ? "-" : FormatLag(row.round_trip_ms),
                row.is_own ? "-" : FormatBytes(row.waiting_bytes),
@@ -159,22 +158,16 @@ std::vector<JsonObject> SiteJsonOf(const RingReport& ring) {
     object.Add("waiting_bytes", row.waiting_bytes).Add("lag_ms", row.lag_ms);
     object.Add("behind_ms", row.behind_ms);
     object.AddList("home_of", row.databases);
-    if (row.copies != 0) object.Add("copies", row.copies);
+    object.Add("copies", row.copies);
   }
   return objects;
 }
 
-int64_t AskNodesPerSite(const AskedNode& node) {
-  if (!node.ring.has_several_sites()) return 0;
-  const Reply settings = node.connection->Call({"DYN.SETTINGS"}).value_or(Reply());
-  return ValueOf(settings, "n").integer;
-}
-
-std::vector<std::string> SiteChangesOf(const RingReport& ring, int64_t nodes_per_site) {
+std::vector<std::string> SiteChangesOf(const RingReport& ring) {
   std::vector<std::string> changes;
   if (HasGoneApart(ring)) return changes;
   for (const SiteRow& row : SiteRowsOf(ring)) {
-    if (row.state == "normal" || !ProblemOfSite(row, nodes_per_site).empty()) continue;
+    if (row.state == "normal" || !ProblemOfSite(ring, row).empty()) continue;
     const char* const doing = row.state == "joining"   ? "serves once it has the ring's data"
                               : row.state == "leaving" ? "hands its data over, and then exits"
                               : row.state == "away"    ? "votes again once it has caught up"
@@ -184,10 +177,10 @@ std::vector<std::string> SiteChangesOf(const RingReport& ring, int64_t nodes_per
   return changes;
 }
 
-std::vector<std::string> SiteProblemsOf(const RingReport& ring, int64_t nodes_per_site) {
+std::vector<std::string> SiteProblemsOf(const RingReport& ring) {
   std::vector<std::string> problems;
   for (const SiteRow& row : SiteRowsOf(ring)) {
-    std::string problem = ProblemOfSite(row, nodes_per_site);
+    std::string problem = ProblemOfSite(ring, row);
     if (!problem.empty()) problems.push_back(std::move(problem));
   }
   if (HasGoneApart(ring)) {

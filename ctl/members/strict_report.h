@@ -1,5 +1,5 @@
-// What a node says of the strict databases, in words for people and as JSON. A node of a release
-// without such databases reports none. It prints nothing itself.
+// What a node says of the strict databases, in words for people and as JSON. It prints nothing
+// itself.
 #pragma once
 
 #include <string>

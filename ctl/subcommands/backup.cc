@@ -46,11 +46,8 @@ struct Fetched {
 };
 
 Result<Reply> BeginBackup(Connection* ring, std::string_view format, bool forces) {
-  if (!forces) return ring->Call({"DYN.BACKUP", "BEGIN", format});
-  Result<Reply> part = ring->Call({"DYN.BACKUP", "BEGIN", format, "FORCE"});
-  if (part || part.error().message.find("syntax error") == std::string::npos) return part;
-  return Error(ErrorCode::kInvalid,
-               "this node's release has no --force: upgrade all nodes, then send DYN.UPGRADE");
+  return forces ? ring->Call({"DYN.BACKUP", "BEGIN", format, "FORCE"})
+                : ring->Call({"DYN.BACKUP", "BEGIN", format});
 }
 
 Result<Fetched> FetchBackup(Connection* ring, std::string_view format, bool forces,
@@ -59,15 +56,14 @@ Result<Fetched> FetchBackup(Connection* ring, std::string_view format, bool forc
   for (Result<Reply> part = BeginBackup(ring, format, forces);;) {
     if (!part) return tl::unexpected(part.error());
     std::vector<Reply>& fields = part->elements;
-    if (fields.size() <= kSignature) return Error(ErrorCode::kInvalid, "the node's reply is bad");
+    if (fields.size() <= kUnresolved) return Error(ErrorCode::kInvalid, "the node's reply is bad");
     const std::string id = std::to_string(fields[kId].integer);
     const std::string& signature = fields[kSignature].text;
     std::string& bytes = fields[kBytes].text;
     keys += static_cast<uint64_t>(fields[kKeys].integer);
     if (!signature.empty() && !StopRequested()) {
-      // Release 0.2.0 lacks the field.
-      const int64_t behind = fields.size() > kBehind ? fields[kBehind].integer : 0;
-      const bool has_unresolved = fields.size() > kUnresolved && fields[kUnresolved].integer != 0;
+      const int64_t behind = fields[kBehind].integer;
+      const bool has_unresolved = fields[kUnresolved].integer != 0;
       return file->Finish(std::move(bytes), signature).map([&](std::string warning) {
         return Fetched{keys, static_cast<uint64_t>(behind), std::move(warning), has_unresolved};
       });
@@ -82,8 +78,8 @@ Result<Fetched> FetchBackup(Connection* ring, std::string_view format, bool forc
   }
 }
 
-// Also false if the user may not look.
-bool HasFollower(Connection* ring) {
+// See ctl/following/held_import.h. Also false if the user may not look.
+bool HasHeldExpiries(Connection* ring) {
   const Reply options = ring->Call({"CONFIG", "GET", "databases"}).value_or(Reply());
   const Reply* const count = FieldOf(options, "databases");
   const int64_t last_db = (count != nullptr ? ParseInteger(count->text).value_or(1) : 16) - 1;
@@ -104,8 +100,8 @@ Result<void> CheckBackupTarget(const Invocation& invocation) {
   return {};
 }
 
-// This is for the metric, and earlier releases refuse it. The node may have closed the idle
-// connection while a command finished its upload.
+// This is for the metric. The node may have closed the idle connection while a command finished its
+// upload.
 void NoteBackupStored(Connection* ring, const Endpoint& endpoint) {
   if (ring->Call({"DYN.BACKUP", "STORED"})) return;
   if (const auto again = Connection::Open(endpoint)) (void)(*again)->Call({"DYN.BACKUP", "STORED"});
@@ -137,7 +133,7 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
   // A file that may lack whole databases must not count, and the note would wait for disks that
   // hang.
   if (!forces || fetched->partitions_behind == 0) NoteBackupStored(ring->get(), invocation.ring);
-  if (HasFollower(ring->get())) {
+  if (HasHeldExpiries(ring->get())) {
     console->Warn(
         "an import follows a Redis, so the file has expiries that lie far ahead: after a restore, "
         "run that import with --detach");

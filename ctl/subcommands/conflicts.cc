@@ -122,8 +122,6 @@ Result<void> ListConflicts(const Invocation& invocation, Console* console) {
     console->Say(lister.count() == 0
                      ? "No key is in conflict."
                      : Counted(lister.count(), "key is", "keys are") + " in conflict.");
-  } else if (listed.error().message.find("unknown command") != std::string::npos) {
-    return Error(ErrorCode::kInvalid, "this node has no DYN.CONFLICTS: upgrade all nodes first");
   }
   return listed;
 }

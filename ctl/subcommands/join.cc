@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "ctl/frame/level.h"
 #include "ctl/members/change.h"
 #include "ctl/members/copies_warning.h"
 #include "ctl/subcommands/table.h"
@@ -110,8 +111,10 @@ Result<AskedNode> OpenWithoutUsers(Endpoint fresh, const AskedNode& member, cons
 // DYN.JOIN goes to the new node and names a member. So people mix the two up, and either order
 // works.
 Result<Joining> OpenBoth(const Invocation& invocation) {
-  const auto endpoint = NamedEndpoint(invocation);
+  auto endpoint = NamedEndpoint(invocation);
+  if (endpoint) endpoint->checks_level = true;
   auto first = endpoint.and_then(AskedNode::Open);
+  if (!first && first.error().code == kRingIsTooOld) return tl::unexpected(first.error());
   if (!endpoint || (!first && first.error().code != ErrorCode::kInvalid)) {
     return Error(first.error().code,
                  first.error().message + " (start the new node, and give its port for clients)");

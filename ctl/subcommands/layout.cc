@@ -21,9 +21,7 @@ constexpr Argument kLayoutArguments[] = {
 };
 
 tl::unexpected<Status> LayoutRefusal(const AskedNode& node, const Status& why) {
-  return Error(why.code, why.message.find("unknown command") != std::string::npos
-                             ? "this node has no DYN.LAYOUT: upgrade all nodes first"
-                             : node.ring.WithAddresses(why.message));
+  return Error(why.code, node.ring.WithAddresses(why.message));
 }
 
 Result<void> ListLayouts(const AskedNode& node, Console* console) {
@@ -75,7 +73,6 @@ Result<void> RunLayout(const Invocation& invocation, Console* console) {
   const auto number = invocation.Number("DB");
   if (!number) return tl::unexpected(number.error());
   const std::optional<uint32_t> db = *number;
-  // Older nodes know only the words of the replies.
   const std::string word = LowerCase(invocation.Text("LAYOUT"));
   const std::string layout = word == "sharded" ? "spread" : word == "unsharded" ? "together" : word;
   const bool flushes = invocation.Has("--flush");

@@ -61,11 +61,10 @@ Result<SiteRequest> ReadSiteRequest(const Invocation& invocation) {
 }
 
 Result<void> ListSites(const AskedNode& node, Console* console) {
-  const int64_t nodes_per_site = AskNodesPerSite(node);
-  const std::vector<std::string> problems = SiteProblemsOf(node.ring, nodes_per_site);
+  const std::vector<std::string> problems = SiteProblemsOf(node.ring);
   console->result().AddList("sites", SiteJsonOf(node.ring)).AddList("problems", problems);
   console->Say(SiteTableOf(node.ring));
-  for (const std::string& line : SiteChangesOf(node.ring, nodes_per_site)) console->Say(line);
+  for (const std::string& line : SiteChangesOf(node.ring)) console->Say(line);
   for (const std::string& problem : problems) console->Say(problem);
   if (problems.empty()) return {};
   return Error(ErrorCode::kInvalid, "the ring has " + Counted(problems.size(), "problem"));
@@ -134,12 +133,7 @@ Result<void> AwaitSiteRemoval(const AskedNode& node, const std::string& site,
                      console);
 }
 
-Result<void> PrepareCopies(const RingReport& ring, const SiteRequest& request, Console* console) {
-  if (ring.CopiesIn(request.what) == 0) {
-    return Error(ErrorCode::kInvalid,
-                 "this node's release keeps N copies in each site: upgrade all nodes, then send "
-                 "DYN.UPGRADE");
-  }
+void WarnOfFewCopies(const SiteRequest& request, Console* console) {
   const uint64_t copies = ParseUnsigned(request.to).value_or(0);
   if (copies == 1) {
     console->Warn(
@@ -150,7 +144,6 @@ Result<void> PrepareCopies(const RingReport& ring, const SiteRequest& request, C
         "with two copies, the default quorums need both: commands may fail in this site while one "
         "of its nodes is down");
   }
-  return {};
 }
 
 void WarnOfFewerCopiesWithout(const RingReport& ring, const std::string& site, Console* console) {
@@ -188,7 +181,7 @@ Result<void> ChangeSite(const AskedNode& node, const SiteRequest& request,
                         const Invocation& invocation, Console* console) {
   const SiteTexts texts = TextsOf(request);
   auto agreed = CheckSiteIsKnown(node.ring, request);
-  if (agreed && request.change == "copies") agreed = PrepareCopies(node.ring, request, console);
+  if (agreed && request.change == "copies") WarnOfFewCopies(request, console);
   if (request.change == "remove") WarnOfFewerCopiesWithout(node.ring, request.what, console);
   if (agreed) agreed = console->Confirm(texts.question);
   if (!agreed) return agreed;
@@ -215,9 +208,6 @@ Result<void> RunSites(const Invocation& invocation, Console* console) {
   if (!request) return tl::unexpected(request.error());
   const auto node = AskedNode::OpenMember(invocation.ring);
   if (!node) return tl::unexpected(node.error());
-  if (FieldOf(node->ring.health, "sites") == nullptr) {
-    return Error(ErrorCode::kInvalid, "this node's release has no sites: upgrade all nodes first");
-  }
   return request->change.empty() ? ListSites(*node, console)
                                  : ChangeSite(*node, *request, invocation, console);
 }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "ctl/frame/level.h"
 #include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 #include "ctl/members/outage_report.h"
@@ -261,7 +262,7 @@ void SayIndexes(const RingReport& ring, Console* console) {
   console->Say(fmt::format("Search indexes take up to {} on a node.", FormatBytes(most_bytes)));
 }
 
-// The asked node's own figure is newer than its vitals. 0 if the member's release lacks the figure.
+// The asked node's own figure is newer than its vitals.
 int64_t NewestFigureOf(const RingReport& ring, const MemberReport& member, std::string_view name) {
   if (!member.is_alive()) return 0;
   return ValueOf(member.id == ring.own_id() ? ring.status : member.vitals, name).integer;
@@ -296,11 +297,13 @@ void SayResolverFailures(const RingReport& ring, Console* console) {
 }
 
 Result<void> ShowStatus(const Invocation& invocation, Console* console) {
+  // An old ring gets its table too, whose versions help with the upgrade.
+  Endpoint asked = invocation.ring;
+  asked.checks_level = false;
   const auto node =
-      AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections).and_then(LookTwiceIfCut);
+      AskedNode::OpenMember(asked).and_then(OutwaitElections).and_then(LookTwiceIfCut);
   if (!node) return tl::unexpected(node.error());
   const RingReport& ring = node->ring;
-  const int64_t nodes_per_site = AskNodesPerSite(*node);
   std::vector<JsonObject> members;
   std::ranges::transform(ring.members, std::back_inserter(members), JsonOf);
   const std::vector<JsonObject> sites = SiteJsonOf(ring);
@@ -310,7 +313,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
     console->Say(SiteTableOf(ring));
     console->Say("");
   }
-  for (const std::string& line : SiteChangesOf(ring, nodes_per_site)) console->Say(line);
+  for (const std::string& line : SiteChangesOf(ring)) console->Say(line);
   SayMotion(ring, console);
   SayCrossSlots(ring, console);
   SayIndexes(ring, console);
@@ -319,7 +322,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   WarnOfCrowding(ring, console);
   for (const std::string& line : StrictHomesOf(ring)) console->Say(line);
   std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
-  std::ranges::move(SiteProblemsOf(ring, nodes_per_site), std::back_inserter(problems));
+  std::ranges::move(SiteProblemsOf(ring), std::back_inserter(problems));
   console->result()
       .AddList("nodes", members)
       .AddList("sites", sites)
@@ -329,6 +332,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
       .Add("partitions_below_quorum", ValueOf(ring.health, "partitions-below-quorum").integer)
       .AddList("problems", problems);
   for (const std::string& problem : problems) console->Say(problem);
+  if (auto known = CheckRingLevel(node->connection.get()); !known) return known;
   if (!problems.empty()) {
     return Error(ErrorCode::kInvalid, "the ring has " + Counted(problems.size(), "problem"));
   }

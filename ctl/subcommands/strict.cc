@@ -45,10 +45,6 @@ std::string_view CostOfSwitch(bool on, bool forces) {
 
 Result<void> SwitchDatabase(const AskedNode& node, uint32_t db, bool on, bool forces,
                             Console* console) {
-  if (FieldOf(node.ring.health, "strict") == nullptr) {
-    return Error(ErrorCode::kInvalid,
-                 "this node's release has no strict databases: upgrade all nodes first");
-  }
   const std::string number = std::to_string(db);
   std::vector<std::string_view> command = {"DYN.STRICT", number, on ? "on" : "off"};
   if (forces) command.emplace_back("FORCE");
@@ -73,14 +69,7 @@ Result<void> MoveStrictHome(const AskedNode& node, uint32_t db, std::string_view
   StepBar bar(console);
   const auto reply = CallPatiently(node.connection.get(), command,
                                    [&] { bar.Update("moving the leader of database " + number); });
-  if (!reply) {
-    const std::string& why = reply.error().message;
-    const bool is_old =
-        why.ends_with("syntax error") || FieldOf(node.ring.health, "strict") == nullptr;
-    return Error(reply.error().code,
-                 is_old ? "this node's release cannot move a leader: upgrade all nodes first"
-                        : node.ring.WithAddresses(why));
-  }
+  if (!reply) return Error(reply.error().code, node.ring.WithAddresses(reply.error().message));
   console->result().Add("done", true).Add("elapsed_ms", bar.elapsed_ms());
   console->Say(fmt::format("The home of database {} is {}.", db, (*home)->Name()));
   return {};

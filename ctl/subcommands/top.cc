@@ -109,11 +109,13 @@ Result<void> RunTop(const Invocation& invocation, Console* console) {
   auto node = AskedNode::OpenMember(invocation.ring);
   if (!node) return tl::unexpected(node.error());
   node->connection.reset();
+  Endpoint asked = invocation.ring;
+  asked.checks_level = false;  // each sample would count that as load
   if (console->has_screen()) {
-    ShowLoadUntilStopped(node->ring, invocation.ring, seconds, console);
+    ShowLoadUntilStopped(node->ring, asked, seconds, console);
     return {};
   }
-  const RingLoad load = MeasureLoad(node->ring, invocation.ring, seconds);
+  const RingLoad load = MeasureLoad(node->ring, asked, seconds);
   if (StopRequested()) return Interrupted();
   for (const std::string& gap : load.Gaps()) console->Warn(gap);
   if (!load.has_figures()) return Error(ErrorCode::kInvalid, "no node has told its load");

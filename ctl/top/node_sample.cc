@@ -39,7 +39,7 @@ class Sampler {
     sample_.gaps.push_back(error.starts_with("NOPERM")
                                ? fmt::format("this user may not run {}", name)
                            : error.starts_with("ERR unknown command")
-                               ? fmt::format("no {}: the release is older, or hides it", name)
+                               ? fmt::format("no {}: the node hides it (rename-command)", name)
                                : fmt::format("{} fails: {}", name, error));
   }
 

@@ -140,9 +140,6 @@ void RingLoad::AddClients(const std::string& node, const NodeSample& first,
     const CounterPair client{
         PairsIn(TextIn(earlier_lines, line.substr(0, line.find(' '))), " ", '='),
         PairsIn(line, " ", '='), last.taken_ms - first.taken_ms};
-    if (!client.after.contains("tot-cmds")) {
-      return AddGap(node, "no counts of clients: the release is older");
-    }
     const auto text = [&client](std::string_view name) {
       return std::string(TextIn(client.after, name));
     };
