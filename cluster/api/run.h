@@ -175,9 +175,10 @@ struct CommandRun {
   }
   // As the function Peeks of its ProgramCall.
   bool Peeks(const Command& command) const {
-    return !AnyPart(command, [&](const CommandRow& row, Words) {
+    const auto uses = [&](const CommandRow& row, Words) {
       return command.Has(kNoTouch) ? row.name == "touch" : (row.flags & kPeeks) == 0;
-    });
+    };
+    return !(command.queued == 0 ? uses(*command.row, {}) : AnyPart(command, uses));
   }
   // As the function CountUpdates of its ProgramCall.
   uint64_t CountUpdates(const Command& command) const {

@@ -44,7 +44,7 @@ class Coordinator {
   Coordinator& operator=(const Coordinator&) = delete;
 
   void Start(const NodeStep& step, uint64_t client, ReadOperation&& operation) {
-    reads_.Start(step, client, std::move(operation));
+    reads_.Start(step, client, operation);
   }
   void Start(const NodeStep& step, uint64_t client, PutOperation&& operation) {
     reads_.batches().SendBefore(step, operation.key);

@@ -138,6 +138,25 @@ bool Runs::TryRunHere(const NodeStep& step, uint64_t client, const ProgramOperat
   return true;
 }
 
+[[gnu::always_inline]] inline void Runs::StartRead(const NodeStep& step, uint64_t client,
+                                                   const CommandRun& run,
+                                                   const CommandRun::Command& command) {
+  const bool peeks = run.Peeks(command);
+  const ClientRead read{.key = {command.at, command.db, run.KeyOf(command)},
+                        .r = run.r,
+                        .bound = command.Bound(),
+                        .peeks = peeks,
+                        .shows_uses = peeks && context_->options.programs.in_memory &&
+                                      command.row->name.starts_with("object|")};
+  const auto reply = [&](std::string_view object) {
+    return parts_.runner->Read(step.now, run, command, object);
+  };
+  const auto prefers_home = [&] { return IsBetterAtHome(context_, run, command); };
+  if (parts_.reads->TryStart(step, client, read, reply, prefers_home)) return;
+  parts_.reads->batches().SendBefore(step, command.at.slot);
+  StartProgram(step, client, run, command);
+}
+
 void Runs::Start(const NodeStep& step, const SentRun& sent) {
   const CommandRun& run = *sent.run;
   uint64_t client = sent.id;
@@ -176,31 +195,6 @@ size_t Runs::LookAhead(std::span<const CommandRun::Command> commands) const {
   }
   context_->replica.LookAhead(std::span(places).first(count));
   return commands.size();
-}
-
-void Runs::StartRead(const NodeStep& step, uint64_t client, const CommandRun& run,
-                     const CommandRun::Command& command) {
-  const KeyRef key{command.at, command.db, run.KeyOf(command)};
-  const auto reply = [&](std::string_view object) {
-    return parts_.runner->Read(step.now, run, command, object);
-  };
-  if (context_->MayLease(run.r)) {
-    const bool peeks = run.Peeks(command);
-    const LeasedReads::Read read{.key = key,
-                                 .bound = command.bound,
-                                 .peeks = peeks,
-                                 .shows_uses = peeks && command.row->name.starts_with("object|")};
-    if (parts_.reads->TryLease(step, client, read, reply)) return;
-  }
-  // A batch counts as a use of its keys, and only the memory engine notes those.
-  const bool may_batch = !context_->options.programs.in_memory || !run.Peeks(command);
-  if (may_batch && parts_.reads->TryBatch(step, client, key, run.r, reply, command.bound)) return;
-  if (!IsBetterAtHome(context_, run, command)) {
-    if (may_batch && parts_.reads->TryFarBatch(step, client, key, run.r, command.bound)) return;
-    return parts_.reads->Start(step, client, ReadOfCommand(run, command));
-  }
-  parts_.reads->batches().SendBefore(step, command.at.slot);
-  StartProgram(step, client, run, command);
 }
 
 void Runs::StartPut(const NodeStep& step, uint64_t client, const CommandRun& run,

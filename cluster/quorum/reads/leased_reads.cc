@@ -9,7 +9,7 @@
 
 namespace cartwheel {
 
-bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const Read& read,
+bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const ClientRead& read,
                           ReadBatches::MakeReply reply) {
   const KeyRef& key = read.key;
   Replica& replica = context_->replica;
@@ -68,7 +68,7 @@ bool LeasedReads::TryReply(const NodeStep& step, uint64_t client, uint64_t after
   return true;
 }
 
-void LeasedReads::Wait(const Now& now, uint64_t client, const Read& read) {
+void LeasedReads::Wait(const Now& now, uint64_t client, const ClientRead& read) {
   CODE_PROBE(context_, "quorum/leased-read-awaits-earlier");
   open_->AddWaiting(read.key.position);
   operations_->CountBatched(1);

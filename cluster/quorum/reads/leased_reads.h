@@ -7,6 +7,7 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/quorum/operations/operation_table.h"
+#include "cluster/quorum/reads/client_read.h"
 #include "cluster/quorum/reads/open_reads.h"
 #include "cluster/quorum/reads/read_batches.h"
 #include "cluster/quorum/reads/read_repair.h"
@@ -16,13 +17,6 @@ namespace cartwheel {
 
 class LeasedReads {
  public:
-  struct Read {
-    KeyRef key;
-    ReplyBound bound = {};
-    bool peeks = false;
-    bool shows_uses = false;  // then it needs those of several replicas
-    bool may_wait = true;
-  };
   struct Waiting {
     uint64_t client = 0;
     Position position;
@@ -35,7 +29,7 @@ class LeasedReads {
 
   // Needs NodeContext::MayLease. Answers the read, or lets it wait. Returns false if it needs a
   // quorum. `reply` is as for a batch.
-  bool TryTake(const NodeStep& step, uint64_t client, const Read& read,
+  bool TryTake(const NodeStep& step, uint64_t client, const ClientRead& read,
                ReadBatches::MakeReply reply);
   // The quorum read that OpenReads counts has ended.
   void EndOperation(const Operation& op);
@@ -50,7 +44,7 @@ class LeasedReads {
   static constexpr int64_t kLongestWaitUs = 50'000;
 
   bool IsCovered(const Now& now, const KeyRef& key, const ReadRepair::Found& found);
-  void Wait(const Now& now, uint64_t client, const Read& read);
+  void Wait(const Now& now, uint64_t client, const ClientRead& read);
   static bool TryReply(const NodeStep& step, uint64_t client, uint64_t after,
                        const ProgramOutcome* outcome);
 

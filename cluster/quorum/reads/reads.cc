@@ -23,56 +23,46 @@ bool MayReadInBatch(const Operation& op) {
 
 }  // namespace
 
-void Reads::Start(const NodeStep& step, uint64_t client, ReadOperation&& operation) {
+void Reads::Start(const NodeStep& step, uint64_t client, const ReadOperation& operation) {
   ++context_->counters.reads;
-  Begin(step, client, std::move(operation), true);
+  Begin(step, client, operation, true);
 }
 
 void Reads::ResumeDueBy(const NodeStep& step, int64_t mono_us) {
-  for (LeasedReads::Waiting& read : leased_.TakeDueBy(mono_us))
-    Begin(step, read.client, std::move(read.operation), false);
+  for (const LeasedReads::Waiting& read : leased_.TakeDueBy(mono_us))
+    Begin(step, read.client, read.operation, false);
 }
 
-void Reads::Begin(const NodeStep& step, uint64_t client, ReadOperation&& operation, bool may_wait) {
-  const KeyRef key = context_->Locate(operation.key.db, operation.key.bytes);
-  if (TryReadAlone(step, client, operation, key)) return;
+void Reads::Begin(const NodeStep& step, uint64_t client, const ReadOperation& operation,
+                  bool may_wait) {
+  const ClientRead read{.key = context_->Locate(operation.key.db, operation.key.bytes),
+                        .r = operation.r,
+                        .bound = operation.bound,
+                        .explain = operation.explain,
+                        .peeks = operation.peeks,
+                        .shows_uses = operation.peeks,
+                        .may_wait = may_wait};
   const auto no_reply = [](std::string_view) -> const ProgramOutcome* { return nullptr; };
-  const bool may_lease = !operation.explain && context_->MayLease(operation.r);
-  const LeasedReads::Read read{.key = key,
-                               .bound = operation.bound,
-                               .peeks = operation.peeks,
-                               .shows_uses = operation.peeks,
-                               .may_wait = may_wait};
-  if (may_lease && leased_.TryTake(step, client, read, no_reply)) return;
-  if (!operation.explain && !operation.peeks &&
-      batches_.TryAdd(step, client, key, operation.r, no_reply, operation.bound))
-    return;
-  const bool is_far = !operation.explain && batches_.far().IsFar(key.position.slot);
-  if (is_far && !operation.peeks &&
-      batches_.far().TryAdd(step, client, key, operation.r, operation.bound))
-    return;
-  batches_.SendBefore(step, operation.key);
-  Operation* op = operations_->AllocateAt(step, OperationType::kRead, key.position);
-  op->key = std::move(operation.key);
+  ChooseWay(step, client, read, no_reply, [] { return false; });
+}
+
+void Reads::AskQuorum(const NodeStep& step, uint64_t client, const ClientRead& read, bool may_lease,
+                      bool is_far) {
+  batches_.SendBefore(step, read.key.position.slot);
+  Operation* op = operations_->AllocateAt(step, OperationType::kRead, read.key.position);
+  op->key.db = read.key.db;
+  op->key.bytes = read.key.bytes;
   op->client = client;
-  op->r = context_->ROf(operation.r);
-  op->explain = operation.explain;
-  op->bound = operation.bound;
-  if (operation.peeks) op->read.use = {.idle_s = UINT32_MAX};
+  op->r = context_->ROf(read.r);
+  op->explain = read.explain;
+  op->bound = read.bound;
+  if (read.peeks) op->read.use = {.idle_s = UINT32_MAX};
   op->is_open_read = may_lease && !is_far;
   if (op->is_open_read) open_.AddAsking(op->position);
   if (is_far) batches_.far().Add(step, op);
   const ReadProgress progress = quorum_->Begin(step, op);
   repair_->LookAhead(op->read.merged_hash());
   AfterRead(step, op, progress);
-}
-
-bool Reads::TryFarBatch(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r,
-                        ReplyBound bound) {
-  FarReads& far = batches_.far();
-  if (!far.IsFar(key.position.slot) || !far.TryAdd(step, client, key, r, bound)) return false;
-  ++context_->counters.reads;
-  return true;
 }
 
 void Reads::OnValuesResponse(const NodeStep& step, NodeId from, const ValuesResponse& response) {
@@ -112,26 +102,25 @@ void Reads::OnSameResponse(const NodeStep& step, NodeId from, const SameResponse
 }
 
 // With R = 1, a replica answers at once and needs no Operation.
-bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperation& operation,
-                         const KeyRef& key) {
-  const uint8_t r = operation.r != 0 ? operation.r : context_->ring->r();
-  if (r != 1 || operation.explain) return false;
+bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ClientRead& read) {
+  const KeyRef& key = read.key;
+  const uint8_t r = read.r != 0 ? read.r : context_->ring->r();
+  if (r != 1 || read.explain) return false;
   const uint16_t slot = key.position.slot;
   if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return false;
   StoredVersion version;
   if (!context_->replica.LoadSmall(key, &version)) return false;
-  if (context_->waits.IsLarge(version.record_bytes) ||
-      version.record_bytes > operation.bound.bytes())
+  if (context_->waits.IsLarge(version.record_bytes) || version.record_bytes > read.bound.bytes())
     return false;
   // In a cache another replica may have a key that this one has evicted.
   const bool is_only_miss = version.hash == 0 && context_->ring->n() == 1;
   if (!is_only_miss && context_->FloorOf(key.position, version.hash, step.now) != 0) return false;
   ReadAnswer& answer = AddReadAnswer(step, client, version.sequence);
   answer.object = std::move(version.object);
-  answer.use = context_->replica.Use(key, operation.peeks);
-  if (context_->ring->n() != 1 && !(operation.peeks && context_->replica.is_cache()))
+  answer.use = context_->replica.Use(key, read.peeks);
+  if (context_->ring->n() != 1 && !(read.peeks && context_->replica.is_cache()))
     repair_->CompareUnasked(step, key, {version.hash, {}, &answer.object}, 0);
-  PrepareForClient(context_, step, operation.key, &answer.object);
+  PrepareForClient(context_, step, {key.db, key.bytes}, &answer.object);
   return true;
 }
 
