@@ -10,9 +10,11 @@
 
 namespace cartwheel {
 
-inline constexpr uint32_t kHighestLevel = 4;
+// A ring of a lower level is unknown here. Its directories are converted (legacy/conversion/).
+inline constexpr uint32_t kOldestLevel = 4;
+inline constexpr uint32_t kHighestLevel = 5;
 
-// The value is the first level that has the feature. A released line never changes.
+// The value is the first level that has the feature. A line goes when kOldestLevel reaches it.
 enum class Feature : uint32_t {
   kLevels = 1,              // the cluster state, the control image and the handshake name a level
   kVitals = 1,              // a pong says how its sender is
@@ -73,6 +75,7 @@ enum class Feature : uint32_t {
   kRedis88Commands = 4,     // the rows with kFromLevel4
   kFullSearch = 4,          // search ranks, aggregates, and has aliases and more options
   kBloomBuffers = 4,        // a Bloom filter collects new bits in buffers
+  kToldLevel = 5,           // the answer to a probe names the ring's level
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

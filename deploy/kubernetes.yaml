@@ -86,7 +86,7 @@ spec:
                 matchLabels: {app.kubernetes.io/name: cartwheel}
       containers:
         - name: cartwheel
-          image: cartwheel:0.5.0
+          image: cartwheel:0.6.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

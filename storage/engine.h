@@ -107,8 +107,6 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
   virtual void TakeBack(const Position&, const Loan&) {}
   // nullptr if the engine has no pages.
   virtual PageCache* page_cache() { return nullptr; }
-  // Whether it may store collections as pages from now on. Earlier releases cannot read those.
-  virtual void AllowPages(bool /*allows*/) {}
 
   Result<void> ScanShares(const Position& first, const Position& last,
                           const ShareVisitor& visit) const final {

@@ -18,7 +18,7 @@ auto& BallotPart(auto& frame, Is<Ballot> auto& ballot) {
   return frame.Number(ballot.counter).Fixed(ballot.node);
 }
 
-// Only a site with a name of its own is part of the frame. Earlier releases pass over it.
+// Only a site with a name of its own is part of the frame.
 bool EndWithSite(auto& frame, auto& site, auto&&... fields) {
   bool is_named = site != kDefaultSite;
   if (frame.GoesOn(is_named)) frame.Flags(is_named);
@@ -94,12 +94,14 @@ bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
   frame.Number(settings.n).Number(settings.r).Number(settings.w).Number(settings.partitions);
   frame.Number(settings.placement, UINT8_MAX).Number(settings.keys.partitioner, UINT8_MAX);
   frame.Number(settings.tokens).Flags(m.refused_for_good);
+  const bool has_numbers = m.required_weight != 0 || m.level != 0;
   const bool has_flags =
-      m.has_strict || m.has_sites || m.knows_site || m.required_weight != 0 || m.has_new_layout;
+      m.has_strict || m.has_sites || m.knows_site || m.has_new_layout || has_numbers;
   if (frame.GoesOn(m.occupant != 0 || has_flags)) frame.Fixed(m.occupant);
   if (frame.GoesOn(has_flags))
     frame.Flags(m.has_strict, m.has_sites, m.knows_site, m.has_new_layout);
-  if (frame.GoesOn(m.required_weight != 0)) frame.Number(m.required_weight);
+  if (frame.GoesOn(has_numbers)) frame.Number(m.required_weight);
+  if (frame.GoesOn(m.level != 0)) frame.Number(m.level);
   return frame.End(m.asked, m.refusal,
                    Packed(settings.keys.together, PackTogether, UnpackTogether)) &&
          IsLine(m.asked) && IsLine(m.refusal);

@@ -105,13 +105,14 @@ struct SeedAnswer {
   ClusterSettings settings;
   std::string_view refusal;       // why this ring would not take the asker; empty: it would
   bool refused_for_good = false;  // the ring will never take the asker
-  NodeId occupant = 0;      // another member with the asker's address; a node of level 0 names none
-  bool has_strict = false;  // the ring has a strict database
-  bool has_sites = false;   // with the asker, the ring would have several sites
-  bool knows_site = false;  // the asker has named a site, and the ring's level has sites
+  NodeId occupant = 0;            // another member with the asker's address
+  bool has_strict = false;        // the ring has a strict database
+  bool has_sites = false;         // with the asker, the ring would have several sites
+  bool knows_site = false;        // the asker has named a site; release 0.5.0 needs to hear this
 
   uint32_t required_weight = 0;  // of the asker (cluster/ring/placement_rules.h); 0: any
   bool has_new_layout = false;   // DYN.LAYOUT has changed the ring's `together`
+  uint32_t level = 0;            // of the ring; 0: the sender lacks Feature::kToldLevel
 };
 
 struct JoinRequest {

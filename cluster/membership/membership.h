@@ -52,7 +52,7 @@ class Membership {
 
   // Takes the results of Durable() and NeededLevel(), or nothing at a first start. Fails if the
   // bytes are damaged, or if this node was removed from its ring.
-  Result<void> Restore(std::string_view durable, uint32_t level = 0);
+  Result<void> Restore(std::string_view durable, uint32_t level = kOldestLevel);
   std::string Durable() const;
   // The level that a binary must support to run this node. It must be stored with Durable().
   uint32_t NeededLevel() const { return pledge_.NeededLevel(); }
@@ -129,7 +129,7 @@ class Membership {
   }
   const Releases& releases() const { return releases_; }
   // The level that a peer must support. An empty ring of one may still join an older ring.
-  uint32_t LevelOfPeers() const { return ring_.IsEmptyRingOfOne() ? 0 : state().level; }
+  uint32_t LevelOfPeers() const { return ring_.IsEmptyRingOfOne() ? kOldestLevel : state().level; }
 
   // A node that has just left still counts as a member, so that it can finish its clients'
   // requests.

@@ -27,6 +27,10 @@ std::optional<JoinTarget> ReadJoinTarget(Reader* in) {
   return target;
 }
 
+tl::unexpected<Status> DamagedMembership() {
+  return Error(ErrorCode::kCorrupt, "the stored cluster state is damaged");
+}
+
 }  // namespace
 
 std::string EncodeMembershipImage(const MembershipImage& image) {
@@ -39,25 +43,38 @@ std::string EncodeMembershipImage(const MembershipImage& image) {
   return bytes;
 }
 
-Result<MembershipImage> DecodeMembershipImage(std::string_view bytes) {
+Result<MembershipImage> ReadMembershipImage(std::string_view bytes) {
   MembershipImage image;
   if (bytes.empty()) return image;
   Reader in(bytes);
   const uint64_t format = in.Varint();
   image.state = in.Bytes();
-  bool good = DecodeAcceptor(&in, &image.acceptor);
-  if (image.acceptor.accepted.counter != 0) {
-    good = good && DecodeState(image.acceptor.value).has_value();
-  }
+  const bool has_acceptor = DecodeAcceptor(&in, &image.acceptor);
   image.target = ReadJoinTarget(&in);
   image.departing = in.Varint() != 0;
-  if (!good || !in.ok() || format != kDurableFormat) {
-    return Error(ErrorCode::kCorrupt, "the stored cluster state is damaged");
+  if (!has_acceptor || !in.ok() || format != kDurableFormat) return DamagedMembership();
+  return image;
+}
+
+Result<MembershipImage> DecodeMembershipImage(std::string_view bytes) {
+  Result<MembershipImage> image = ReadMembershipImage(bytes);
+  if (!image) return image;
+  if (image->acceptor.accepted.counter != 0 && !DecodeState(image->acceptor.value)) {
+    return DamagedMembership();
   }
-  if (image.state.empty()) return image;
-  const Result<ClusterState> state = DecodeState(image.state);
+  if (image->state.empty()) return image;
+  const Result<ClusterState> state = DecodeState(image->state);
   if (!state) return Error(ErrorCode::kCorrupt, state.error().message);
   return image;
+}
+
+bool MayHavePeers(const MembershipImage& image, NodeId id) {
+  const auto has_peers = [id](std::string_view state) {
+    return !state.empty() &&
+           DecodeState(state).value_or(ClusterState()).MemberIds() != std::vector{id};
+  };
+  return image.target || image.departing || has_peers(image.state) ||
+         has_peers(image.acceptor.value);
 }
 
 }  // namespace cartwheel

@@ -24,5 +24,10 @@ struct MembershipImage {
 std::string EncodeMembershipImage(const MembershipImage& image);
 // No bytes are the image of a first start. The states in a result decode.
 Result<MembershipImage> DecodeMembershipImage(std::string_view bytes);
+// The same, but it leaves the states unchecked.
+Result<MembershipImage> ReadMembershipImage(std::string_view bytes);
+
+// A node that has asked to join, or has accepted another member, may have peers already.
+bool MayHavePeers(const MembershipImage& image, NodeId id);
 
 }  // namespace cartwheel

@@ -31,10 +31,15 @@ tl::unexpected<Status> Refuse(std::string why) {
 
 Result<void> CheckVersion(uint64_t theirs) {
   if (theirs >= kOldestBusVersion) return {};
-  return Refuse(
-      fmt::format("it speaks bus version {}, the oldest known here is {}: stop all nodes of that "
-                  "release, and upgrade them together",
-                  theirs, kOldestBusVersion));
+  return Refuse(fmt::format(
+      "it runs a release before 0.5.0 (bus {}): upgrade that node, as upgrading.md says", theirs));
+}
+
+// The peer must not get our state: if the ring is the same, it would take the higher level without
+// any pledge. Joiner recognises another ring of level 0.
+bool HasOldRing(const Hello& self, const Hello& peer) {
+  if (peer.level >= kOldestLevel) return false;
+  return peer.level != 0 || (peer.ring_id != 0 && peer.ring_id == self.ring_id);
 }
 
 // Returns the proof that `hello` must carry. Its sender has `role`, and talks to `peer` with the
@@ -79,7 +84,7 @@ bool Layout(auto& frame, Is<Hello> auto& m) {
   frame.Number(m.bus_version).Number(m.node).Number(m.ring_id);
   frame.Number(m.started_at_ms).Number(m.up_ms).Number(m.address.port, UINT64_MAX);
   const bool has_ports = m.tls_port > 0 || m.sentinel_port > 0;
-  if (frame.GoesOn(Has(m.level, Feature::kLevels) || has_ports)) frame.Number(m.level);
+  if (frame.GoesOn(m.level != 0 || has_ports)) frame.Number(m.level);
   if (frame.GoesOn(has_ports)) frame.Number(m.tls_port);
   if (frame.GoesOn(m.sentinel_port > 0)) frame.Number(m.sentinel_port);
   return frame.End(m.cluster_name, m.nonce, m.proof, m.address.host) && m.node != 0 &&
@@ -130,13 +135,13 @@ Result<Hello> DecodeHello(std::span<const std::string_view> fields) {
 }
 
 Result<void> CheckLevels(const Hello& self, const Hello& peer) {
-  const uint64_t ours = self.bus_version - kOldestBusVersion;
-  const uint64_t theirs = peer.bus_version - kOldestBusVersion;
+  const uint64_t ours = self.bus_version - BusVersionOfLevel(0);
+  const uint64_t theirs = peer.bus_version - BusVersionOfLevel(0);
   if (theirs < self.level) {
     return Refuse(
         fmt::format("it supports levels up to {} (bus {}), and this ring is at level {} "
                     "(bus {}): upgrade that node",
-                    theirs, peer.bus_version, self.level, kOldestBusVersion + self.level));
+                    theirs, peer.bus_version, self.level, BusVersionOfLevel(self.level)));
   }
   if (ours < peer.level) {
     return Refuse(
@@ -198,9 +203,7 @@ Result<void> Handshake::TakeChallenge(std::span<const std::string_view> fields) 
 }
 
 Result<void> Handshake::CheckProtection() const {
-  const bool may_be_plain =
-      own_.by_secret ? peer_.bus_version == kOldestBusVersion : !own_.any() && !offered_.any();
-  if (taken_.any() || may_be_plain) return {};
+  if (taken_.any() || (!own_.any() && !offered_.any())) return {};
   if (own_.by_certificate) return Refuse("it has no tls-cluster, and shares no cluster-secret");
   if (own_.by_secret && !offered_.by_certificate) return Refuse(std::string(kOtherSecret));
   return Refuse(
@@ -212,6 +215,12 @@ Result<void> Handshake::Check(const Hello& self, std::string_view secret) const 
   Result<void> version = CheckVersion(peer_.bus_version);
   if (version) version = CheckLevels(self, peer_);
   if (!version) return version;
+  if (HasOldRing(self, peer_)) {
+    return Refuse(
+        fmt::format("its ring is at level {}, and this node serves rings from level {} on: send "
+                    "DYN.UPGRADE there, or stop all its nodes, and convert them",
+                    peer_.level, kOldestLevel));
+  }
   if (peer_.cluster_name != self.cluster_name) {
     return Refuse("its cluster is '" + Printable(peer_.cluster_name) + "', ours is '" +
                   Printable(self.cluster_name) + "'");
@@ -225,9 +234,11 @@ Result<void> Handshake::Check(const Hello& self, std::string_view secret) const 
 void Handshake::SayHello(Hello self, std::string_view secret, bool refuses,
                          std::string* out) const {
   self.nonce = nonce_;
-  // A node of level 0 knows no levels, and would blame the secret. But it logs the cluster's name.
-  if (Has(self.level, Feature::kLevels) && peer_.bus_version == kOldestBusVersion) {
-    self.cluster_name = fmt::format("at level {}; this node is at level 0: upgrade it", self.level);
+  // An earlier release sees no fault in this, and would blame the secret. But it logs the name.
+  if (role_ == HelloRole::kAcceptor &&
+      (peer_.bus_version < kOldestBusVersion || HasOldRing(self, peer_))) {
+    self.cluster_name = fmt::format("at level {}; this node is below level {}: upgrade it",
+                                    self.level, kOldestLevel);
   }
   self.proof =
       refuses ? std::string(kRefused) : ProofOf(secret, role_, self, peer_.node, peer_nonce_);

@@ -10,8 +10,7 @@
 // the acceptor announces exactly the dialled address. So a stranger at a dead node's address cannot
 // relay the proofs of two live nodes.
 //
-// A node that offers TLS keeps a plain link only with a node of level 0, which has no TLS. The
-// proofs cover both bus versions, so a relay cannot talk two newer nodes out of TLS.
+// A node that offers TLS takes no plain link, so a relay cannot talk two nodes out of TLS.
 //
 // An acceptor that refuses a dialler still sends its hello, so that both sides can say why. The
 // functions are pure: the caller provides the nonces, and runs TLS.
@@ -29,9 +28,10 @@
 
 namespace cartwheel {
 
-inline constexpr uint64_t kOldestBusVersion = 14;  // of level 0
 // Each level has its own version. A node names the highest, and speaks by its ring's level.
-inline constexpr uint64_t kBusVersion = kOldestBusVersion + kHighestLevel;
+constexpr uint64_t BusVersionOfLevel(uint32_t level) { return 14 + uint64_t{level}; }
+inline constexpr uint64_t kOldestBusVersion = BusVersionOfLevel(kOldestLevel);
+inline constexpr uint64_t kBusVersion = BusVersionOfLevel(kHighestLevel);
 inline constexpr size_t kNonceBytes = 32;
 // The error of a handshake with a server that speaks to clients there.
 inline constexpr std::string_view kIsClientPort =
@@ -67,6 +67,7 @@ struct Hello {
   std::string nonce;  // the sender's
   std::string proof;
   // The sender refuses peers below this level. The proof lacks it: it only explains a refusal.
+  // Release 0.5.0 says 0 at level 0, but also without a ring, and in an empty ring of one.
   uint32_t level = 0;
   uint16_t tls_port = 0;       // announced to clients; 0: there is none
   uint16_t sentinel_port = 0;  // likewise

@@ -1,7 +1,6 @@
 // ControlImage: a node's durable state apart from its data. The driver stores its bytes.
 //
-//   image := 4:byte births:8 may_have_lost:byte membership:bytes                 at level 0
-//          | 5:byte level:varint births:8 may_have_lost:byte membership:bytes [users:bytes
+//   image := 5:byte level:varint births:8 may_have_lost:byte membership:bytes [users:bytes
 //            [strict:bytes [sites:bytes]]]
 //
 // A binary opens an image only if it supports the image's level. So a format inside the image may
@@ -18,8 +17,8 @@
 namespace cartwheel {
 
 struct ControlImage {
-  uint32_t level = 0;   // the ring's level, or a higher one that this node has pledged
-  uint64_t births = 0;  // the bound of cluster/replica/births.h
+  uint32_t level = kOldestLevel;  // the ring's level, or a higher one that this node has pledged
+  uint64_t births = 0;            // the bound of cluster/replica/births.h
   bool may_have_lost = false;
   std::string membership;   // cluster/membership/membership_image.h
   std::string users = {};   // cluster/users/ring_users.h

@@ -60,7 +60,6 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.options.programs.level = state.level;
   context.options.programs.scripts->set_level(state.level);
   context.replica.set_standing_clocks(StandingClocks(state.imports));
-  context.replica.AllowPages(state.Has(Feature::kPages));
   context.replica.set_keeps_origins(state.Has(Feature::kOrigins));
   // No write is concurrent with those of a ring's only member.
   context.replica.set_notes_removals(state.Has(Feature::kRemovals) && whole.members.size() > 1);

@@ -190,13 +190,7 @@ class Replica {
   bool LeaveToHome(uint32_t db, std::string_view key);
 
   // --- pages (replica_pages.cc)
-  // Whether the ring's level allows them, and open hints. An empty node may move to an older ring.
-  void AllowPages(bool allows) {
-    engine_->AllowPages(allows);
-    opens_hints_ = allows;
-    page_cache_ = allows ? engine_->page_cache() : nullptr;
-  }
-  PageCache* page_cache() const { return engine_->page_cache(); }
+  PageCache* page_cache() const { return page_cache_; }
   // Whether no other node has copies of this node's keys.
   void set_is_alone(bool is_alone) { is_alone_ = is_alone; }
   // Adds the cold pages that a merge of the delta would meet first.
@@ -365,7 +359,6 @@ class Replica {
   friend class StrictRecords;
   friend class ValueCensus;
 
-  bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 || opens_hints_; }
   // Returns the key's open record, if any, and fills its head.
   const OpenRecord* FindOpen(const KeyRef& key, VersionHead* head);
   // Returns the key's intact record, if any, and fills its head. If a large record has over `most`
@@ -458,8 +451,7 @@ class Replica {
   StorageEngine* engine_;
   DiskReads* disk_reads_;
   Eviction* eviction_;
-  PageCache* page_cache_ = nullptr;  // while pages are allowed
-  bool opens_hints_ = false;
+  PageCache* const page_cache_ = engine_->page_cache();
   bool keeps_origins_ = false;
   bool notes_removals_ = false;
   bool is_alone_ = false;

@@ -9,7 +9,7 @@
 namespace cartwheel {
 
 void Replica::AddColdPages(const KeyRef& key, const Object& delta, std::vector<Stretch>* cold) {
-  if (!delta.elements || !MayOpen(key) || !MayBeCold()) return;
+  if (!delta.elements || !MayBeCold()) return;
   const OpenRecord* const open = engine_->FindOpen(key.place());
   if (open == nullptr || FileOf(*open) == nullptr) return;
   if (!delta.context.empty() && NeedsNoMerge(open->object, delta)) return;

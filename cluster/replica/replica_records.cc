@@ -42,7 +42,7 @@ bool HoldsValueSince(const Object& object, uint64_t flushed_before) {
 }  // namespace
 
 const OpenRecord* Replica::FindOpen(const KeyRef& key, VersionHead* head) {
-  const OpenRecord* const open = MayOpen(key) ? engine_->FindOpen(key.place()) : nullptr;
+  const OpenRecord* const open = engine_->FindOpen(key.place());
   if (open == nullptr || open->db != key.db || open->key != key.bytes) return nullptr;
   if (floors_.has_stale() && IsStale(key.place(), ScannedRecord({}, open))) {
     Evict(key.position);
@@ -155,7 +155,7 @@ size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, si
     SetAside(key.place());
     return Damaged();
   }
-  if (object->elements && MayOpen(key) && engine_->KeepsOpen(head.record_bytes)) {
+  if (object->elements && engine_->KeepsOpen(head.record_bytes)) {
     engine_->KeepOpen(key.place(), {head.hash, record.mark, key.db, std::string(key.bytes), *object,
                                     head.sequence});
     // The engine may have given it a file.
@@ -375,7 +375,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
 uint64_t Replica::Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                       const VersionHead& before, std::string_view encoded, const Journal* journal) {
   const Position place = key.place();
-  if (object.elements && MayOpen(key) &&
+  if (object.elements &&
       (engine_->KeepsOpen(ByteSize(object)) || engine_->FindOpen(place) != nullptr)) {
     const auto sequence =
         engine_->PutOpen(place, {hash, mark, key.db, std::string(key.bytes), object});

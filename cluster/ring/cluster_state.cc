@@ -13,23 +13,20 @@
 namespace cartwheel {
 namespace {
 
-// state     = 4 body                    at level 0
-//           | 5 level key_is_provisional body
+// state     = 5 level key_is_provisional body
 //           | 6 level key_is_provisional body     `sites` stands for serving, phase and target
 // sites     = { number name:bytes status since_epoch serving phase target }
 //             the site of each member, { db site is_closed voting_site } away_epoch
 // body      = ring:8 parent:8 epoch context_key:32 settings lowest_w members
 //             serving:placement phase target:placement placement_version removed flushes history
-//             [ backup_ms imports [ strict_table          from level 2 on
-//             [ sections ] ] ]          from level 3 on: cluster/ring/state_sections.h
+//             [ backup_ms imports [ strict_table [ sections ] ] ]   cluster/ring/state_sections.h
 //                                       numbers are varints, lists begin with their length
 // member    = id:8 host:bytes port bus_port zone:bytes weight status
 // placement = n seats owners            without owners: none; an owner is the number of its seat
 // seat      = id:8 zone:bytes weight
 // flush     = db hybrid_time
 // change    = epoch wall_ms proposer:8 what:bytes
-constexpr uint64_t kStateWithoutLevel = 4;
-constexpr uint64_t kStateWithLevel = 5;
+constexpr uint64_t kStateWithoutSites = 5;
 constexpr uint64_t kStateWithSites = 6;
 
 void EncodeSettings(const ClusterSettings& settings, std::string* out) {
@@ -72,7 +69,7 @@ bool DecodeLevel(Reader* in, ClusterState* state) {
   const uint64_t key_is_provisional = in->Varint();
   state->level = static_cast<uint32_t>(level);
   state->key_is_provisional = key_is_provisional == 1;
-  return level <= UINT32_MAX && state->Has(Feature::kLevels) && key_is_provisional <= 1;
+  return level <= UINT32_MAX && level >= kOldestLevel && key_is_provisional <= 1;
 }
 
 bool DecodeMembers(Reader* in, std::vector<Member>* members) {
@@ -189,7 +186,7 @@ bool DecodeSites(Reader* in, ClusterState* state) {
   for (Member& member : state->members) member.site = in->Byte();
   if (!DecodeHomeSites(in, &state->home_sites)) return false;
   state->away_epoch = in->Varint();
-  return !state->sites.empty() && state->Has(Feature::kSites);
+  return !state->sites.empty();
 }
 
 bool DecodeRemoved(Reader* in, std::vector<NodeId>* removed) {
@@ -226,7 +223,7 @@ bool DecodeHistory(Reader* in, std::vector<Change>* history) {
 }
 
 bool DecodeToolNotes(Reader* in, ClusterState* state) {
-  if (!state->Has(Feature::kImports) || in->done()) return true;
+  if (in->done()) return true;
   state->backup_ms = static_cast<int64_t>(in->Varint());
   return state->backup_ms >= 0 && DecodeImports(in, &state->imports);
 }
@@ -307,14 +304,10 @@ Result<Member> DecodeMember(Reader* in) {
 }
 
 void EncodeState(const ClusterState& state, std::string* out) {
-  const bool has_level = state.Has(Feature::kLevels);
-  CHECK(has_level || !state.key_is_provisional);
   const bool has_sites = !state.sites.empty();
-  PutVarint(out, has_sites ? kStateWithSites : has_level ? kStateWithLevel : kStateWithoutLevel);
-  if (has_level) {
-    PutVarint(out, state.level);
-    PutVarint(out, state.key_is_provisional ? 1 : 0);
-  }
+  PutVarint(out, has_sites ? kStateWithSites : kStateWithoutSites);
+  PutVarint(out, state.level);
+  PutVarint(out, state.key_is_provisional ? 1 : 0);
   PutFixed64(out, state.ring_id);
   PutFixed64(out, state.parent_ring_id);
   PutVarint(out, state.epoch);
@@ -342,7 +335,6 @@ void EncodeState(const ClusterState& state, std::string* out) {
   const std::string sections = EncodeSections(state);
   const bool has_table = !state.strict.empty() || !sections.empty();
   if (state.imports.empty() && state.backup_ms == 0 && !has_table) return;
-  CHECK(state.Has(Feature::kImports));
   PutVarint(out, static_cast<uint64_t>(state.backup_ms));
   EncodeImports(state.imports, out);
   if (has_table) EncodeStrictTable(state.strict, out);
@@ -351,7 +343,7 @@ void EncodeState(const ClusterState& state, std::string* out) {
 
 uint32_t LevelOfState(std::string_view bytes) {
   Reader in(bytes);
-  if (in.Varint() < kStateWithLevel) return 0;
+  if (in.Varint() < kStateWithoutSites) return 0;
   return static_cast<uint32_t>(std::min<uint64_t>(in.Varint(), UINT32_MAX));
 }
 
@@ -359,13 +351,13 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
   Reader in(bytes);
   ClusterState state;
   const uint64_t format = in.Varint();
-  if (format < kStateWithoutLevel || format > kStateWithSites) {
+  if (format < kStateWithoutSites || format > kStateWithSites) {
     return Error(ErrorCode::kInvalid,
                  fmt::format("the cluster state has format {}, and this release reads formats {} "
                              "to {}: start the release that wrote it",
-                             format, kStateWithoutLevel, kStateWithSites));
+                             format, kStateWithoutSites, kStateWithSites));
   }
-  bool good = format == kStateWithoutLevel || DecodeLevel(&in, &state);
+  bool good = DecodeLevel(&in, &state);
   state.ring_id = in.Fixed64();
   state.parent_ring_id = in.Fixed64();
   state.epoch = in.Varint();
@@ -380,8 +372,7 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
   state.placement_version = in.Varint();
   good = good && DecodeRemoved(&in, &state.removed) && DecodeFlushes(&in, &state.flushed_before) &&
          DecodeHistory(&in, &state.history) && DecodeToolNotes(&in, &state) &&
-         (!state.Has(Feature::kStrict) || in.done() || DecodeStrictTable(&in, &state.strict)) &&
-         DecodeSections(&in, &state);
+         (in.done() || DecodeStrictTable(&in, &state.strict)) && DecodeSections(&in, &state);
   if (!good) return Error(ErrorCode::kInvalid, "malformed cluster state");
   state.lowest_w = static_cast<uint8_t>(lowest_w);
   if (const Result<void> sound = CheckSound(state); !sound) return tl::unexpected(sound.error());

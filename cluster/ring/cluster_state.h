@@ -114,9 +114,9 @@ struct ClusterState {
   uint64_t ring_id = 0;         // 0: no ring
   uint64_t parent_ring_id = 0;  // the ring from which FORCE made this one
   uint64_t epoch = 0;
-  uint32_t level = 0;        // base/feature.h; it never falls
-  ContextKey context_key{};  // made with the ring, never shown
-  // Each member has derived the key by itself, so the ring replaces it once. From level 1.
+  uint32_t level = kOldestLevel;  // base/feature.h; it never falls
+  ContextKey context_key{};       // made with the ring, never shown
+  // Each member has derived the key by itself, so the ring replaces it once.
   bool key_is_provisional = false;
   ClusterSettings settings;
   uint8_t lowest_w = 2;         // the lowest W that the ring ever had
@@ -129,15 +129,13 @@ struct ClusterState {
   std::vector<NodeId> removed;                  // may not come back; the latest last
   std::map<uint32_t, uint64_t> flushed_before;  // db to hybrid time; kAllDbs for all
   std::vector<Change> history;                  // newest first, at most kHistoryLength
-  // These two need Feature::kImports.
   std::vector<Import> imports;
   int64_t backup_ms = 0;  // of a recent backup (cluster/shared/tool_watch.h); 0: none
-  StrictTable strict;     // needs Feature::kStrict
-  Layouts layouts;        // needs Feature::kLayouts
-  Resolvers resolvers;    // needs Feature::kSiblings
-  // Needs Feature::kReadLeases. 0: off. Nothing: the ring has never had leases.
+  StrictTable strict;
+  Layouts layouts;
+  Resolvers resolvers;
+  // 0: off. Nothing: the ring has never had leases.
   std::optional<uint8_t> read_lease_ms;
-  // These three need Feature::kSites.
   std::vector<Site> sites;                  // by number
   std::map<uint32_t, HomeSite> home_sites;  // by database
   uint64_t away_epoch = 0;                  // if AWAY with FORCE has made this ring: that change
@@ -190,7 +188,7 @@ inline bool MayBackUp(const ClusterState& state) {
 
 void EncodeMember(const Member& member, std::string* out);
 Result<Member> DecodeMember(Reader* in);
-// A state that decodes is sound (cluster/ring/state_rules.h).
+// A state that decodes has kOldestLevel at least, and is sound (cluster/ring/state_rules.h).
 void EncodeState(const ClusterState& state, std::string* out);
 Result<ClusterState> DecodeState(std::string_view bytes);
 // Reads only the level. Returns 0 for no bytes. Any later release keeps the level in this place.

@@ -181,6 +181,7 @@ ClusterState NewRing(uint64_t ring_id, const ClusterSettings& settings, const Me
   CHECK(ring_id != 0);
   ClusterState state;
   state.ring_id = ring_id;
+  state.level = kHighestLevel;
   state.settings = settings;
   state.lowest_w = settings.w;
   state.members = {founder};

@@ -34,7 +34,7 @@ bool AnyStays(const ClusterState& state, std::span<const NodeId> gone);
 // Whether FORCE has made this ring, and the member has not joined since. It reads the history.
 bool OutlivedForce(const ClusterState& state, NodeId member);
 
-// The caller must still set context_key and level.
+// It has the highest level. The caller must still set context_key.
 ClusterState NewRing(uint64_t ring_id, const ClusterSettings& settings, const Member& founder,
                      int64_t wall_ms);
 

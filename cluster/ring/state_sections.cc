@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "cluster/api/read_lease.h"
 
 namespace cartwheel {
@@ -98,18 +97,15 @@ bool DecodeReadLease(Reader* in, ClusterState* state) {
 
 struct StateSection {
   uint64_t tag;
-  Feature feature;
   void (*encode)(const ClusterState& state, std::string* out);  // nothing for the defaults
   bool (*decode)(Reader* in, ClusterState* state);
 };
 
 // By tag. A released row never changes.
 constexpr StateSection kStateSections[] = {
-    {1, Feature::kSiteCopies, EncodeSiteCopies, DecodeSiteCopies},
-    {2, Feature::kLayouts, EncodeLayouts, DecodeLayouts},
-    {3, Feature::kArcs, EncodeArcMarks, DecodeArcMarks},
-    {4, Feature::kSiblings, EncodeResolversOf, DecodeResolversOf},
-    {5, Feature::kReadLeases, EncodeReadLease, DecodeReadLease},
+    {1, EncodeSiteCopies, DecodeSiteCopies}, {2, EncodeLayouts, DecodeLayouts},
+    {3, EncodeArcMarks, DecodeArcMarks},     {4, EncodeResolversOf, DecodeResolversOf},
+    {5, EncodeReadLease, DecodeReadLease},
 };
 
 }  // namespace
@@ -120,7 +116,6 @@ std::string EncodeSections(const ClusterState& state) {
     std::string body;
     section.encode(state, &body);
     if (body.empty()) continue;
-    CHECK(state.Has(section.feature));
     PutVarint(&out, section.tag);
     PutBytes(&out, body);
   }
@@ -128,13 +123,11 @@ std::string EncodeSections(const ClusterState& state) {
 }
 
 bool DecodeSections(Reader* in, ClusterState* state) {
-  // Earlier releases ignore the bytes after a state.
-  if (!state->Has(kStateSections[0].feature)) return true;
   const StateSection* const end = std::end(kStateSections);
   for (const StateSection* section = kStateSections; !in->done(); ++section) {
     section = std::ranges::find(section, end, in->Varint(), &StateSection::tag);
     Reader body(in->Bytes());
-    if (!in->ok() || section == end || !state->Has(section->feature) || body.done()) return false;
+    if (!in->ok() || section == end || body.done()) return false;
     if (!section->decode(&body, state) || !body.done()) return false;
   }
   return true;

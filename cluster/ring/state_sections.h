@@ -1,14 +1,14 @@
-// The sections at the end of an encoded ClusterState. They hold its fields of level 3 and later.
-// A new field needs one row in the table of state_sections.cc.
+// The sections at the end of an encoded ClusterState. A new field needs one row in the table of
+// state_sections.cc, and a new level, because earlier releases refuse an unknown tag.
 //
 //   sections = { tag body:bytes }        by rising tag, until the state ends
 //   tag 1    = { site most_copies }      by rising site, until the body ends
 //   tag 2    = closed { db epoch }       closed is a database plus 1, or 0; by rising db
 //   tag 3    = { has_arcs }              for each site, or the ring: 1 serving + 2 target
 //   tag 4    = resolvers                 cluster/ring/resolvers.h
+//   tag 5    = read_lease_ms
 //
-// A section is absent while its fields have their defaults. So a state has only one encoding, and
-// a ring that uses no such field keeps the form of level 2.
+// A section is absent while its fields have their defaults. So a state has only one encoding.
 #pragma once
 
 #include <string>
@@ -19,7 +19,7 @@
 namespace cartwheel {
 
 std::string EncodeSections(const ClusterState& state);
-// `state` must have all its other fields. Refuses a section that the state's level does not have.
+// `state` must have all its other fields.
 bool DecodeSections(Reader* in, ClusterState* state);
 
 }  // namespace cartwheel

@@ -1,6 +1,6 @@
 # An image for the chart's backups: that of deploy/Containerfile, with rclone. In this folder:
-#   docker build -f backup.Containerfile -t cartwheel-backup:0.5.0 .
-ARG BASE=cartwheel:0.5.0
+#   docker build -f backup.Containerfile -t cartwheel-backup:0.6.0 .
+ARG BASE=cartwheel:0.6.0
 FROM $BASE
 USER root
 RUN apt-get update \

@@ -8,13 +8,12 @@
 #include "cluster/membership/membership_image.h"
 #include "cluster/node/control_image.h"
 #include "cluster/ring/cluster_state.h"
+#include "legacy/conversion/old_levels.h"
 
 namespace cartwheel::legacy {
 namespace {
 
 constexpr uint8_t kFirstFormat = 2;  // of the image, of its membership, and of a state
-// Nodes may convert with different releases, and must come to the same state. So this never rises.
-constexpr uint32_t kConvertedLevel = 1;
 
 // Reads a varint into a field of any width. A checksum has covered it, and DecodeState checks it.
 template <typename... Fields>

@@ -24,7 +24,7 @@ namespace cartwheel::legacy {
 
 bool IsFirstControl(std::string_view image);
 
-// Returns an image of feature level 1. No database stays together, so no key moves. The context key
+// Returns an image of kConvertedLevel. No database stays together, so no key moves. The context key
 // follows from `secret` and the ring's id, so equal states stay equal on all nodes. The key is
 // provisional: there may be no secret, or a node may have been converted with a wrong one.
 Result<std::string> ConvertFirstControl(std::string_view image, std::string_view secret);

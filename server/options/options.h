@@ -163,6 +163,7 @@ struct Options : PlainOptions {
   int64_t max_clock_skew_s = 60;
   bool compression = true;
   bool recover = false;
+  bool convert = false;
   bool reset_users = false;
   uint64_t proto_max_bulk_bytes = 512ULL << 20;
   uint64_t hll_sparse_max_bytes = 3000;

@@ -18,6 +18,7 @@
 #include "io/process/random_bytes.h"
 #include "io/time/clocks.h"
 #include "legacy/conversion/conversion.h"
+#include "legacy/conversion/old_levels.h"
 #include "server/process/lost_control.h"
 #include "storage/lmdb/posix_file.h"
 
@@ -40,18 +41,22 @@ Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
   Result<DataDirectory> directory = Open(options.dir, options.recover);
   if (!directory) return directory;
   Result<std::string> control = directory->control();
-  if (!directory->loss_.empty())
-    control = ImageAfterLoss(directory->loss_, *control, directory->id(), WallUs() / 1000);
+  if (!directory->loss_.empty()) {
+    control = legacy::RaiseControl(*control).and_then([&](const legacy::RaisedControl& survivor) {
+      return ImageAfterLoss(directory->loss_, survivor.image, directory->id(), WallUs() / 1000);
+    });
+  }
   if (!control) return tl::unexpected(std::move(control.error()));
   const std::string store = options.engine == EngineKind::kLmdb ? options.dir + "/store" : "";
   const std::string secret = options.cluster_secrets.empty() ? "" : options.cluster_secrets.front();
-  auto conversion = legacy::Conversion::Plan({store, secret, options.recover, LogText}, *control);
+  auto conversion = legacy::Conversion::Plan(
+      {store, secret, directory->id(), options.recover, options.convert, LogText}, *control);
   if (!conversion) return tl::unexpected(std::move(conversion.error()));
-  // After the conversion, the first release could no longer serve the directory.
+  // After the conversion, the earlier release could no longer serve the directory.
   if (options.KeepsBusClosed() && conversion->members() > 1) {
     return tl::unexpected(RingNeedsBus(options, conversion->members()));
   }
-  if (options.IsStandalone() && conversion->members() > 0) {
+  if (options.IsStandalone() && conversion->is_of_first_release() && conversion->members() > 0) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
   }
   Result<void> done =

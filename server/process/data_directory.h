@@ -29,7 +29,7 @@ class DataDirectory {
   static constexpr std::string_view kHasLeftFile = "has-left";
 
   // Opens the directory of the options for this process. Checks every version before the first
-  // write, and converts the data of the first release. The error is one line for the user.
+  // write, and converts the data of releases before 0.5.0. The error is one line for the user.
   static Result<DataDirectory> Prepare(const Options& options);
   // Creates the directory if necessary, and changes no file. Reads the node id, or draws a new one.
   // The error names the directory and the problem. With `recovers`, a control file may be lost.

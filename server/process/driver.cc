@@ -173,7 +173,6 @@ void Driver::CarryOut() {
     const ControlFacts facts{
         .has_peers = !node_->ready() || node_->whole_state().members.size() > 1,
         .has_users = !node_->users()->table().empty()};
-    ReconfigureEngine(engine_.get(), server_.options, node_->state().level);
     Result<void> written = directory_->WriteControlWith(*effects_.control, facts);
     if (written) written = FollowControl(engine_.get(), *directory_);
     if (!written) Fatal(written.error());

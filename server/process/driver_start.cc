@@ -418,7 +418,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
     return done;
   }
   if (memory_bound_) memory_bound_->Configure(changed);
-  ReconfigureEngine(engine_.get(), changed, node_->state().level);
+  ReconfigureEngine(engine_.get(), changed);
   if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);
   server_.options = std::move(changed);
   FollowStatsSettings(&server_);

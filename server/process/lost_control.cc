@@ -20,19 +20,6 @@ namespace {
 
 constexpr std::string_view kWipeAndReplace = "wipe the directory, and replace the node";
 
-bool IsOnlyMember(const ClusterState& state, NodeId id) {
-  return state.members.size() == 1 && state.members.front().id == id;
-}
-
-// A node that has asked to join, or has accepted another member, may have peers already.
-bool MayHavePeers(const MembershipImage& image, NodeId id) {
-  const auto has_peers = [id](std::string_view state) {
-    return !state.empty() && !IsOnlyMember(DecodeState(state).value_or(ClusterState()), id);
-  };
-  return image.target || image.departing || has_peers(image.state) ||
-         has_peers(image.acceptor.value);
-}
-
 // Says how the options differ from the ring that put the record into this slot.
 std::string WhyMisplaced(const KeyPlacement& keys, const RecordView& record, uint16_t slot) {
   const KeyPlacement together(keys.partitioner, TogetherSet(record.db, record.db));
@@ -94,7 +81,6 @@ std::string WhyNotRecovered(const Options& options, const ControlFacts& facts) {
 std::string ImageOfNewRing(const NodeOptions& node, uint64_t births, int64_t wall_ms) {
   ClusterState state = NewRing(node.seed | 1, node.settings, node.self, wall_ms);
   state.context_key = node.context_key;
-  state.level = node.release.highest_level;
   MembershipImage membership;
   EncodeState(state, &membership.state);
   return EncodeControlImage(

@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "cluster/node/control_image.h"
-#include "cluster/node/node.h"
 #include "io/log/log.h"
 #include "io/process/machine_memory.h"
 #include "server/memory/large_blocks.h"
@@ -37,10 +36,6 @@ void LogReplay(const ReplayReport& replay) {
   }
 }
 
-bool Compresses(const Options& options, uint32_t ring_level) {
-  return options.compression && Has(ring_level, Feature::kCompression);
-}
-
 // Under an older bound, the marks of earlier runs would pass for this run's. The node would go on
 // counting under them, and after a loss it would mint a dot twice.
 Result<void> RaiseBirths(uint64_t bound, DataDirectory* directory) {
@@ -55,11 +50,10 @@ Result<OpenedEngine> OpenDurable(const Options& options, DataDirectory* director
                                  std::function<void()> wake) {
   SetUpHugeHeap();  // not for the memory engine, which must hold maxmemory
   const bool is_known = !directory->control().empty();
-  const Result<ClusterState> state = Node::StoredState(directory->control());
   LmdbOptions lmdb;
   lmdb.dir = options.dir + "/store";
   lmdb.fsync = options.fsync;
-  lmdb.compression = state && Compresses(options, state->level);
+  lmdb.compression = options.compression;
   lmdb.recover = options.recover;
   lmdb.max_cache_bytes = options.budgets().Caches();
   lmdb.machine_bytes = UsableMemoryBytes();
@@ -104,14 +98,14 @@ Result<void> FollowControl(StorageEngine* engine, const DataDirectory& directory
   const Result<ControlImage> image = DecodeControlImage(directory.control(), kThisRelease);
   if (!image) return tl::unexpected(image.error());
   durable->NoteControl({directory.control_version(), image->births});
-  return durable->SetLevel(image->level);
+  return {};
 }
 
-void ReconfigureEngine(StorageEngine* engine, const Options& options, uint32_t ring_level) {
+void ReconfigureEngine(StorageEngine* engine, const Options& options) {
   auto* durable = dynamic_cast<LmdbEngine*>(engine);
   if (durable == nullptr) return;
   durable->BoundCaches(options.budgets().Caches());
-  durable->SetCompression(Compresses(options, ring_level));
+  durable->SetCompression(options.compression);
 }
 
 void LogMaxMemory(const Options& options) {

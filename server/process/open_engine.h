@@ -27,13 +27,11 @@ struct OpenedEngine {
 Result<OpenedEngine> OpenEngine(const Options& options, DataDirectory* directory,
                                 std::function<void()> wake);
 
-// Tells the lmdb engine of the control image that is on the disk, and its level. Between turns
-// only.
+// Tells the lmdb engine of the control image that is on the disk. Between turns only.
 Result<void> FollowControl(StorageEngine* engine, const DataDirectory& directory);
 
-// Gives changed options to the lmdb engine. MemoryBound does that for the memory engine. The level
-// is the ring's: that of the control image may be a pledge, which the node can take back.
-void ReconfigureEngine(StorageEngine* engine, const Options& options, uint32_t ring_level);
+// Gives changed options to the lmdb engine. MemoryBound does that for the memory engine.
+void ReconfigureEngine(StorageEngine* engine, const Options& options);
 // Logs what `maxmemory` bounds, if that is not the whole process, and warns if it is too high.
 void LogMaxMemory(const Options& options);
 

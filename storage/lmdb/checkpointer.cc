@@ -93,20 +93,6 @@ void Checkpointer::WaitForChange(JobPhase seen, std::chrono::microseconds limit)
   changed_.wait_for(lock, limit, [&] { return phase_ != seen || !state_ || wants_remap_; });
 }
 
-void Checkpointer::StartLayout(uint64_t layout) {
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    wanted_layout_ = layout;
-  }
-  changed_.notify_all();
-}
-
-bool Checkpointer::WaitForLayout() {
-  std::unique_lock<std::mutex> lock(mutex_);
-  changed_.wait(lock, [this] { return !wanted_layout_ || !state_ || wants_remap_; });
-  return !wanted_layout_;
-}
-
 void Checkpointer::SetPhase(JobPhase phase) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -122,8 +108,7 @@ void Checkpointer::Run() {
   for (;;) {
     std::unique_lock<std::mutex> lock(mutex_);
     const auto has_work = [this] {
-      return stop_ || wanted_layout_ || phase_ == JobPhase::kWriting ||
-             phase_ == JobPhase::kCleaning;
+      return stop_ || phase_ == JobPhase::kWriting || phase_ == JobPhase::kCleaning;
     };
     const bool is_busy = (reserve_->made() && !tree_->IsIndexed() && !index_lacks_room_) ||
                          (tree_->HasLoosePages() && !sweep_waits_) || tree_->IsShrinking() ||
@@ -134,13 +119,8 @@ void Checkpointer::Run() {
     if (polls && !is_busy) changed_.wait_for(lock, kRoomInterval, has_work);
     if (stop_) return;
     const JobPhase phase = phase_;
-    const bool wants_layout = wanted_layout_.has_value();
     lock.unlock();
 
-    if (wants_layout) {
-      if (auto done = WriteLayout(); !done) return Fail(std::move(done));
-      continue;
-    }
     Result<void> done;
     if (phase == JobPhase::kWriting) {
       done = WriteBuffer(&mark);
@@ -177,7 +157,6 @@ Result<void> Checkpointer::IndexSome() {
 
 // The sweep waits while all loose pages are in use, or while it has no room.
 Result<size_t> Checkpointer::SweepSome() {
-  if (auto done = WriteLayout(); !done) return tl::unexpected(done.error());
   auto swept = tree_->SweepPages(*options_.files_in_use);
   sweep_waits_ = swept == 0U;
   may_be_sparse_ = may_be_sparse_ || !sweep_waits_;
@@ -200,7 +179,6 @@ bool Checkpointer::WantsShrink() {
 }
 
 Result<bool> Checkpointer::ShrinkSome() {
-  if (auto done = WriteLayout(); !done) return tl::unexpected(done.error());
   const auto step = tree_->ShrinkSome();
   if (!step) return tl::unexpected(step.error());
   if (*step == Tree::ShrinkStep::kFailed) copy_failed_ = Clock::now();
@@ -332,8 +310,7 @@ Result<void> Checkpointer::WriteAll(const CheckpointJob& job) {
                             .swept_flushes = job.swept_flushes,
                             .is_late = &is_late_,
                             .pages = job.pages,
-                            .rest_time = job.rest_time,
-                            .notes_times = job.notes_times};
+                            .rest_time = job.rest_time};
     left = left.subspan(count);
     while (last && tree_->HasDueJournal()) {
       double share = 0;
@@ -355,7 +332,6 @@ Result<void> Checkpointer::WriteOne(const std::function<Result<Tree::BatchOutcom
       const std::lock_guard<std::mutex> lock(mutex_);
       if (stop_) return Stopped();
     }
-    if (auto done = WriteLayout(); !done) return done;
     const auto outcome = write();
     if (!outcome) return tl::unexpected(outcome.error());
     Result<void> done;
@@ -366,30 +342,6 @@ Result<void> Checkpointer::WriteOne(const std::function<Result<Tree::BatchOutcom
     }
     if (!done) return done;
   }
-}
-
-// The loop waits for this, so it must not wait for room.
-Result<void> Checkpointer::WriteLayout() {
-  std::unique_lock<std::mutex> lock(mutex_);
-  if (!wanted_layout_) return {};
-  const uint64_t layout = *wanted_layout_;
-  lock.unlock();
-  for (;;) {
-    const auto outcome = tree_->WriteLayout(layout);
-    if (!outcome) return tl::unexpected(outcome.error());
-    if (*outcome == Tree::BatchOutcome::kDone) break;
-    if (*outcome == Tree::BatchOutcome::kMapFull) {
-      if (auto done = WaitForRemap(); !done) return done;
-    } else if (!GiveUpSomeRoom()) {
-      return Error(ErrorCode::kFull, options_.directory +
-                                         ": no room to note the ring's level: free 1 MB on its "
-                                         "disk, and start the node again");
-    }
-  }
-  lock.lock();
-  wanted_layout_.reset();
-  changed_.notify_all();
-  return {};
 }
 
 Result<void> Checkpointer::WaitForRemap() {
@@ -419,10 +371,9 @@ bool Checkpointer::GiveUpSomeRoom() {
 Result<void> Checkpointer::WaitForRoom() {
   if (GiveUpSomeRoom()) return {};
   std::unique_lock<std::mutex> lock(mutex_);
-  changed_.wait_for(lock, kRoomInterval, [this] { return stop_ || wanted_layout_; });
+  changed_.wait_for(lock, kRoomInterval, [this] { return stop_; });
   if (stop_) return Stopped();
-  lock.unlock();
-  return WriteLayout();
+  return {};
 }
 
 Result<void> Checkpointer::RemoveSegments(const LogMark& mark) {

@@ -8,8 +8,6 @@
 // deletes loose pages, compresses records that have come to rest, and shrinks the file.
 // Checkpoints may leave it no idle time, so each clean-up also does some of the last three.
 //
-// In any phase it changes the tree's layout, between two transactions.
-//
 // At any time it may need the loop: the map changes only while no thread reads (wants_remap).
 #pragma once
 
@@ -45,7 +43,6 @@ struct CheckpointJob {
   const PagesByPosition* pages = nullptr;  // the loop keeps them until the buffer is written
   uint64_t next_page = 0;
   std::chrono::seconds rest_time{};  // of Tree::Batch
-  bool notes_times = false;          // likewise
 };
 
 struct CheckpointerOptions {
@@ -78,11 +75,6 @@ class Checkpointer {
   std::optional<Segment> TakeSpare();
   // Waits until the phase, the state or wants_remap changes, at most for `limit`.
   void WaitForChange(JobPhase seen, std::chrono::microseconds limit);
-
-  // Asks for Tree::WriteLayout. Call WaitForLayout until it returns true, or the state is an error.
-  void StartLayout(uint64_t layout);
-  // Returns true once the layout is on the disk. Returns early for a failure and for wants_remap.
-  bool WaitForLayout();
 
   // The share of the current job that is done, from 0 to 1.
   double progress() const { return progress_.load(std::memory_order_relaxed); }
@@ -118,8 +110,6 @@ class Checkpointer {
   Result<void> WriteAll(const CheckpointJob& job);
   Result<void> WriteOne(const std::function<Result<Tree::BatchOutcome>()>& write);
   Result<void> RemoveSegments(const LogMark& mark);
-  // Does what StartLayout has asked for, if anything.
-  Result<void> WriteLayout();
   Result<void> WaitForRemap();
   // Returns false if there is nothing left to give up.
   bool GiveUpSomeRoom();
@@ -153,7 +143,6 @@ class Checkpointer {
   CheckpointJob job_;
   std::shared_ptr<const void> retired_;
   std::optional<Segment> spare_;
-  std::optional<uint64_t> wanted_layout_;
   bool stop_ = false;
   Result<void> state_;
 

@@ -19,11 +19,6 @@ namespace {
 // How often the log tries again on a full disk.
 constexpr std::chrono::milliseconds kLogRetry{250};
 
-uint64_t LayoutOfLevel(uint32_t level) {
-  if (Has(level, Feature::kCompression)) return kTreeLayout;
-  return Has(level, Feature::kPages) ? kLevel1TreeLayout : kLevel0TreeLayout;
-}
-
 }  // namespace
 
 Result<std::optional<Found>> LmdbEngine::Get(const Position& position) {
@@ -155,22 +150,6 @@ Result<void> LmdbEngine::Flush() {
   auto done = MoveCheckpoint();
   if (std::exchange(hold_, JudgeHold()) == WriteHold::kNone && hold_ != WriteHold::kNone) ++holds_;
   return done;
-}
-
-Result<void> LmdbEngine::SetLevel(uint32_t level) {
-  level_ = level;
-  const uint64_t layout = LayoutOfLevel(level);
-  if (layout == tree_->layout()) return {};
-  layers_.EndTurn();
-  if (layout < tree_->layout() && layers_.records() == 0) {
-    if (auto done = CheckpointNow(); !done) return done;
-  }
-  checkpointer_->StartLayout(layout);
-  while (!checkpointer_->WaitForLayout()) {
-    if (auto done = Failure(); !done) return done;
-    if (auto done = ServeCheckpointer(); !done) return done;
-  }
-  return {};
 }
 
 // Another node on the same disk may be full, and wait for this room.

@@ -39,7 +39,7 @@ struct LmdbOptions {
   std::string dir;  // made when missing (its parent must exist); locked while the engine lives
   FsyncPolicy fsync = FsyncPolicy::kEverySecond;
   bool recover = false;                // skip damaged records instead of refusing
-  bool compression = false;            // by checkpoints, if the layout allows it
+  bool compression = false;            // by checkpoints
   std::function<void()> wake = [] {};  // from helper threads
   uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
   uint64_t buffer_growth = 2;          // on a roomy disk a buffer takes so many times that size
@@ -85,13 +85,6 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   // Replaces options.compression.
   void SetCompression(bool compresses) { tree_->SetCompression(compresses); }
 
-  // Gives the tree the layout of the control image's level, durably. Between turns only. The
-  // release of level 0 replays the log before it reads that image, and would drop the changes that
-  // it does not understand. Only the layout stops it sooner.
-  // An empty store may be moving to an older ring. It first checkpoints, so that the tree and the
-  // log lose the forms of its dropped records.
-  Result<void> SetLevel(uint32_t level);
-
   // The start's findings: replayed records, an unsynced tail that it cut off, and skipped damage.
   const ReplayReport& replay() const { return log_->report(); }
   // Why writes that were acknowledged earlier may be missing here. Empty if none are. The next
@@ -128,7 +121,6 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
                                  const Edited& edited) override;
   void TakeBack(const Position& position, const Loan& loan) override;
   PageCache* page_cache() override { return layers_.page_cache().get(); }
-  void AllowPages(bool allows) override { allows_pages_ = allows; }
   uint64_t Drop(const Position& position) override;
   uint64_t DropIntact(const Position& position) override { return Write(position, {}, {}); }
   void FinishLargeWrite(uint64_t sequence) override;
@@ -218,6 +210,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   void MakeCheckpointer();
   Result<void> StartThreads();
   // Looks for the losses that show before the replay changes any file.
+  Result<void> RaiseLayout();
   Result<void> JudgeFiles(const LogMark& mark);
   Result<void> Replay(const LogMark& mark);
   Result<void> SaveReplayed(const LogMark& mark);
@@ -301,8 +294,6 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
                       {.synced = options_.fsync == FsyncPolicy::kAlways, .boot = options_.boot}};
   HighWater high_water_{options_.dir, options_.boot};
   Result<void> state_;  // our first failure
-  bool allows_pages_ = false;
-  uint32_t level_ = 0;
   bool closed_ = false;
 
   // Declared last, so that their threads end before the members that they use.

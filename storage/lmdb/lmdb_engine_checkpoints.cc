@@ -144,9 +144,7 @@ void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
   job.syncer = syncer_.get();
   job.last_sequence = frozen_last_ = log_->last_sequence();
   if (with_spare) job.spare = log_->PlanSpare();
-  if (Has(level_, Feature::kPlainTable) && !closed_ && IsRoomy(options_.dir))
-    job.rest_time = options_.rest_time;
-  job.notes_times = Has(level_, Feature::kCompressedTimes);
+  if (!closed_ && IsRoomy(options_.dir)) job.rest_time = options_.rest_time;
   checkpointer_->Start(std::move(job));
 }
 
@@ -203,7 +201,7 @@ Result<void> LmdbEngine::ServeCheckpointer() {
   return {};
 }
 
-// Only a start, a stop and a fall of the level wait like this.
+// Only a start and a stop wait like this.
 Result<bool> LmdbEngine::FinishCheckpoint(Clock::duration patience) {
   auto moved = Clock::now();
   double progress = 0;

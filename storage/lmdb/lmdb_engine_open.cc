@@ -17,7 +17,7 @@ constexpr std::chrono::milliseconds kRest{50};
 }  // namespace
 
 bool LmdbEngine::MayPage(const Position& position, OpenRecord* record) {
-  if (!allows_pages_ || FileOf(*record) != nullptr) return true;
+  if (FileOf(*record) != nullptr) return true;
   // On a full disk the new form would not fit beside the old one.
   const size_t least_bytes = Full() ? SIZE_MAX : options_.pages_from_bytes;
   return PageIfLarge(layers_.page_cache(), position, least_bytes, record);
@@ -82,8 +82,8 @@ std::optional<uint64_t> LmdbEngine::Commit(const Position& position, const Loan&
                                            const Edited& edited) {
   OpenRecord& record = *loan.record;
   const Elements& elements = *record.object.elements;
-  const bool needs_pages = allows_pages_ && FileOf(record) == nullptr &&
-                           elements.ByteSize() >= options_.pages_from_bytes;
+  const bool needs_pages =
+      FileOf(record) == nullptr && elements.ByteSize() >= options_.pages_from_bytes;
   if (needs_pages || !MayLogJournal(*edited.journal, elements)) return std::nullopt;
   EncodeLoggedChange(position, record.object, edited, &change_);
   const RecordHead old = record.head();

@@ -84,10 +84,32 @@ Result<void> LmdbEngine::Start() {
   if (!mark) return tl::unexpected(mark.error());
   reserve_ = std::make_unique<DiskReserve>(options_.files, options_.dir, options_.reserve_bytes);
   if (auto done = reserve_->Restore(tree_->FreeBytes()); !done) return done;
+  if (auto done = RaiseLayout(); !done) return done;
   if (auto done = JudgeFiles(*mark); !done) return done;
   if (auto done = Replay(*mark); !done) return done;
   if (auto done = high_water_.Begin(base_); !done) return done;
   return StartThreads();
+}
+
+// Release 0.1.0 replays the log before it reads the control image, and would drop the changes that
+// it does not understand. Only the layout stops it sooner.
+Result<void> LmdbEngine::RaiseLayout() {
+  tree_->EndTurn();
+  while (tree_->layout() != kTreeLayout) {
+    const auto outcome = tree_->RaiseLayout();
+    if (!outcome) return tl::unexpected(outcome.error());
+    if (*outcome == Tree::BatchOutcome::kMapFull) {
+      if (auto grown = tree_->Remap(); !grown) return grown;
+    } else if (*outcome == Tree::BatchOutcome::kDiskFull) {
+      if (!reserve_->made()) {
+        return Error(
+            ErrorCode::kFull,
+            "no room to convert its store: free 1 MB on its disk, and start the node again");
+      }
+      reserve_->GiveUp();
+    }
+  }
+  return {};
 }
 
 Result<void> LmdbEngine::JudgeFiles(const LogMark& mark) {

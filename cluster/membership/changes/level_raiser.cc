@@ -112,7 +112,7 @@ void LevelRaiser::Ask(ControlStep step) {
   const LevelAsk ask{rise.request, ring_.state().ring_id, ring_.state().epoch + 1,
                      rise.stage == Stage::kPledge ? rise.to_level : 0};
   for (const NodeId member : rise.silent) {
-    // A node of level 0 does not know the question. Its first ping after an upgrade tells us.
+    // An older member's first ping after its upgrade tells us.
     if (member == ring_.self() || releases_.HighestLevelOf(member) <= rise.from_level) continue;
     step.Say(member, false, ask);
   }

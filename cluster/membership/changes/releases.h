@@ -1,6 +1,5 @@
 // Releases: the release that each member last said it runs. Pings carry that, so a node also hears
-// when a peer goes back to an older binary. It is not in the cluster state, because a node of
-// level 0 would drop it there.
+// when a peer goes back to an older binary.
 #pragma once
 
 #include <algorithm>

@@ -52,7 +52,6 @@ std::string SettingsConflict(const NodeOptions& options, const SeedAnswer& ring)
   if (ring.has_strict && options.evicts != Evicts::kNothing) {
     return std::string(kStrictForbidsEviction);
   }
-  if (options.site != kDefaultSite && !ring.knows_site) return std::string(kSitesNeedLevel);
   if (ring.has_sites && options.evicts != Evicts::kNothing)
     return std::string(kSitesForbidEviction);
   const ClusterSettings& theirs = ring.settings;

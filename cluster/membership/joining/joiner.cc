@@ -22,6 +22,9 @@ constexpr int64_t kOccupantHoldsMs = 3000;
 constexpr int64_t kAwaitSeedsMs = 5000;  // before a load resumes
 constexpr int kCalmIntervals = 10;
 constexpr size_t kMostProbed = 8;
+constexpr std::string_view kLevelTest = "level of ";  // before the asked address
+constexpr std::string_view kRingIsTooOld =
+    "that ring is below level 4, which this release does not serve: send DYN.UPGRADE there";
 
 }  // namespace
 
@@ -69,8 +72,7 @@ void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
   ClusterState state = NewRing(ring, options_.settings, founder, step.now.wall_ms);
   state.context_key = options_.context_key;
   state.level = options_.release.highest_level;
-  if (options_.read_lease_ms != 0 && state.Has(Feature::kReadLeases))
-    state.read_lease_ms = options_.read_lease_ms;
+  if (options_.read_lease_ms != 0) state.read_lease_ms = options_.read_lease_ms;
   AddStrictDatabases(options_.strict, &state);
   decider_.Adopt(step, WithFirstSite(std::move(state), options_.site));
 }
@@ -188,10 +190,10 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     answer.required_weight = RequiredWeight(state, probe.site, from);
     answer.settings = state.settings;
     answer.has_strict = !state.strict.empty();
-    // An earlier release cannot read the flag, and must still learn why it is refused.
-    answer.has_new_layout = state.layouts.epoch != 0 && MayRun(state, probe.release);
+    answer.has_new_layout = state.layouts.epoch != 0;
+    if (Has(options_.release.highest_level, Feature::kToldLevel)) answer.level = state.level;
     answer.has_sites = JoinsSeveralSites(state, probe.site);
-    answer.knows_site = probe.site != kDefaultSite && state.Has(Feature::kSites);
+    answer.knows_site = probe.site != kDefaultSite;
     refusal = WhyNotAdmitted(ring_, from, probe);
     answer.refusal = refusal;
     answer.refused_for_good =
@@ -216,10 +218,12 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
 // --- answers to probes ---
 
 void Joiner::Receive(ControlStep step, NodeId from, const SeedAnswer& answer) {
+  if (answer.asked.starts_with(kLevelTest)) return AnsweredTest(step, from, answer);
   if (from == ring_.self()) return AnsweredSelf(step, answer.asked);
   const Address asked = ParseAddress(answer.asked).value_or(Address());
   if (!ring_.ready() || ring_.loads()) seeds_.NoteAnswer(step.now.mono_us, from, asked, answer);
   if (!answer.joining) sightings_.NoteRing(step, from, answer.ring);
+  if (MustTestLevel(answer)) return TestLevel(step, asked);
   if (join_op_ && join_op_->peer == asked && AnsweredJoinOp(step, from, asked, answer)) return;
   if (!ring_.ready() && answer.ring == 0) {
     AnsweredWithoutRing(step, asked);
@@ -228,6 +232,39 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedAnswer& answer) {
   } else if (answer.ring != 0 && answer.ring != ring_.state().ring_id) {
     MetOtherRing(step, asked, answer);
   }
+}
+
+// Release 0.5.0 may have a ring of a lower level, and tells a stranger neither that nor its state.
+// Such a ring would take this node, and wait for it for ever.
+bool Joiner::MustTestLevel(const SeedAnswer& answer) const {
+  if (!Has(options_.release.highest_level, Feature::kToldLevel)) return false;
+  if (answer.ring == 0 || answer.level != 0 || !answer.refusal.empty()) return false;
+  const bool is_known = answer.ring == tested_ring_ || answer.ring == ring_.state().ring_id ||
+                        (target_ && answer.ring == target_->ring);
+  return !is_known && (!ring_.ready() || (ring_.IsAlone() && !ring_.has_data()));
+}
+
+// Only a ring of kOldestLevel or higher refuses a node of the level below that for good.
+void Joiner::TestLevel(ControlStep step, const Address& address) const {
+  const std::string asked = std::string(kLevelTest) + ToString(address);
+  SeedProbe probe = MakeProbe(asked);
+  probe.release.highest_level = kOldestLevel - 1;
+  probe.replaces = 0;
+  probe.joining = true;  // so the peer draws no conclusion for its own ring
+  step.SayTo(address, probe);
+}
+
+void Joiner::AnsweredTest(ControlStep step, NodeId from, SeedAnswer answer) {
+  answer.asked.remove_prefix(kLevelTest.size());
+  const std::optional<Address> asked = ParseAddress(answer.asked);
+  if (!asked || answer.ring == 0) return;
+  if (answer.refused_for_good) {
+    tested_ring_ = answer.ring;
+    return Probe(step, *asked);
+  }
+  answer.refusal = kRingIsTooOld;
+  answer.occupant = 0;
+  Receive(step, from, answer);
 }
 
 void Joiner::AnsweredSelf(ControlStep step, std::string_view asked) {

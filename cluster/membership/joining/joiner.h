@@ -93,6 +93,9 @@ class Joiner {
   void ProbeSome(ControlStep step, std::vector<Address> addresses, size_t most) const;
   void ProbeAll(ControlStep step);
   void LogWaiting(ControlStep step);
+  bool MustTestLevel(const SeedAnswer& answer) const;
+  void TestLevel(ControlStep step, const Address& address) const;
+  void AnsweredTest(ControlStep step, NodeId from, SeedAnswer answer);
   void AnsweredSelf(ControlStep step, std::string_view asked);
   void AnsweredWithoutRing(ControlStep step, const Address& asked);
   void AnsweredWithRing(ControlStep step, const Address& asked, const SeedAnswer& answer);
@@ -121,6 +124,7 @@ class Joiner {
   std::optional<JoinTarget> target_;
   bool dirty_ = false;
   bool has_joined_ = false;
+  uint64_t tested_ring_ = 0;  // it has kOldestLevel at least
   std::optional<JoinOp> join_op_;
   NodeId occupant_ = 0;            // the member that this node replaces because it has its address
   int64_t occupant_named_us_ = 0;  // when an answer last named it

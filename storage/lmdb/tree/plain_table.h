@@ -1,6 +1,6 @@
 // PlainTable: the records and pages that a checkpoint has not compressed, because their keys keep
 // changing. Once one has rested, Tree::CompressRested finds it here. The rows lie in the table
-// "meta", from level 3 on:
+// "meta":
 //
 //   "plain" position:18 bytes page:8 bytes, big-endian -> written_s:fixed64 bytes:fixed64
 //   "plain" -> bytes:fixed64        the sum of those rows

@@ -44,10 +44,8 @@ namespace cartwheel {
 inline constexpr char kTreeName[] = "tree.mdb";  // in the store's directory
 // The versions of the tree's own layout, and of the records in it. Every layout keeps this number
 // under this key in its table "meta", so that any release can tell which one it has met.
-// Layout 3 has the same tables as 2. It says that the tree and the log may hold forms of level 1.
-// With layout 4, the tree may hold those of storage/lmdb/tree/tree_compression.h.
-inline constexpr uint64_t kLevel0TreeLayout = 2;  // of a new tree
-inline constexpr uint64_t kLevel1TreeLayout = 3;
+// Layouts 2 and 3 have the same tables, and no compressed rows. The engine raises them as it opens.
+inline constexpr uint64_t kOldestTreeLayout = 2;
 inline constexpr uint64_t kTreeLayout = 4;
 inline constexpr std::string_view kTreeFormatKey = "format";
 
@@ -55,7 +53,7 @@ constexpr uint64_t TreeFormat(uint64_t layout) { return layout | uint64_t{kRecor
 constexpr uint64_t LayoutOfFormat(uint64_t format) { return format & 0xff; }
 // Whether Tree opens it.
 constexpr bool IsTreeFormat(uint64_t format) {
-  return format >= TreeFormat(kLevel0TreeLayout) && format <= TreeFormat(kTreeLayout);
+  return format >= TreeFormat(kOldestTreeLayout) && format <= TreeFormat(kTreeLayout);
 }
 
 // Refuses the format of a later release.
@@ -73,7 +71,7 @@ class Tree {
   // There was no data file, or an empty one.
   bool made_new() const;
   uint64_t layout() const;
-  // Whether later writes compress, if the layout allows it. Any thread.
+  // Whether later writes compress. Any thread.
   void SetCompression(bool compresses);
 
   // The loop's thread.
@@ -155,13 +153,12 @@ class Tree {
     bool indexes = true;  // false: the index of due times begins anew when the file is next opened
     const PagesByPosition* pages = nullptr;  // of the paged records; the new pages are written
     std::chrono::seconds rest_time{};        // a record that has changed sooner may stay plain
-    bool notes_times = false;                // of the collections that it compresses
   };
   // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
   // transaction. It is on the disk when this returns. before_commit may be empty.
   Result<BatchOutcome> WriteBatch(const Batch& batch, const std::function<void()>& before_commit);
-  // One transaction, which changes only that number.
-  Result<BatchOutcome> WriteLayout(uint64_t layout);
+  // One transaction, which changes only the layout's number, to kTreeLayout.
+  Result<BatchOutcome> RaiseLayout();
   // Whether batches without a mark have left changes of the index of due times. A batch with a
   // mark must wait until ApplySomeDue has applied them all.
   bool HasDueJournal() const;

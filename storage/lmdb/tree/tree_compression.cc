@@ -76,7 +76,13 @@ std::string TimesOf(const Object& object, const RecordView& record, std::string_
   return times;
 }
 
-std::string_view CompressObjectIn(std::string_view image, bool notes_times) {
+}  // namespace
+
+bool MayCompressRecord(std::string_view image) {
+  return MayGain(image) && !HasOutline(image) && !IsPaged(image) && !IsCompressed(image);
+}
+
+std::string_view CompressRecord(std::string_view image) {
   if (!MayCompressRecord(image)) return image;
   // A new checksum would hide damage.
   const auto record = ReadIntact(image);
@@ -85,7 +91,7 @@ std::string_view CompressObjectIn(std::string_view image, bool notes_times) {
   const std::string outline = object.elements ? "" : OutlineOf(object);
   const auto shared =
       static_cast<size_t>(std::ranges::mismatch(outline, record->object).in1 - outline.begin());
-  const std::string times = object.elements && notes_times ? TimesOf(object, *record, image) : "";
+  const std::string times = object.elements ? TimesOf(object, *record, image) : "";
 
   CompressionRoom& room = OwnCompressionRoom();
   room.object.clear();
@@ -95,18 +101,6 @@ std::string_view CompressObjectIn(std::string_view image, bool notes_times) {
   room.stored.clear();
   AppendRecordOfBytes(*record, kRecordIsCompressed, outline, room.object, &room.stored);
   return Shorter(image, room.stored);
-}
-
-}  // namespace
-
-bool MayCompressRecord(std::string_view image) {
-  return MayGain(image) && !HasOutline(image) && !IsPaged(image) && !IsCompressed(image);
-}
-
-std::string_view CompressRecord(std::string_view image) { return CompressObjectIn(image, false); }
-
-std::string_view CompressRecordWithTimes(std::string_view image) {
-  return CompressObjectIn(image, true);
 }
 
 std::string_view CompressPage(std::string_view page) {

@@ -1,5 +1,5 @@
-// The compressed forms of the tree's records and pages (docs/internals/storage.md). They exist from
-// layout 4 on, and never leave the engine. Any thread; each has zstd's working memory of its own.
+// The compressed forms of the tree's records and pages (docs/internals/storage.md). They never
+// leave the engine. Any thread; each has zstd's working memory of its own.
 //
 // A compressed record is a record (storage/record.h) with the flag kRecordIsCompressed, checksums
 // of its own, and this in the place of the object:
@@ -9,9 +9,8 @@
 //
 // `plain_bytes` is the length of the plain record. A string gets an outline, so scans need not
 // expand it. Its object begins with the first `shared` bytes of that outline. The zstd frame has
-// the rest. A collection has no outline. From level 4 on, its `shared` may be the length of
-// `times`. Those are its last write, and each kind of due time up to the last that it has (0:
-// none).
+// the rest. A collection has no outline. Its `shared` is the length of `times`, or 0 if the row has
+// none. Those are its last write, and each kind of due time up to the last that it has (0: none).
 //
 // A compressed page is one zstd frame. Its key stays that of the plain page, so a copy of the tree
 // may change its form. The checksum in that key tells the forms apart.
@@ -32,7 +31,6 @@ inline constexpr size_t kMostCompressedBytes = (64 << 10) - 1;
 // These return the bytes to store: the given ones, unless compression saves room. Another view
 // lasts until this thread's next call of one of them.
 std::string_view CompressRecord(std::string_view image);
-std::string_view CompressRecordWithTimes(std::string_view image);
 std::string_view CompressPage(std::string_view page);
 
 // Returns false if the compressed record is damaged.

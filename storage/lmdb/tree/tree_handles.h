@@ -154,7 +154,7 @@ struct Tree::Handles {
   MDB_txn* read = nullptr;
   bool reading = false;
   bool made_new = false;
-  std::atomic<uint64_t> layout = kLevel0TreeLayout;  // on the disk
+  uint64_t layout = kTreeLayout;  // on the disk
   std::atomic<bool> wants_compression = false;
   std::string page_room;  // for the loop's reads of compressed pages
 
@@ -163,7 +163,7 @@ struct Tree::Handles {
     if (read != nullptr) mdb_txn_abort(read);
     if (env != nullptr) mdb_env_close(env);
   }
-  bool compresses() const { return wants_compression && layout >= kTreeLayout; }
+  bool compresses() const { return wants_compression; }
   MDB_dbi DatabaseOf(const Position& position) const { return IsHint(position) ? hints : data; }
   tl::unexpected<Status> Fail(const char* action, int error) const;
   // Calls `use` in a read transaction of its own. Returns 0, or LMDB's error.

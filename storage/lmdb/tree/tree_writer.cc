@@ -75,7 +75,6 @@ class BatchWriter {
 
   int Begin(const Tree::Batch& batch) {
     page_changes_ = batch.pages;
-    if (batch.notes_times) compress_ = CompressRecordWithTimes;
     int error = mdb_txn_begin(env_, nullptr, 0, &txn_);
     if (error == 0) error = mdb_cursor_open(txn_, databases_.data, &data_cursor_);
     if (error == 0) error = mdb_cursor_open(txn_, databases_.hints, &hints_cursor_);
@@ -123,7 +122,6 @@ class BatchWriter {
   std::optional<LeafWriter> leaves_;
   std::optional<PlainTable> plain_;
   const PagesByPosition* page_changes_ = nullptr;
-  std::string_view (*compress_)(std::string_view) = CompressRecord;
   bool leaves_loose_ = false;
   std::vector<DueTable::Change> due_changes_;
   ExpiryChanges expiries_;
@@ -172,7 +170,8 @@ int BatchWriter::Write(const Position& position, const Image& image) {
     if (error != 0) return error;
   }
   if (image.empty()) return EraseRowAt(cursor, encoded.view());
-  return PutRowAt(cursor, encoded.view(), stays_plain ? image.view() : compress_(image.view()));
+  return PutRowAt(cursor, encoded.view(),
+                  stays_plain ? image.view() : CompressRecord(image.view()));
 }
 
 int BatchWriter::WriteMark(const LogMark& mark) {
@@ -189,13 +188,13 @@ Result<Tree::BatchOutcome> Tree::WriteBatch(const Batch& batch,
   return handles_->TryWriting([&] { return handles_->TryToWrite(batch, before_commit); });
 }
 
-Result<Tree::BatchOutcome> Tree::WriteLayout(uint64_t layout) {
+Result<Tree::BatchOutcome> Tree::RaiseLayout() {
   std::string format;
-  PutFixed64(&format, TreeFormat(layout));
+  PutFixed64(&format, TreeFormat(kTreeLayout));
   auto outcome = handles_->WriteBeside(handles_->due_state, [&](MDB_txn* txn) {
     return PutRow(txn, handles_->meta, kTreeFormatKey, format);
   });
-  if (outcome == BatchOutcome::kDone) handles_->layout = layout;
+  if (outcome == BatchOutcome::kDone) handles_->layout = kTreeLayout;
   return outcome;
 }
 
