@@ -1,4 +1,4 @@
-// Origin: the plain write on which a copy builds. From level 2 on, EXPIRE, PERSIST, GETEX and INCR
+// Origin: the plain write on which a copy builds. EXPIRE, PERSIST, GETEX and INCR
 // write such copies. A copy brings no value of its own, so it undoes no SET or DEL that it has not
 // seen (docs/internals/origins.md). Plain data; storage/orphans.h has its rule in the merge.
 #pragma once

@@ -2,7 +2,7 @@
 // keeps the parts of their counters, and cuts those that its value does not contain. So if another
 // side has gone on counting, only its later increments count (docs/internals/origins.md).
 //
-// Below level 2, a write keeps only the counter that it continues.
+// A cache merges no versions. There a write keeps only the counter that it continues.
 #pragma once
 
 #include <span>
@@ -14,7 +14,8 @@
 
 namespace cartwheel {
 
-// Whether a sibling has a form of level 2. The ring has then risen, whatever this node knows.
+// Whether a sibling has an origin or cuts, or stands apart. Its successors must then have them,
+// too.
 bool HasLevel2Form(const Object& object);
 
 // The increments that a write with that context replaces, as cut parts. Nothing if there are none.
@@ -30,7 +31,7 @@ struct Succession {
   Dot dot;
   uint64_t time = 0;
   uint64_t operation = 0;
-  bool has_origins = false;  // the ring's level allows them
+  bool has_origins = false;  // false in a cache
 };
 // Gives the version the counter and the origin that it is stored with. Its origin has no dot if it
 // is no copy. It gets the `replaced` parts that it lacks as cuts; that may be nullptr.

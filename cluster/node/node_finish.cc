@@ -60,9 +60,8 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.options.programs.level = state.level;
   context.options.programs.scripts->set_level(state.level);
   context.replica.set_standing_clocks(StandingClocks(state.imports));
-  context.replica.set_keeps_origins(state.Has(Feature::kOrigins));
   // No write is concurrent with those of a ring's only member.
-  context.replica.set_notes_removals(state.Has(Feature::kRemovals) && whole.members.size() > 1);
+  context.replica.set_notes_removals(whole.members.size() > 1);
   context.replica.set_is_alone(!whole.has_several_sites() &&
                                (context.ring->n() == 1 || state.members.size() == 1));
   context.liveness.SetMembers(whole.members, step.now.mono_us, context.site);

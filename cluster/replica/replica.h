@@ -205,9 +205,7 @@ class Replica {
   std::vector<Salvaged> TakeSalvaged() { return std::exchange(salvages_, {}); }
 
   // --- new versions (replica.cc, replica_merge.cc)
-  // Whether the ring's level allows origins and cuts (storage/successor.h).
-  void set_keeps_origins(bool keeps) { keeps_origins_ = keeps; }
-  // The same for Events::notes_removals.
+  // For Events::notes_removals.
   void set_notes_removals(bool notes) { notes_removals_ = notes; }
   bool NotesRemovals(uint32_t db) const { return notes_removals_ && !is_cache() && !IsStrict(db); }
   // The increments that a write over all of the object replaces, if the ring keeps cuts.
@@ -421,7 +419,7 @@ class Replica {
     return Error(ErrorCode::kIo, "a page of this node's copy of the key is damaged");
   }
   // A cache merges no versions.
-  bool KeepsOrigins() const { return keeps_origins_ && !is_cache(); }
+  bool KeepsOrigins() const { return !is_cache(); }
   bool KeepsOriginsOver(const Object& object) const;
   Dot NextDot(const Object& current, const CausalContext& given, int64_t wall_ms, uint64_t* mark);
   // Returns the head of the record that `current` will replace.
@@ -452,7 +450,6 @@ class Replica {
   DiskReads* disk_reads_;
   Eviction* eviction_;
   PageCache* const page_cache_ = engine_->page_cache();
-  bool keeps_origins_ = false;
   bool notes_removals_ = false;
   bool is_alone_ = false;
   std::vector<Salvaged> salvages_;

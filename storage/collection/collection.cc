@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/feature.h"
 #include "storage/collection/deadlines.h"
 #include "storage/collection/element_number.h"
 #include "storage/collection/list_place.h"
@@ -205,13 +204,7 @@ void Collection::Write(const Elements::Located& old, std::optional<Entry> entry)
 // that number's origin. `added` is for an increment.
 [[gnu::noinline]] void Collection::Succeed(const Element& old, std::optional<Amount> added,
                                            Entry* entry) const {
-  const auto has_cuts = [](const Entry& one) { return one.counter && one.counter->has_cuts; };
-  if (cartwheel::Has(events_->level, Feature::kOrigins) ||
-      std::ranges::any_of(old.entries, has_cuts)) {
-    KeepCuts(old, events_->next, entry);
-  } else if (added) {
-    entry->written = 0;
-  }
+  KeepCuts(old, events_->next, entry);
   if (!entry->counter) return;
   if (added) entry->counter->Add(events_->next, *added);
   if (entry->counter->has_cuts && entry->counter->parts.empty()) entry->counter = {};

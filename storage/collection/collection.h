@@ -42,7 +42,7 @@ class Collection {
   bool Has(std::string_view name) const { return !ElementOf(name).entries.empty(); }
   std::optional<std::string_view> Get(std::string_view name);
   std::optional<double> GetScore(std::string_view name);
-  // Only a field of a hash may have a deadline, and only from level 1 on.
+  // Only a field of a hash may have a deadline.
   void Put(std::string_view name, std::string_view value = {}, int64_t deadline_ms = 0);
   void PutScore(std::string_view name, double score);
   // Puts `sum`, which is `amount` more than the shown number. Additions on two sides of a network

@@ -1,6 +1,6 @@
 // Edit: a journal on its way to another replica (storage/collection/journal.h). It names the
 // version that it was made from. A replica that has this parent changes the same elements, and
-// merges nothing. Any other replica merges the edit's delta. Edits exist from level 2 on, and only
+// merges nothing. Any other replica merges the edit's delta. Edits exist only
 // in a round's writes.
 //
 //   edit := 0xff 0xff 0xff 0xff 0x7d before:fixed64 after:fixed64 time:fixed64

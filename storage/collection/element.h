@@ -26,9 +26,9 @@ enum class ElementKind : uint8_t {
   kSortedSet = 3,
   kList = 4,
   kStream = 5,
-  kChunk = 6,  // of a string, from level 1 on (storage/collection/chunks.h)
-  kJson = 7,   // from level 3 on
-  kBloom = 8,  // from level 3 on
+  kChunk = 6,  // of a string (storage/collection/chunks.h)
+  kJson = 7,
+  kBloom = 8,
 };
 inline constexpr auto kLastElementKind = ElementKind::kBloom;
 

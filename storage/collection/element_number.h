@@ -14,7 +14,7 @@ namespace cartwheel {
 bool MayAddUp(const Element& element);
 // The entries as clients see them. The element has at least one.
 Sibling NumberOf(ElementKind kind, const Element& element);
-// For an entry that will get the dot, from level 2 on: gives it a counter with cuts. Those are the
+// For an entry that will get the dot: gives it a counter with cuts. Those are the
 // replaced parts that it lacks (storage/successor.h). The counter may be without parts.
 void KeepCuts(const Element& replaced, const Dot& dot, Entry* entry);
 // NumberOf, for a member of a sorted set.

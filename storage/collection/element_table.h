@@ -8,7 +8,7 @@
 //   key     := order:fixed64 rest:bytes
 //
 // An interruption leaves a table sound: a change has then been made whole, or not at all.
-// A splice overwrites a part of an element's data. It exists from level 1 on.
+// A splice overwrites a part of an element's data.
 #pragma once
 
 #include <cstddef>

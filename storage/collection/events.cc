@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature.h"
 #include "storage/collection/edit.h"
 #include "storage/collection/merge.h"
 #include "storage/collection/removal.h"
@@ -114,8 +113,7 @@ void ChangeElement(const Elements::Located& located, std::optional<Entry> entry,
   if (entry) {
     entry->dot = dot;
     entry->time = events->time;
-    if ((kind == ElementKind::kHash || kind == ElementKind::kJson) &&
-        Has(events->level, Feature::kFieldOrder) && !entry->is_tombstone())
+    if ((kind == ElementKind::kHash || kind == ElementKind::kJson) && !entry->is_tombstone())
       entry->inserted = old.Inserted();
     changed.entries.push_back(*std::move(entry));
   }
@@ -147,8 +145,7 @@ void CoverReplaced(CausalContext seen, uint64_t time, Object* next) {
   sibling.time = events->time;
   sibling.operation = events->operation++;
   sibling.replaces = ReplacedWith(*object);
-  if (Has(events->level, Feature::kOrigins) || HasLevel2Form(*object))
-    KeepCuts(CutsOf(*object, object->context), &sibling);
+  KeepCuts(CutsOf(*object, object->context), &sibling);
   Object next;
   // The new delta replaces the earlier events' delta: all their effects are dead now.
   CausalContext seen = SeenIn(*object);

@@ -29,9 +29,8 @@ struct Events {
   uint64_t time = 0;       // of all events; later than all entries and siblings they replace
   uint64_t operation = 0;  // for siblings
   Object delta = {};
-  uint32_t level = 0;  // the ring's feature level, which decides the form of entries
-  // Whether removals leave tombstones, and expiries name their value. That needs level 3. Caches
-  // and strict databases merge no concurrent writes, so they go without.
+  // Whether removals leave tombstones, and expiries name their value. Caches, strict databases and
+  // rings of one merge no concurrent writes, so they go without.
   bool notes_removals = false;
   Boxed<StringEvents> string = {};  // if the delta is chunked, it has no chunks
 

@@ -14,7 +14,7 @@ namespace cartwheel {
 bool MayHaveFlushed(const Object& object, uint64_t flushed_before);
 // Needs no event, because every replica drops the same. It leaves a wholly flushed object to the
 // sweep, which drops its record. Returns false if a page is lost.
-// Without `of_all_types` it drops only roots: below level 3, peers would keep the other entries.
+// Without `of_all_types` it drops only roots. That suffices in a ring of one.
 [[nodiscard]] bool DropFlushed(uint64_t flushed_before, bool of_all_types, Object* object);
 
 }  // namespace cartwheel

@@ -1,5 +1,5 @@
 // The record of a paged collection (storage/collection/page_cache.h). It has the flag
-// kRecordIsPaged, and this in the place of the object. It exists from level 1 on, and never leaves
+// kRecordIsPaged, and this in the place of the object. It never leaves
 // its engine.
 //
 //   paged_object := first:varint end:varint due_ms:varint head:bytes paged

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "base/feature.h"
 #include "storage/successor.h"
 
 namespace cartwheel {
@@ -55,7 +54,7 @@ void ChangeString(const StringChange& change, WorkMeter* meter, Object* object, 
   Sibling sibling;
   sibling.expires_at_ms = change.expires_at_ms;
   sibling.chunked_bytes = static_cast<uint32_t>(change.length);
-  if (change.is_copy && (Has(events->level, Feature::kOrigins) || HasLevel2Form(*object))) {
+  if (change.is_copy) {
     sibling.origin = object->siblings.front().OwnOrigin();
     sibling.stands_apart = object->siblings.front().stands_apart;
   }

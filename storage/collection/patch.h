@@ -1,6 +1,6 @@
 // Patch: what programs have changed in a chunked string (storage/collection/chunks.h). It names the
 // version that it was made from. A replica that has this parent builds the new version itself, and
-// merges that like any object. Patches exist from level 1 on, and only in a round's writes.
+// merges that like any object. Patches exist only in a round's writes.
 //
 //   patch := 0xff 0xff 0xff 0xff 0x7e hash:fixed64 size:varint head:bytes
 //            node:fixed64 birth:fixed64 counter:varint { offset:varint bytes }*

@@ -1,4 +1,4 @@
-// Removal: what stays of a field or member that has had increments, from level 3 on. Its
+// Removal: what stays of a field or member that has had increments. Its
 // *tombstone* is a hidden entry with the value 0, whose parts are all cut. It merges like any
 // entry. So if another side goes on counting, only the new increments show
 // (docs/internals/removals.md).

@@ -1,4 +1,4 @@
-// ValueStart: which value of a key an expiry belongs to. From level 3 on, it is the value of each
+// ValueStart: which value of a key an expiry belongs to. It is the value of each
 // entry in the key's expiry. So an EXPIRE does not end a collection that another side has deleted
 // and written anew (docs/internals/removals.md).
 //

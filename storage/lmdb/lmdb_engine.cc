@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/feature.h"
 #include "storage/collection/paged_record.h"
 #include "storage/lmdb/log/logged_changes.h"
 #include "storage/lmdb/tree/paced_writes.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/feature.h"
 #include "storage/lmdb/lmdb_engine.h"
 
 namespace cartwheel {

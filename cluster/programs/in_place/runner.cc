@@ -47,7 +47,6 @@ Events NewEvents(NodeContext* context, const Workspace::Entry& entry, uint64_t m
   return {.next = context->replica.FirstDot(entry.object, mark, wall_ms),
           .time = time,
           .operation = context->NewOperation(),
-          .level = context->state->level,
           .notes_removals = context->replica.NotesRemovals(entry.key.db)};
 }
 
