@@ -76,6 +76,7 @@ enum class Feature : uint32_t {
   kFullSearch = 4,          // search ranks, aggregates, and has aliases and more options
   kBloomBuffers = 4,        // a Bloom filter collects new bits in buffers
   kToldLevel = 5,           // the answer to a probe names the ring's level
+  kNewestPrograms = 5,      // the rows with kFromLevel5
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

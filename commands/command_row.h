@@ -71,14 +71,8 @@ enum CommandFlag : uint32_t {
   kDangerous = 1 << 28,
   // Ours: does not count as a use of its keys, for eviction.
   kPeeks = 1 << 23,
-  // Ours: adds to its one key, with little work for each word. See ProgramCall::is_batch.
-  kBatches = 1 << 22,
-  // Ours: a home of level 0 does not know it. New options are listed in commands/level_gate.cc.
-  kFromLevel1 = 1 << 21,
-  // Ours: the same for the levels below 3.
-  kFromLevel3 = 1 << 20,
-  // Ours: the same for the levels below 4.
-  kFromLevel4 = 1U << 31,
+  // Ours: a home of release 0.5.0 does not know it (commands/level_gate.h).
+  kFromLevel5 = 1U << 31,
 };
 
 // How a command uses its keys, in the terms of COMMAND's key specifications.

@@ -37,8 +37,8 @@ ProgramOutcome::~ProgramOutcome() = default;
 
 void ProgramOutcome::Clear() {
   constexpr size_t kKeptBytes = 64 << 10;
-  const bool has_more = !events.empty() || !ends.empty() || !messages.empty() ||
-                        !published.empty() || !logged.empty() || waiting;
+  const bool has_more =
+      !events.empty() || !ends.empty() || !messages.empty() || !logged.empty() || waiting;
   if (has_more || reply.capacity() > kKeptBytes) return FreeOutcome(this);
   reply.clear();
   changed = false;
@@ -62,10 +62,8 @@ Workspace::Entry* Execution::FindLazily(const KeyName& key) {
 
 void Execution::RunProgram() {
   meter()->Spend(kCommandWork);
-  if (!settings().Has(Feature::kRedis88Commands)) [[unlikely]] {
-    const std::string line = WhyAboveLevel(row_, words_, settings().level);
-    if (!line.empty()) return Error(line);
-  }
+  if (IsAboveLevel(row_, settings().level)) [[unlikely]]
+    return Error(WhyAboveLevel(row_, settings().level));
   // In a write of one key each word may be an element.
   const bool adds = (row_.flags & kWrite) != 0 && row_.keys[0].last == row_.keys[0].first;
   const uint64_t word_work = adds ? kWriteElementWork : kReadElementWork;

@@ -83,8 +83,6 @@ struct ProgramSettings {
   ScriptEngine* scripts = nullptr;   // of the node; without one there are no scripts
   PageCache* pages = nullptr;        // of the node, if it has any
   SiblingHost* siblings = nullptr;   // of the node; without one, no contexts and no resolvers
-
-  bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
 };
 
 inline constexpr std::string_view kPastMemoryShare =
@@ -150,8 +148,6 @@ struct ProgramOutcome {
   std::vector<uint64_t> ends;         // of an EXEC: where each command's reply ends in `reply`
   // The node that runs the scripts sends these to all subscribers.
   std::vector<ScriptMessage> messages;
-  // A home of an earlier release leaves its messages to the coordinator: channel and text.
-  std::vector<std::pair<std::string, std::string>> published;
   // The lines that scripts have logged: level and text. They stay on the node that runs them.
   std::vector<std::pair<int, std::string>> logged;
   Boxed<Waiting> waiting = {};  // set: there is no reply yet

@@ -64,13 +64,6 @@ uint32_t ComparisonNamed(std::string_view word) {
   return 0;
 }
 
-std::string_view NameOfComparison(uint32_t flags) {
-  for (const auto& [name, flag] : kComparisonNames) {
-    if ((flags & flag) != 0) return name;
-  }
-  return {};
-}
-
 Result<StringOptions> ParseSetOptions(std::span<const std::string_view> words) {
   StringOptions options;
   for (size_t index = 0; index < words.size(); ++index) {

@@ -44,8 +44,6 @@ inline constexpr uint32_t kComparisons = kIfEqual | kIfUnequal | kIfDigestEqual 
 
 // The one of kComparisons that the word names, or 0.
 uint32_t ComparisonNamed(std::string_view word);
-// The name of the comparison among the flags. Empty if there is none.
-std::string_view NameOfComparison(uint32_t flags);
 
 struct StringOptions {
   uint32_t flags = 0;  // ValueOption

@@ -1,25 +1,20 @@
-// The level gate: refuses the programs and options that a home of an earlier release does not know
+// The level gate: refuses the programs that a home of an earlier release does not know
 // (docs/internals/formats.md). The coordinator asks before it sends a command to its home. The node
 // that runs a program asks again, because a script names its commands only then.
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
-#include <string_view>
 
 #include "base/feature.h"
 #include "commands/command_row.h"
 
 namespace cartwheel {
 
-// The error line of a ring at level 0.
-std::string NeedsLevel1(std::string_view what);
-// The error line for a part of the feature, on a ring at a lower level.
-std::string NeedsFeature(std::string_view what, Feature feature, uint32_t level);
-// The error line for a command that needs a higher level than the ring's. Empty if it may run.
-// The words must fit the row's arity.
-std::string WhyAboveLevel(const CommandRow& row, std::span<const std::string_view> words,
-                          uint32_t level);
+inline bool IsAboveLevel(const CommandRow& row, uint32_t level) {
+  return (row.flags & kFromLevel5) != 0 && !Has(level, Feature::kNewestPrograms);
+}
+// The error line for such a row.
+std::string WhyAboveLevel(const CommandRow& row, uint32_t level);
 
 }  // namespace cartwheel

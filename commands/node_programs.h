@@ -21,7 +21,6 @@ inline constexpr CommandRow kOverwrite = {"|overwrite", 3,  kWrite, OneKey(kKeyO
 //   changes := replaces:byte kind:byte expires:byte [expires_at_ms:varint] { name:bytes put:byte
 //              [value:bytes when put is not 0] [deadline_ms:varint when put is 2] }*
 //
-// A field of a hash has a deadline only from level 1 on.
 std::string EncodeChanges(const Object& delta, ElementKind kind);
 void ChangeElements(Execution& x);
 inline constexpr CommandRow kChangeElements = {"|change",      3,  kWrite, OneKey(kChangesKey),
@@ -32,14 +31,14 @@ void ExpireKey(Execution& x);
 inline constexpr CommandRow kExpireKey = {"|expire", 2,  kWrite, OneKey(kKeyRemove),
                                           ExpireKey, "", ""};
 
-// Removes some expired fields of a hash. It exists from level 1 on.
+// Removes some expired fields of a hash.
 void ExpireFields(Execution& x);
 inline constexpr CommandRow kExpireFields = {"|expire-fields", 2,  kWrite, OneKey(kKeyRemove),
                                              ExpireFields,     "", ""};
 
 // |keep-script key sha text most_bytes: adds a script that EVAL has brought to the hash of such
 // scripts. If the hash would pass its bounds, the oldest scripts go. The reply is a simple string
-// of their SHA1s, with a blank after each. It exists from level 4 on.
+// of their SHA1s, with a blank after each.
 void KeepScript(Execution& x);
 inline constexpr CommandRow kKeepScript = {
     "|keep-script", 5, kWrite | kDenyOom, OneKey(kChangesKey), KeepScript, "", ""};

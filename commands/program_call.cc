@@ -19,13 +19,12 @@ constexpr uint8_t kTransaction = 4;
 constexpr uint8_t kNeedsRoom = 8;
 constexpr uint8_t kMayWait = 16;
 constexpr uint8_t kHasWaited = 32;
-constexpr uint8_t kIsBatch = 64;
 constexpr uint8_t kMovesGroup = 128;
 constexpr char kRightsFollow = 2;
 constexpr char kOfImport = 3;
 constexpr char kKeepsOrder = 4;
 constexpr char kBoundFollows = 5;
-constexpr size_t kMostBatchedCommands = 127;
+constexpr size_t kMostReservedCommands = 127;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
@@ -50,7 +49,7 @@ bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
 
 // Whether the call may fail after it has written something. A command on one key cannot.
 bool MayFail(const ProgramCall& call) {
-  if (call.transaction) return !call.is_batch;
+  if (call.transaction) return true;
   const ProgramCall::Command& command = call.commands[0];
   const CommandRow& row = *command.row;
   if (row.keys[0].with_ids) return command.words.size() - FirstStreamOf(command.words) > 2;
@@ -94,25 +93,6 @@ bool DecodeCommand(Reader* in, const CommandRow* likely, ProgramCall::Command* c
   return command->row != nullptr && ArityFits(*command->row, command->words.size());
 }
 
-bool IsShortEnoughForBatch(const ProgramCall::Command& command) {
-  constexpr size_t kMostWords = 16;
-  constexpr size_t kMostBytes = 400;
-  if ((command.row->flags & kBatches) == 0 || command.words.size() > kMostWords) return false;
-  size_t bytes = 0;
-  for (const std::string_view word : command.words) bytes += word.size();
-  return bytes <= kMostBytes;
-}
-
-bool IsSoundBatch(const ProgramCall& call) {
-  if (!call.transaction || !call.watched.empty() || call.commands.size() > kMostBatchedCommands)
-    return false;
-  return std::ranges::all_of(call.commands, [&](const ProgramCall::Command& command) {
-    const ProgramCall::Command& first = call.commands[0];
-    return IsShortEnoughForBatch(command) && command.row == first.row && command.db == first.db &&
-           command.words[1] == first.words[1];
-  });
-}
-
 // The name of the one command of a call that is no transaction. `in` stands behind the flags.
 std::string_view OnlyNameOf(Reader in) {
   for (uint64_t watched = in.Varint(); watched > 0 && in.ok(); --watched) {
@@ -130,7 +110,6 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   call->resp = (flags & kResp3) != 0 ? Resp::k3 : Resp::k2;
   call->wants_events = (flags & kWantsEvents) != 0;
   call->transaction = (flags & kTransaction) != 0;
-  call->is_batch = (flags & kIsBatch) != 0;
   call->may_wait = (flags & kMayWait) != 0 && !call->transaction;
   call->has_waited = (flags & kHasWaited) != 0;
   for (uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
@@ -141,12 +120,11 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   }
   uint64_t count = in.Varint();
   if (!in.ok() || count > in.rest().size()) return false;
-  if (count > 1) call->commands.reserve(std::min(count, kMostBatchedCommands));
+  if (count > 1) call->commands.reserve(std::min(count, kMostReservedCommands));
   for (const CommandRow* last = nullptr; count > 0; --count) {
     if (!DecodeCommand(&in, last, &call->commands.emplace_back())) return false;
     last = call->commands.back().row;
   }
-  if (call->is_batch && !IsSoundBatch(*call)) return false;
   if (in.rest().starts_with(kRightsFollow) && in.Byte() != 0) call->rights = in.Bytes();
   call->imports = in.rest().starts_with(kOfImport) && in.Byte() != 0;
   call->keeps_order = in.rest().starts_with(kKeepsOrder) && in.Byte() != 0;
@@ -214,7 +192,7 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   const int flags = (call.resp == Resp::k3 ? kResp3 : 0) | (call.wants_events ? kWantsEvents : 0) |
                     (call.transaction ? kTransaction : 0) | (needs_room ? kNeedsRoom : 0) |
                     (call.may_wait ? kMayWait : 0) | (call.has_waited ? kHasWaited : 0) |
-                    (call.is_batch ? kIsBatch : 0) | (moves_group ? kMovesGroup : 0);
+                    (moves_group ? kMovesGroup : 0);
   Writer writer(out);
   writer.Byte(static_cast<uint8_t>(flags));
   writer.Varint(call.watched.size());
@@ -289,7 +267,6 @@ bool DecodeCall(std::string_view bytes, ProgramCall* call) {
 }
 
 uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings) {
-  if (call.is_batch) return 0;
   const uint64_t bound = std::min(settings.max_value_bytes, settings.max_write_bytes);
   uint64_t most = 0;
   for (const ProgramCall::Command& command : call.commands) {
@@ -301,7 +278,7 @@ uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings) {
 uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
   Reader in(bytes);
   const uint8_t flags = in.Byte();
-  if ((flags & (kMayWait | kIsBatch)) != 0) return bytes.size();
+  if ((flags & kMayWait) != 0) return bytes.size();
   if ((flags & kTransaction) == 0 && !HasReach(OnlyNameOf(in))) return bytes.size();
   ProgramCall call;
   if (!DecodeCall(bytes, &call)) return bytes.size();
@@ -311,10 +288,6 @@ uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
 uint64_t CountUpdates(std::string_view bytes) {
   Reader in(bytes);
   const uint8_t flags = in.Byte();
-  if ((flags & kIsBatch) != 0) {
-    in.Varint();  // no watched keys
-    return in.Varint();
-  }
   const auto writes = [](const CommandRow* row) {
     return row != nullptr && (row->flags & kReadonly) == 0;
   };
@@ -382,7 +355,6 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                       ? LimitWork(call, settings, workspace->meter())
                                       : kMostMovedBytes;
   workspace->Begin(takes_nothing || may_fail);
-  if (call.is_batch) *workspace->meter() = {};
   const bool changed = !call.watched.empty() && HasAnyChanged(call, workspace);
   size_t written_bytes = 0;
   size_t replaced_bytes = 0;

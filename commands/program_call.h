@@ -7,10 +7,8 @@
 //              [2:byte rights:bytes] [imports:byte(3)] [keeps_order:byte(4)]
 //              [5:byte bound:byte] [no_touch:byte(1)]
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
-//              wait, 32: its client has waited, 64: a batch, which also has 4,
-//              128: it moves a stream's group on
-// The first word of a command is its row's full name. `rights` and `no_touch` need level 1,
-// `imports` level 2, `keeps_order` level 3, and `bound` level 4.
+//              wait, 32: its client has waited, 128: it moves a stream's group on
+// The first word of a command is its row's full name.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -39,9 +37,6 @@ struct ProgramCall {
   Resp resp = Resp::k2;
   bool wants_events = false;
   bool transaction = false;
-  // Coordinators up to release 0.3.0 send several runs of one short command on one key as one
-  // transaction. Those never need slices, and none can take back another's writes.
-  bool is_batch = false;
   // It only reads, but its client's writes surround it. So it must not run a second time.
   bool keeps_order = false;
   bool may_wait = false;    // Execution::may_wait; not with an EXEC
@@ -63,7 +58,6 @@ struct ProgramCall {
       cartwheel::ForEachKey(*command.row, command.words, [&](size_t index) {
         visit(KeyName(command.db, command.words[index]));
       });
-      if (is_batch) return;
     }
   }
 };

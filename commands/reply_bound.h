@@ -10,7 +10,6 @@
 #include <string_view>
 
 #include "base/decimal.h"
-#include "base/feature.h"
 
 namespace cartwheel {
 
@@ -24,8 +23,6 @@ struct ReplyBound {
     const auto width = static_cast<uint8_t>(std::bit_width(bytes | 1));
     return {width <= kMostBits ? width : uint8_t{0}};
   }
-  // Whether a bound may travel between the nodes of a ring of that level.
-  static constexpr bool Travels(uint32_t level) { return Has(level, Feature::kReplyBounds); }
 
   constexpr size_t bytes() const { return bits == 0 ? SIZE_MAX : size_t{1} << bits; }
   constexpr explicit operator bool() const { return bits != 0; }

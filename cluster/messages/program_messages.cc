@@ -31,27 +31,6 @@ bool DecodeEvents(std::string_view bytes, std::vector<KeyspaceEvent>* events) {
   return in.ok();
 }
 
-// { channel:bytes message:bytes }
-std::string EncodePublished(const std::vector<std::pair<std::string, std::string>>& published) {
-  std::string bytes;
-  for (const auto& [channel, message] : published) {
-    PutBytes(&bytes, channel);
-    PutBytes(&bytes, message);
-  }
-  return bytes;
-}
-
-bool DecodePublished(std::string_view bytes,
-                     std::vector<std::pair<std::string, std::string>>* published) {
-  Reader in(bytes);
-  while (in.ok() && !in.done()) {
-    const std::string_view channel = in.Bytes();
-    const std::string_view message = in.Bytes();
-    if (in.ok()) published->emplace_back(channel, message);
-  }
-  return in.ok();
-}
-
 std::string EncodeNumbers(const std::vector<uint64_t>& numbers) {
   std::string bytes;
   for (const uint64_t number : numbers) PutVarint(&bytes, number);
@@ -66,23 +45,25 @@ bool DecodeNumbers(std::string_view bytes, std::vector<uint64_t>* numbers) {
 
 }  // namespace
 
-// outcome := changed:byte reply:bytes [events:bytes ends:bytes published:bytes]
+// outcome := changed:byte reply:bytes [events:bytes ends:bytes retired:bytes]
 void EncodeOutcome(const ProgramOutcome& outcome, std::string* out) {
   out->push_back(outcome.changed ? 1 : 0);
   PutBytes(out, outcome.reply);
-  if (outcome.events.empty() && outcome.ends.empty() && outcome.published.empty()) return;
+  if (outcome.events.empty() && outcome.ends.empty()) return;
   PutBytes(out, EncodeEvents(outcome.events));
   PutBytes(out, EncodeNumbers(outcome.ends));
-  PutBytes(out, EncodePublished(outcome.published));
+  PutBytes(out, "");
 }
 
 bool DecodeOutcome(std::string_view bytes, ProgramOutcome* outcome) {
   Reader in(bytes);
   outcome->changed = in.Byte() != 0;
   outcome->reply = in.Bytes();
-  return in.done() ||
-         (DecodeEvents(in.Bytes(), &outcome->events) && DecodeNumbers(in.Bytes(), &outcome->ends) &&
-          DecodePublished(in.Bytes(), &outcome->published) && in.done());
+  if (in.done()) return true;
+  if (!DecodeEvents(in.Bytes(), &outcome->events) || !DecodeNumbers(in.Bytes(), &outcome->ends))
+    return false;
+  in.Bytes();
+  return in.done();
 }
 
 namespace coding {
@@ -106,6 +87,7 @@ bool Layout(auto& frame, Is<ProgramRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ProgramResponse> auto& m) {
+  std::string_view retired;  // release 0.5.0 needs this empty field
   return frame.Slot(m.slot)
       .Number(m.request)
       .Number(m.status, ProgramStatus::kBusy)
@@ -121,8 +103,7 @@ bool Layout(auto& frame, Is<ProgramResponse> auto& m) {
       .Number(m.since)
       .Number(m.timeout_ms)
       .End(Packed(m.outcome.events, EncodeEvents, DecodeEvents),
-           Packed(m.outcome.ends, EncodeNumbers, DecodeNumbers),
-           Packed(m.outcome.published, EncodePublished, DecodePublished), m.outcome.reply);
+           Packed(m.outcome.ends, EncodeNumbers, DecodeNumbers), retired, m.outcome.reply);
 }
 
 bool Layout(auto& frame, Is<ConfirmRequest> auto& m) {

@@ -58,7 +58,6 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.state = &state;
   context.ring.emplace(state);
   context.options.programs.level = state.level;
-  context.options.programs.scripts->set_level(state.level);
   context.replica.set_standing_clocks(StandingClocks(state.imports));
   // No write is concurrent with those of a ring's only member.
   context.replica.set_notes_removals(whole.members.size() > 1);

@@ -4,8 +4,6 @@
 
 #include <utility>
 
-#include "commands/level_gate.h"
-
 namespace cartwheel {
 
 Result<ClusterState> WithResolverChange(const ClusterState& state, const ResolverChange& change,

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "commands/level_gate.h"
-
 namespace cartwheel::searching {
 namespace {
 

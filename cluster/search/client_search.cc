@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "cluster/search/scoring.h"
-#include "commands/level_gate.h"
 #include "commands/programs.h"
 
 namespace cartwheel::searching {

@@ -137,9 +137,7 @@ void AddToFilter(Execution& x, size_t first, const FilterOptions& options) {
   BloomFilter filter = OpenFilter(x);
   if (!filter.exists() && !options.creates) return x.Error(kNoFilter);
   const auto chain = filter.exists() ? filter.Chain() : NewChain(x, options);
-  const bool may_buffer = x.settings().Has(Feature::kBloomBuffers);
-  const uint64_t bit_work = may_buffer ? kReadElementWork : kWriteElementWork;
-  if (!chain || !AffordsItems(x, items, *chain, bit_work)) return;
+  if (!chain || !AffordsItems(x, items, *chain, kReadElementWork)) return;
   if (!filter.exists()) filter.Create(*chain);
   // A missing or refused key has a stand-in, whose work no meter counts. No client sees this reply.
   if (x.Peek(x.Key(1)) != KeyType::kBloom) return x.Error(kNoFilter);
@@ -147,7 +145,7 @@ void AddToFilter(Execution& x, size_t first, const FilterOptions& options) {
   std::vector<BloomHash> hashes;
   hashes.reserve(items.size());
   for (const std::string_view item : items) hashes.push_back(HashItem(x, item));
-  const std::vector<BloomFilter::Added> results = filter.Add(hashes, {most, may_buffer});
+  const std::vector<BloomFilter::Added> results = filter.Add(hashes, most);
   if (std::ranges::count(results, BloomFilter::Added::kNew) > 0) {
     x.Note(kNotifyModule, "bf.add", x.Key(1));
   }
@@ -284,39 +282,37 @@ void BfLoadChunk(Execution& x) {
   x.reply().Ok();
 }
 
-constexpr uint32_t kFilterRead = kFastRead | kFromLevel3;
-constexpr uint32_t kFilterWrite = kValueWrite | kFromLevel3;
 constexpr std::string_view kBothFindItNew =
     "both sides of a network partition may count one item as new; all items stay";
 
 constexpr CommandRow kBloomPrograms[] = {
-    {"bf.add", 3, kFilterWrite, OneKey(kChangesKey), BfAdd, "8.0.0",
+    {"bf.add", 3, kValueWrite, OneKey(kChangesKey), BfAdd, "8.0.0",
      "Adds an item to a Bloom filter, and tells whether it is new.", "key item", kBothFindItNew},
-    {"bf.card", 2, kFilterRead, OneKey(kReadsKey), BfCard, "8.0.0",
+    {"bf.card", 2, kFastRead, OneKey(kReadsKey), BfCard, "8.0.0",
      "How many items a Bloom filter has taken as new.", "key"},
-    {"bf.exists", 3, kFilterRead, OneKey(kReadsKey), BfExists, "8.0.0",
+    {"bf.exists", 3, kFastRead, OneKey(kReadsKey), BfExists, "8.0.0",
      "Whether a Bloom filter may have an item.", "key item"},
-    {"bf.info", -2, kFilterRead, OneKey(kReadsKey), BfInfo, "8.0.0",
+    {"bf.info", -2, kFastRead, OneKey(kReadsKey), BfInfo, "8.0.0",
      "The capacity, size and counts of a Bloom filter.",
      "key [field:(CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION)]",
      "each site that writes has its own layers; SIZE is the size in Redis"},
-    {"bf.insert", -4, kFilterWrite, OneKey(kChangesKey), BfInsert, "8.0.0",
+    {"bf.insert", -4, kValueWrite, OneKey(kChangesKey), BfInsert, "8.0.0",
      "Adds items to a Bloom filter, with options for a new one.",
      "key [CAPACITY capacity:integer] [ERROR error:double] [EXPANSION expansion:integer] "
      "[NOCREATE] [NONSCALING] ITEMS item ...",
      kBothFindItNew},
-    {"bf.loadchunk", 4, kFilterWrite, OneKey(kChangesKey), BfLoadChunk, "8.0.0",
+    {"bf.loadchunk", 4, kValueWrite, OneKey(kChangesKey), BfLoadChunk, "8.0.0",
      "Writes a chunk of BF.SCANDUMP into a Bloom filter.", "key iterator:integer data",
      "it sets bits, and clears none"},
-    {"bf.madd", -3, kFilterWrite, OneKey(kChangesKey), BfAdd, "8.0.0",
+    {"bf.madd", -3, kValueWrite, OneKey(kChangesKey), BfAdd, "8.0.0",
      "Adds items to a Bloom filter, and tells which are new.", "key item ...", kBothFindItNew},
-    {"bf.mexists", -3, kFilterRead, OneKey(kReadsKey), BfExists, "8.0.0",
+    {"bf.mexists", -3, kFastRead, OneKey(kReadsKey), BfExists, "8.0.0",
      "Whether a Bloom filter may have each of the items.", "key item ..."},
-    {"bf.reserve", -4, kFilterWrite, OneKey(kChangesKey), BfReserve, "8.0.0",
+    {"bf.reserve", -4, kValueWrite, OneKey(kChangesKey), BfReserve, "8.0.0",
      "Makes an empty Bloom filter.",
      "key error-rate:double capacity:integer [EXPANSION expansion:integer] [NONSCALING]",
      "a filter grows to 512 MB and 1,024 layers at most"},
-    {"bf.scandump", 3, kFilterRead, OneKey(kReadsKey), BfScanDump, "8.0.0",
+    {"bf.scandump", 3, kFastRead, OneKey(kReadsKey), BfScanDump, "8.0.0",
      "The next chunk of a Bloom filter, for BF.LOADCHUNK here or in Redis.",
      "key iterator:integer"},
 };

@@ -160,7 +160,7 @@ BloomFilter::Layer* BloomFilter::OpenLayer(uint64_t most_stored_bytes) {
       {.site = site_, .level = last != nullptr ? last->level + 1 : 0, .shape = *shape});
 }
 
-void BloomFilter::Write(const Limits& limits, Unwritten* unwritten) {
+void BloomFilter::Write(uint64_t most_stored_bytes, Unwritten* unwritten) {
   const Layer* const layer = unwritten->layer;
   if (layer == nullptr) return;
   // Buffers must not take the room that the blocks may need.
@@ -168,16 +168,16 @@ void BloomFilter::Write(const Limits& limits, Unwritten* unwritten) {
   for (const Layer& one : layers_)
     bytes += StoredBytes(one.shape.bytes) + LayerBits::MostBufferedBytes(one.shape.bytes);
   std::sort(unwritten->bits.begin(), unwritten->bits.end());
-  BitsOf(*layer).Set(unwritten->bits, limits.may_buffer && bytes <= limits.most_stored_bytes);
+  BitsOf(*layer).Set(unwritten->bits, bytes <= most_stored_bytes);
   elements_->PutSum(layer->Name(), std::to_string(layer->count), AmountOf(unwritten->items));
   *unwritten = {};
 }
 
-BloomFilter::Added BloomFilter::AddOne(const BloomHash& hash, const Limits& limits,
+BloomFilter::Added BloomFilter::AddOne(const BloomHash& hash, uint64_t most_stored_bytes,
                                        Unwritten* unwritten) {
   if (Contains(hash, *unwritten)) return Added::kKnown;
   if (!root_.scales && Chain().Items() >= Capacity()) return Added::kFull;
-  if (unwritten->layer == nullptr) unwritten->layer = OpenLayer(limits.most_stored_bytes);
+  if (unwritten->layer == nullptr) unwritten->layer = OpenLayer(most_stored_bytes);
   Layer* const layer = unwritten->layer;
   if (layer == nullptr) return Added::kPastBound;
   for (uint32_t index = layer->shape.hashes(); index-- > 0;) {
@@ -186,19 +186,19 @@ BloomFilter::Added BloomFilter::AddOne(const BloomHash& hash, const Limits& limi
   }
   ++unwritten->items;
   if (++layer->count == layer->shape.capacity || unwritten->bits.size() >= kMostUnwrittenBits)
-    Write(limits, unwritten);
+    Write(most_stored_bytes, unwritten);
   return Added::kNew;
 }
 
 std::vector<BloomFilter::Added> BloomFilter::Add(std::span<const BloomHash> hashes,
-                                                 const Limits& limits) {
+                                                 uint64_t most_stored_bytes) {
   std::vector<Added> results;
   Unwritten unwritten;
   for (const BloomHash& hash : hashes) {
-    results.push_back(AddOne(hash, limits, &unwritten));
+    results.push_back(AddOne(hash, most_stored_bytes, &unwritten));
     if (results.back() == Added::kFull) break;
   }
-  Write(limits, &unwritten);
+  Write(most_stored_bytes, &unwritten);
   return results;
 }
 

@@ -39,12 +39,8 @@ class BloomFilter {
 
   // --- only for a filter that exists
   enum class Added : uint8_t { kNew, kKnown, kFull, kPastBound };
-  struct Limits {
-    uint64_t most_stored_bytes = UINT64_MAX;
-    bool may_buffer = true;  // the ring has Feature::kBloomBuffers
-  };
   // Adds the items in their order. The results end with the first kFull.
-  std::vector<Added> Add(std::span<const BloomHash> hashes, const Limits& limits);
+  std::vector<Added> Add(std::span<const BloomHash> hashes, uint64_t most_stored_bytes);
   // The layers of all sites, the largest last. There is at least one.
   BloomChain Chain() const;
   uint64_t Capacity() const;
@@ -82,8 +78,8 @@ class BloomFilter {
   Layer* OpenLayer(uint64_t most_stored_bytes);
   LayerBits BitsOf(const Layer& layer) const { return {elements_, layer.id, layer.shape.bytes}; }
   bool Contains(const BloomHash& hash, const Unwritten& unwritten) const;
-  Added AddOne(const BloomHash& hash, const Limits& limits, Unwritten* unwritten);
-  void Write(const Limits& limits, Unwritten* unwritten);
+  Added AddOne(const BloomHash& hash, uint64_t most_stored_bytes, Unwritten* unwritten);
+  void Write(uint64_t most_stored_bytes, Unwritten* unwritten);
   template <typename Visit>
   void ForEachLayer(uint64_t offset, uint64_t count, Visit visit) const;
 

@@ -225,54 +225,52 @@ void HSetEx(Execution& x) {
   NoteFieldsExpire(x, *deadline_ms);
 }
 
-constexpr uint32_t kFieldRead = kFastRead | kFromLevel1;
-constexpr uint32_t kFieldWrite = kFastWrite | kFromLevel1;
 constexpr KeyRange kUpdatedHash = OneKey(kKeyReadWrite | kKeyUpdate);
 constexpr std::string_view kFieldList = "key fields:(FIELDS numfields:integer field ...)";
 constexpr std::string_view kLastDeadline =
     "after a network partition, a field stays until the last expiry that a side gave it";
 
 constexpr CommandRow kFieldExpiryPrograms[] = {
-    {"hexpire", -6, kFieldWrite, kUpdatedHash, HExpire, "7.4.0",
+    {"hexpire", -6, kFastWrite, kUpdatedHash, HExpire, "7.4.0",
      "Lets fields of a hash expire in some seconds.",
      "key seconds condition:[NX | XX | GT | LT] fields:(FIELDS numfields:integer field ...)",
      kLastDeadline},
-    {"hexpireat", -6, kFieldWrite, kUpdatedHash, HExpireAt, "7.4.0",
+    {"hexpireat", -6, kFastWrite, kUpdatedHash, HExpireAt, "7.4.0",
      "Lets fields of a hash expire at a Unix time.",
      "key unix-time-seconds condition:[NX | XX | GT | LT] "
      "fields:(FIELDS numfields:integer field ...)",
      kLastDeadline},
-    {"hexpiretime", -5, kFieldRead, OneKey(kReadsKey), HExpireTime, "7.4.0",
+    {"hexpiretime", -5, kFastRead, OneKey(kReadsKey), HExpireTime, "7.4.0",
      "The Unix times at which fields of a hash expire.", kFieldList},
-    {"hgetdel", -5, kFieldWrite, OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete), HGetDel, "8.0.0",
+    {"hgetdel", -5, kFastWrite, OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete), HGetDel, "8.0.0",
      "Reads fields of a hash, and removes them.", kFieldList, kBothMayTake},
-    {"hgetex", -5, kFieldWrite, OneKey(kChangesKey), HGetEx, "8.0.0",
+    {"hgetex", -5, kFastWrite, OneKey(kChangesKey), HGetEx, "8.0.0",
      "Reads fields of a hash, and changes when they expire.",
      "key expiration:[EX seconds | PX milliseconds | EXAT unix-time-seconds | "
      "PXAT unix-time-milliseconds | PERSIST] fields:(FIELDS numfields:integer field ...)",
      kLastDeadline},
-    {"hpersist", -5, kFieldWrite, kUpdatedHash, HPersist, "7.4.0",
+    {"hpersist", -5, kFastWrite, kUpdatedHash, HPersist, "7.4.0",
      "Lets fields of a hash stay for ever.", kFieldList},
-    {"hpexpire", -6, kFieldWrite, kUpdatedHash, HPExpire, "7.4.0",
+    {"hpexpire", -6, kFastWrite, kUpdatedHash, HPExpire, "7.4.0",
      "Lets fields of a hash expire in some milliseconds.",
      "key milliseconds condition:[NX | XX | GT | LT] fields:(FIELDS numfields:integer field ...)",
      kLastDeadline},
-    {"hpexpireat", -6, kFieldWrite, kUpdatedHash, HPExpireAt, "7.4.0",
+    {"hpexpireat", -6, kFastWrite, kUpdatedHash, HPExpireAt, "7.4.0",
      "Lets fields of a hash expire at a Unix time in milliseconds.",
      "key unix-time-milliseconds condition:[NX | XX | GT | LT] "
      "fields:(FIELDS numfields:integer field ...)",
      kLastDeadline},
-    {"hpexpiretime", -5, kFieldRead, OneKey(kReadsKey), HPExpireTime, "7.4.0",
+    {"hpexpiretime", -5, kFastRead, OneKey(kReadsKey), HPExpireTime, "7.4.0",
      "The Unix times in milliseconds at which fields of a hash expire.", kFieldList},
-    {"hpttl", -5, kFieldRead, OneKey(kReadsKey), HPTtl, "7.4.0",
+    {"hpttl", -5, kFastRead, OneKey(kReadsKey), HPTtl, "7.4.0",
      "The milliseconds until fields of a hash expire.", kFieldList, kOwnClock},
-    {"hsetex", -6, kFieldWrite | kDenyOom | kBatches, kUpdatedHash, HSetEx, "8.0.0",
+    {"hsetex", -6, kFastWrite | kDenyOom, kUpdatedHash, HSetEx, "8.0.0",
      "Sets fields of a hash, and when they expire.",
      "key key-condition:[NX | XX] condition:[FNX | FXX] expiration:[EX seconds | PX milliseconds | "
      "EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] "
      "fields:(FIELDS numfields:integer data:(field value) ...)",
      kLastDeadline},
-    {"httl", -5, kFieldRead, OneKey(kReadsKey), HTtl, "7.4.0",
+    {"httl", -5, kFastRead, OneKey(kReadsKey), HTtl, "7.4.0",
      "The seconds until fields of a hash expire.", kFieldList, kOwnClock},
 };
 

@@ -108,7 +108,7 @@ void SMove(Execution& x) {
 }
 
 constexpr CommandRow kSetPrograms[] = {
-    {"sadd", -3, kValueWrite | kFast | kBatches, OneKey(kKeyReadWrite | kKeyInsert), SAdd, "1.0.0",
+    {"sadd", -3, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyInsert), SAdd, "1.0.0",
      "Adds members to a set.", "key member ..."},
     {"scard", 2, kFastRead, OneKey(kKeyRead), SCard, "1.0.0", "How many members a set has.", "key"},
     {"sismember", 3, kFastRead, OneKey(kKeyRead), SIsMember, "1.0.0", "Whether a set has a member.",

@@ -122,14 +122,14 @@ void ZScan(Execution& x) {
 }
 
 constexpr CommandRow kSortedSetPrograms[] = {
-    {"zadd", -4, kValueWrite | kFast | kBatches, OneKey(kKeyReadWrite | kKeyUpdate), ZAdd, "1.2.0",
+    {"zadd", -4, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyUpdate), ZAdd, "1.2.0",
      "Adds elements to a sorted set, or changes their scores.",
      "key condition:[NX | XX] comparison:[GT | LT] change:[CH] increment:[INCR] "
      "(score:double member) ...",
      "with INCR, the increments of both sides of a network partition add up"},
     {"zcard", 2, kFastRead, OneKey(kKeyRead), ZCard, "1.2.0", "How many elements a sorted set has.",
      "key"},
-    {"zincrby", 4, kValueWrite | kFast | kBatches, OneKey(kChangesKey), ZIncrBy, "1.2.0",
+    {"zincrby", 4, kValueWrite | kFast, OneKey(kChangesKey), ZIncrBy, "1.2.0",
      "Adds to the score of an element.", "key increment member", kAddsUp},
     {"zmscore", -3, kFastRead, OneKey(kReadsKey), ZMScore, "6.2.0", "The scores of elements.",
      "key member ..."},

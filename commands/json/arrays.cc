@@ -100,17 +100,17 @@ constexpr std::string_view kAllItemsStay =
     "after a network partition, the items of both sides stay";
 
 constexpr CommandRow kJsonArrayPrograms[] = {
-    {"json.arrappend", -4, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonArrAppend>, "8.0.0",
+    {"json.arrappend", -4, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonArrAppend>, "8.0.0",
      "Appends items to JSON arrays.", "key path value ...", kAllItemsStay},
-    {"json.arrinsert", -5, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonArrInsert>, "8.0.0",
+    {"json.arrinsert", -5, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonArrInsert>, "8.0.0",
      "Inserts items into JSON arrays, before an index.", "key path index value ...", kAllItemsStay},
-    {"json.arrpop", -2, kJsonRemoval, OneKey(kChangesKey), OnJsonKey<JsonArrPop>, "8.0.0",
+    {"json.arrpop", -2, kWrite, OneKey(kChangesKey), OnJsonKey<JsonArrPop>, "8.0.0",
      "Removes and returns one item of each JSON array.", "key [path [index]]", kBothMayTake},
-    {"json.arrtrim", 5, kJsonRemoval, OneKey(kChangesKey), OnJsonKey<JsonArrTrim>, "8.0.0",
+    {"json.arrtrim", 5, kWrite, OneKey(kChangesKey), OnJsonKey<JsonArrTrim>, "8.0.0",
      "Keeps a range of each JSON array.", "key path start stop"},
-    {"json.arrlen", -2, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonArrLen>, "8.0.0",
+    {"json.arrlen", -2, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonArrLen>, "8.0.0",
      "Counts the items of JSON arrays.", "key [path]"},
-    {"json.arrindex", -4, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonArrIndex>, "8.0.0",
+    {"json.arrindex", -4, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonArrIndex>, "8.0.0",
      "The first index of a value in JSON arrays.", "key path value [start [stop]]"},
 };
 

@@ -20,10 +20,6 @@ inline constexpr std::string_view kNoJsonPath = "ERR Path does not exist";
 inline constexpr std::string_view kExpectedJsonString =
     "WRONGTYPE wrong type of path value - expected string";
 
-inline constexpr uint32_t kJsonRead = kReadonly | kFromLevel3;
-inline constexpr uint32_t kJsonWrite = kValueWrite | kFromLevel3;
-inline constexpr uint32_t kJsonRemoval = kWrite | kFromLevel3;
-
 class JsonCommand {
  public:
   using Nodes = absl::InlinedVector<JsonNode, 1>;

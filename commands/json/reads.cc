@@ -220,29 +220,29 @@ void JsonMemory(Execution& x) {
 }
 
 constexpr CommandRow kJsonDebugTable[] = {
-    {"json.debug|memory", -3, kJsonRead, KeyRange{2, 2, 1, kKeyRead}, JsonMemory, "8.0.0",
+    {"json.debug|memory", -3, kReadonly, KeyRange{2, 2, 1, kKeyRead}, JsonMemory, "8.0.0",
      "The bytes that a JSON value takes.", "key [path]",
      "for the root, the stored size of the key; for other values, the length of their JSON"},
 };
 
 constexpr CommandRow kJsonReadPrograms[] = {
-    {"json.get", -2, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonGet>, "8.0.0",
+    {"json.get", -2, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonGet>, "8.0.0",
      "The values at some paths, as JSON.",
      "key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...]"},
-    {"json.mget", -3, kJsonRead, KeyRange{1, -2, 1, kReadsKey}, JsonMGet, "8.0.0",
+    {"json.mget", -3, kReadonly, KeyRange{1, -2, 1, kReadsKey}, JsonMGet, "8.0.0",
      "The values at one path of several documents.", "key ... path", kEachForItself},
-    {"json.type", -2, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonTypeName>, "8.0.0",
+    {"json.type", -2, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonTypeName>, "8.0.0",
      "The types of JSON values.", "key [path]"},
-    {"json.strlen", -2, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonStrLen>, "8.0.0",
+    {"json.strlen", -2, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonStrLen>, "8.0.0",
      "The lengths of JSON strings, in bytes.", "key [path]"},
-    {"json.objlen", -2, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonObjLen>, "8.0.0",
+    {"json.objlen", -2, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonObjLen>, "8.0.0",
      "Counts the members of JSON objects.", "key [path]"},
-    {"json.objkeys", -2, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonObjKeys>, "8.0.0",
+    {"json.objkeys", -2, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonObjKeys>, "8.0.0",
      "The names of the members of JSON objects.", "key [path]"},
-    {"json.resp", -2, kJsonRead, OneKey(kReadsKey), OnJsonKey<JsonResp>, "8.0.0",
+    {"json.resp", -2, kReadonly, OneKey(kReadsKey), OnJsonKey<JsonResp>, "8.0.0",
      "JSON values as nested replies.", "key [path]"},
-    {"json.debug", -2, kFromLevel3, kNoKeys, nullptr, "8.0.0", "Shows the internals of a document.",
-     "", "", kJsonDebugTable},
+    {"json.debug", -2, 0, kNoKeys, nullptr, "8.0.0", "Shows the internals of a document.", "", "",
+     kJsonDebugTable},
 };
 
 }  // namespace

@@ -93,13 +93,13 @@ void JsonStrAppend(Execution& x) {
 constexpr std::string_view kLaterJsonWins = "after a network partition, the later result holds";
 
 constexpr CommandRow kJsonScalarPrograms[] = {
-    {"json.numincrby", 4, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonArithmetic>, "8.0.0",
+    {"json.numincrby", 4, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonArithmetic>, "8.0.0",
      "Adds to JSON numbers.", "key path value", kAddsUp},
-    {"json.nummultby", 4, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonArithmetic>, "8.0.0",
+    {"json.nummultby", 4, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonArithmetic>, "8.0.0",
      "Multiplies JSON numbers.", "key path value", kLaterJsonWins},
-    {"json.toggle", 3, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonToggle>, "8.0.0",
+    {"json.toggle", 3, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonToggle>, "8.0.0",
      "Negates JSON booleans.", "key path", kLaterJsonWins},
-    {"json.strappend", -3, kJsonWrite, OneKey(kChangesKey), JsonStrAppend, "8.0.0",
+    {"json.strappend", -3, kValueWrite, OneKey(kChangesKey), JsonStrAppend, "8.0.0",
      "Appends to JSON strings.", "key [path] value", kLaterJsonWins},
 };
 

@@ -49,7 +49,7 @@ void JsonSet(JsonCommand& c) {
 
 // Each triple sees the writes before it. An error takes all of them back.
 void JsonMSet(Execution& x) {
-  static constexpr CommandRow kTriple = {"json.mset",        4,  kJsonWrite, OneKey(kChangesKey),
+  static constexpr CommandRow kTriple = {"json.mset",        4,  kValueWrite, OneKey(kChangesKey),
                                          OnJsonKey<JsonSet>, "", ""};
   if (x.word_count() % 3 != 1)
     return x.Error("ERR wrong number of arguments for 'json.mset' command");
@@ -133,18 +133,18 @@ void JsonClear(JsonCommand& c) {
 }
 
 constexpr CommandRow kJsonWritePrograms[] = {
-    {"json.set", -4, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonSet>, "8.0.0",
+    {"json.set", -4, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonSet>, "8.0.0",
      "Sets a document, or the values at a path.", "key path value condition:[NX | XX]",
      "after a network partition, writes to different paths all hold; there is no FPHA"},
-    {"json.mset", -4, kJsonWrite, KeyRange{1, -1, 3, kChangesKey}, JsonMSet, "8.0.0",
+    {"json.mset", -4, kValueWrite, KeyRange{1, -1, 3, kChangesKey}, JsonMSet, "8.0.0",
      "Sets values in several documents.", "triplet:(key path value) ...", kManySlots},
-    {"json.merge", 4, kJsonWrite, OneKey(kChangesKey), OnJsonKey<JsonMerge>, "8.0.0",
+    {"json.merge", 4, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonMerge>, "8.0.0",
      "Applies a merge patch (RFC 7396) at a path.", "key path value"},
-    {"json.del", -2, kJsonRemoval, OneKey(kChangesKey), OnJsonKey<JsonDel>, "8.0.0",
+    {"json.del", -2, kWrite, OneKey(kChangesKey), OnJsonKey<JsonDel>, "8.0.0",
      "Deletes the values at a path.", "key [path]"},
-    {"json.forget", -2, kJsonRemoval, OneKey(kChangesKey), OnJsonKey<JsonDel>, "8.0.0",
+    {"json.forget", -2, kWrite, OneKey(kChangesKey), OnJsonKey<JsonDel>, "8.0.0",
      "Another name for JSON.DEL.", "key [path]"},
-    {"json.clear", -2, kJsonRemoval, OneKey(kChangesKey), OnJsonKey<JsonClear>, "8.0.0",
+    {"json.clear", -2, kWrite, OneKey(kChangesKey), OnJsonKey<JsonClear>, "8.0.0",
      "Empties objects and arrays, and sets numbers to 0.", "key [path]"},
 };
 

@@ -11,7 +11,6 @@
 #include "commands/key_options.h"
 #include "commands/keys/dumped_elements.h"
 #include "commands/keys/module_dumps.h"
-#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/streams/stream.h"
 #include "commands/streams/stream_dumps.h"
@@ -72,21 +71,15 @@ ElementKind KindOfDumped(const DumpedValue& value) {
   }
 }
 
-// What is left of a dumped hash now.
-struct LiveFields {
-  bool any = true;
-  bool with_deadline = false;
-};
-LiveFields LiveFieldsOf(const DumpedValue& value, const Execution& x) {
-  if (value.earliest_ms() == 0) return {};
-  LiveFields live{.any = false};
+// Whether the value is a hash whose fields have all expired by now.
+bool HasNoLiveField(const DumpedValue& value, const Execution& x) {
+  if (value.earliest_ms() == 0) return false;
+  bool has_live_field = false;
   value.ForEach([&](const DumpedValue::Element& field) {
     Spend(x.meter(), kReadElementWork);
-    if (x.HasPassed(field.expires_at_ms)) return;
-    live.any = true;
-    live.with_deadline = live.with_deadline || field.expires_at_ms != 0;
+    has_live_field = has_live_field || !x.HasPassed(field.expires_at_ms);
   });
-  return live;
+  return !has_live_field;
 }
 
 // Reads the dump in word 3. If this returns nothing, the program must return.
@@ -97,23 +90,10 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
     if (value.error().code != ErrorCode::kTooMany || x.HasRoomFor(most + 1)) {
       x.Error(ErrorOf(value.error()));
     }
-  } else if (!x.settings().Has(Feature::kNewestFiles) &&
-             (value->is_compact_hash() || LacksChecksum(x.word(3)))) {
-    x.Error(
-        "ERR a DUMP of a compact hash, or one without a checksum, needs feature level 4: upgrade "
-        "all nodes, then send DYN.UPGRADE");
   } else if (IsOfModule(value->type())) {
     if (PrepareModule(x, &value->module_value())) return *std::move(value);
-  } else if (!x.settings().Has(Feature::kLaterDumps) &&
-             (IsOfLaterVersion(x.word(3)) || HasKeyNotes(x.word(3)))) {
-    // A peer of an earlier release would refuse it.
-    x.Error(
-        "ERR a DUMP of a later Redis or Valkey needs feature level 2: upgrade all nodes, then send "
-        "DYN.UPGRADE");
   } else if (value->text().size() > x.settings().max_value_bytes) {
     x.Error(kValueTooLong);
-  } else if (!x.settings().Has(Feature::kFieldExpiry) && LiveFieldsOf(*value, x).with_deadline) {
-    x.Error(NeedsLevel1("a hash with expiries of fields"));
   } else if (x.Affords(value->elements() * kWriteElementWork)) {
     return *std::move(value);
   }
@@ -121,8 +101,7 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
 }
 
 void PutElements(Execution& x, const DumpedValue& value, Collection* elements) {
-  if (elements->kind() == ElementKind::kStream)
-    return RestoreStream(value.stream(), elements, x.settings().level);
+  if (elements->kind() == ElementKind::kStream) return RestoreStream(value.stream(), elements);
   value.ForEach([&](const DumpedValue::Element& element) {
     if (elements->kind() == ElementKind::kSortedSet) {
       elements->PutScore(element.name, element.score);
@@ -201,7 +180,7 @@ void Restore(Execution& x) {
   if (legacy::IsFirstDump(x.word(3))) return RestoreFirstDump(x, taken, *expires_at_ms);
   auto value = ReadDumped(x);
   if (!value) return;
-  const bool has_expired = x.HasPassed(*expires_at_ms) || !LiveFieldsOf(*value, x).any;
+  const bool has_expired = x.HasPassed(*expires_at_ms) || HasNoLiveField(*value, x);
   ReplaceRestored(x, taken, has_expired, [&] { PutDumped(x, &*value, *expires_at_ms); });
 }
 
@@ -268,10 +247,10 @@ constexpr std::string_view kRestoreDifference =
 constexpr CommandRow kDumpPrograms[] = {
     {"dump", 2, kReadonly, OneKey(kReadsKey), Dump, "2.6.0",
      "The value of a key as bytes for RESTORE, here or in Redis.", "key"},
-    {"dyn.restore-part", 4, kRestoring | kFromLevel1, OneKey(kKeyReadWrite | kKeyUpdate),
-     RestorePart, "7.0.0", "Adds the elements of a DUMP to a collection that RESTORE has begun.",
+    {"dyn.restore-part", 4, kRestoring, OneKey(kKeyReadWrite | kKeyUpdate), RestorePart, "7.0.0",
+     "Adds the elements of a DUMP to a collection that RESTORE has begun.",
      "key position:integer serialized-value"},
-    {"dyn.restore-siblings", -5, kRestoring | kFromLevel1, kRestoredKey, RestoreSiblings, "7.0.0",
+    {"dyn.restore-siblings", -5, kRestoring, kRestoredKey, RestoreSiblings, "7.0.0",
      "Makes a string with several siblings, the newest first.",
      "key condition:(NX | REPLACE) (unix-time-milliseconds value) ..."},
     {"restore", -4, kRestoring, kRestoredKey, Restore, "2.6.0",
@@ -279,7 +258,7 @@ constexpr CommandRow kDumpPrograms[] = {
 };
 
 constexpr CommandRow kMigrationPrograms[] = {
-    {"restore-asking", -4, kRestoring | kAskingFlag | kFromLevel1, kRestoredKey, Restore, "3.0.0",
+    {"restore-asking", -4, kRestoring | kAskingFlag, kRestoredKey, Restore, "3.0.0",
      "RESTORE, as MIGRATE sends it from a node of Redis Cluster.", kRestoreSyntax,
      kRestoreDifference},
 };

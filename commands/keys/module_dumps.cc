@@ -5,7 +5,6 @@
 
 #include "commands/bloom/filter.h"
 #include "commands/json/whole.h"
-#include "commands/level_gate.h"
 #include "commands/strings/large_strings.h"
 
 namespace cartwheel {
@@ -45,11 +44,6 @@ void DumpModule(Execution& x, Collection* elements) {
 bool PrepareModule(Execution& x, ModuleValue* value) {
   if (!value->foreign.empty()) {
     x.Error("ERR Bad data format: Cartwheel cannot hold " + value->foreign);
-    return false;
-  }
-  if (!x.settings().Has(Feature::kRedis8Commands)) {
-    x.Error(NeedsFeature("a JSON document or a Bloom filter", Feature::kRedis8Commands,
-                         x.settings().level));
     return false;
   }
   if (!x.Affords(BloomFilter::WorkToLoad(value->bytes.size()))) return false;

@@ -12,7 +12,7 @@ void WriteModuleOf(Collection* elements, WorkMeter* meter, SpendWork spend, Dump
 // Replies to DUMP.
 void DumpModule(Execution& x, Collection* elements);
 
-// Checks the level, the size and a document's text, which becomes compact. If this returns false,
+// Checks the size and a document's text, which becomes compact. If this returns false,
 // the program must return.
 bool PrepareModule(Execution& x, ModuleValue* value);
 // These take a prepared value. The first replaces key 1, and does not reply.

@@ -28,7 +28,6 @@ std::unique_ptr<ScriptEngine> ScriptEngine::MakePure() const {
   pure->most_steps_ = kPureLoadingSteps;
   pure->Open();
   Sandbox& sandbox = *pure->sandbox_;
-  sandbox.ShowValkeyGlobals(true);
   sandbox.set_refused_bytes(kPureRefusedBytes);
   for (const char* const name : {"os", "gcinfo", "collectgarbage"}) {
     lua_pushnil(sandbox.lua());

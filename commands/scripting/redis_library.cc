@@ -11,7 +11,6 @@
 #include "base/sha1.h"
 #include "commands/copies_to_sync.h"
 #include "commands/key_options.h"
-#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/redis_version.h"
 #include "commands/scripting/key_listing.h"
@@ -64,10 +63,6 @@ std::optional<ScriptDenial> DenialOf(ScriptEngine* engine,
 // WAITAOF numlocal numreplicas timeout. No disk has a script's writes before the script ends.
 void ReplyNothingSynced(const ProgramSettings& settings, std::span<const std::string_view> words,
                         ReplyWriter reply) {
-  if (!settings.Has(Feature::kValkeyScripts)) {
-    return reply.Error(
-        NeedsFeature("WAITAOF in a script", Feature::kValkeyScripts, settings.level));
-  }
   const auto wanted = ParseCopiesToSync(words[1], words[2]);
   if (!wanted) return reply.Error(wanted.error().message);
   const auto timeout_ms = ParseInteger(words[3]);

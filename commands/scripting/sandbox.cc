@@ -24,8 +24,8 @@ constexpr size_t kLargeBlockBytes = 1 << 20;
 constexpr size_t kLeastMeteredBytes = 32 << 10;
 
 // Makes the globals of scripts from the state's own, which have their guards. Returns the table in
-// which scripts run, the real globals behind it, all views, and the Lua functions for Reset,
-// ShowLibraryGlobals and ShowValkeyGlobals.
+// which scripts run, the real globals behind it, all views, and the Lua functions for Reset and
+// ShowLibraryGlobals.
 constexpr std::string_view kPrelude = R"lua(
 local redis_of_libraries, view_mark, charge, clock, raw_pcall = ...
 local metatable_of = debug.getmetatable
@@ -109,13 +109,8 @@ globals.load = function(more, name)
   return globals.loadstring(concat(pieces), name or '=(load)')
 end
 
-local has_valkey_globals = false
 local refuse = {__index = function(of, name)
-  local text = "Script attempted to access nonexistent global variable '" .. tostring(name) .. "'"
-  if not has_valkey_globals and (name == 'server' or name == 'os' and of == globals) then
-    text = text .. ': it needs level 2: upgrade all nodes, and send DYN.UPGRADE'
-  end
-  error(text, 2)
+  error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
 end}
 setmetatable(globals, refuse)
 setmetatable(redis_of_libraries, refuse)
@@ -126,24 +121,20 @@ end
 -- The version is that of the latest Valkey whose commands Cartwheel has.
 local valkey_fields = {
   SERVER_NAME = 'cartwheel', VALKEY_VERSION = '7.2.5', VALKEY_VERSION_NUM = 0x070205}
-local os = view_of({clock = clock})
-local function show_valkey_globals(shows)
-  has_valkey_globals = shows
-  globals.os = shows and os or nil
-  globals.server = shows and globals.redis or nil
-  globals_of_libraries.server = shows and globals_of_libraries.redis or nil
-  for name, value in next, valkey_fields do
-    libraries.redis[name] = shows and value or nil
-    redis_of_libraries[name] = shows and value or nil
-  end
+for name, value in next, valkey_fields do
+  libraries.redis[name] = value
+  redis_of_libraries[name] = value
 end
+globals.os = view_of({clock = clock})
+globals.server = globals.redis
+globals_of_libraries.server = globals_of_libraries.redis
 local function reset()
   for set, defaults in next, json_defaults do
     set(unpack(defaults))
     json_defaults[set] = nil
   end
 end
-return scope, globals, views, reset, show_library_globals, show_valkey_globals
+return scope, globals, views, reset, show_library_globals
 )lua";
 
 // charge(work), for the prelude.
@@ -209,8 +200,7 @@ Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool lo
   lua_pushcfunction(lua, ReadScriptClock);
   lua_getglobal(lua, "pcall");
   GuardBuiltins(lua, &chance_);
-  lua_call(lua, 5, 6);
-  show_valkey_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
+  lua_call(lua, 5, 5);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   views_ = luaL_ref(lua, LUA_REGISTRYINDEX);
@@ -253,13 +243,6 @@ void Sandbox::Reset(uint64_t seed) {
 void Sandbox::ShowLibraryGlobals(bool loads) {
   lua_rawgeti(lua(), LUA_REGISTRYINDEX, show_library_globals_);
   lua_pushboolean(lua(), loads ? 1 : 0);
-  lua_call(lua(), 1, 0);
-}
-
-void Sandbox::ShowValkeyGlobals(bool shows) {
-  if (std::exchange(has_valkey_globals_, shows) == shows) return;
-  lua_rawgeti(lua(), LUA_REGISTRYINDEX, show_valkey_globals_);
-  lua_pushboolean(lua(), shows ? 1 : 0);
   lua_call(lua(), 1, 0);
 }
 

@@ -32,8 +32,6 @@ class Sandbox {
   std::string Compile(std::string_view text, const char* name);
   // While a library loads, it sees only its own `redis`, which may also be called `server`.
   void ShowLibraryGlobals(bool loads);
-  // Whether scripts see `server` and `os`, as in Valkey. Call it only between scripts.
-  void ShowValkeyGlobals(bool shows);
   // Before a script: seeds math.random, and undoes what the last script has set in the libraries.
   void Reset(uint64_t seed);
   // Call before a script. Limits its memory, so that the node does not run out. If there is a
@@ -72,7 +70,6 @@ class Sandbox {
   size_t refused_bytes_ = 1 << 30;  // filling such a block takes seconds
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
-  bool has_valkey_globals_ = false;
   WorkMeter* meter_ = nullptr;
   uint64_t chance_ = 0;  // of math.random
   std::unique_ptr<lua_State, Close> state_;
@@ -81,7 +78,6 @@ class Sandbox {
   int views_ = LUA_NOREF;
   int reset_ = LUA_NOREF;
   int show_library_globals_ = LUA_NOREF;
-  int show_valkey_globals_ = LUA_NOREF;
 };
 
 }  // namespace cartwheel

@@ -420,7 +420,6 @@ int ScriptEngine::NoteError(lua_State* lua) {
 }
 
 bool ScriptEngine::RunProtected(Running* running) {
-  sandbox_->ShowValkeyGlobals(Has(level(), Feature::kValkeyScripts));
   running_ = running;
   lua_State* const lua = sandbox_->lua();
   lua_pushlightuserdata(lua, this);

@@ -46,9 +46,6 @@ class ScriptEngine {
   ScriptEngine(const ScriptEngine&) = delete;
   void set_find_row(FindRow find_row) { find_row_ = find_row; }
   void set_host(std::unique_ptr<ScriptHost> host) { shared_->host = std::move(host); }
-  // The ring's feature level decides what scripts and libraries see.
-  void set_level(uint32_t level) { shared_->level = level; }
-  uint32_t level() const { return shared_->level; }
   // Returns an empty engine for the same node. The two share one bound on memory.
   std::unique_ptr<ScriptEngine> MakeAnother() const;
   LuaMemory* memory() const { return &shared_->memory; }
@@ -166,7 +163,6 @@ class ScriptEngine {
     LuaMemory memory;
     std::unique_ptr<ScriptHost> host;
     int64_t last_time_us = 0;
-    uint32_t level = kHighestLevel;
   };
 
   static int RunCode(lua_State* lua);

@@ -9,7 +9,6 @@
 
 #include "base/text.h"
 #include "commands/execution.h"
-#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/siblings/sibling_host.h"
 #include "storage/given_context.h"
@@ -26,10 +25,7 @@ constexpr std::string_view kTooManySiblings =
 // Returns nothing after an error.
 std::optional<DynOptions> DynOptionsOf(Execution& x) {
   const ProgramSettings& settings = x.settings();
-  if (!settings.Has(Feature::kSiblings) || settings.siblings == nullptr) {
-    x.Error(NeedsFeature(UpperCase(x.name()) + " in a script", Feature::kSiblings, settings.level));
-    return std::nullopt;
-  }
+  CHECK(settings.siblings != nullptr);
   const auto options =
       ParseDynOptions(x.name(), x.words(), settings.siblings->limits(), x.now_ms());
   if (!options) {

@@ -279,7 +279,7 @@ Stream OpenStream(Execution& x, const KeyName& key) {
   Collection& elements = x.Open(key, ElementKind::kStream);
   const Workspace::Entry* const entry = x.workspace()->FindAdded(key);
   return {&elements,
-          {.are_recorded = x.settings().Has(Feature::kForkedStreams),
+          {.are_recorded = true,
            .lacks_events = entry != nullptr && LacksCoveredEvents(entry->object)}};
 }
 

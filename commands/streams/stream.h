@@ -3,7 +3,7 @@
 // commands/streams/stream_names.h.
 //
 // A stream that has lost all entries still exists: its head is an element, too. Its value:
-//   head  := id:last id:max_deleted { adder } [ 1 ]      1: forked; from level 2 on
+//   head  := id:last id:max_deleted { adder } [ 1 ]      1: forked
 //   adder := node:8 birth:8 id:since count:varint
 //   id    := ms:varint sequence:varint
 #pragma once

@@ -332,7 +332,7 @@ constexpr CommandRow kStreamClaimPrograms[] = {
      "Takes over entries from other consumers.",
      "key group consumer min-idle-time id ... [IDLE ms:integer] "
      "[TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]"},
-    {"xnack", -7, kFastWrite | kFromLevel3, OneKey(kKeyReadWrite | kKeyUpdate), XNack, "8.8.0",
+    {"xnack", -7, kFastWrite, OneKey(kKeyReadWrite | kKeyUpdate), XNack, "8.8.0",
      "Releases pending entries, so that any consumer can claim them at once.",
      "key group mode:(SILENT | FAIL | FATAL) ids:(IDS numids:integer id ...) [RETRYCOUNT count] "
      "[FORCE]",

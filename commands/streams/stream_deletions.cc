@@ -155,13 +155,13 @@ constexpr std::string_view kKnownGroupsOnly =
     "in a network partition, ACKED and DELREF see only the groups and deliveries of their side";
 
 constexpr CommandRow kStreamDeletionPrograms[] = {
-    {"xackdel", -6, kFastWrite | kFromLevel3, OneKey(kDeletesEntries | kKeyUpdate), XAckDel,
-     "8.2.0", "Acknowledges pending entries of a group, and removes them.",
+    {"xackdel", -6, kFastWrite, OneKey(kDeletesEntries | kKeyUpdate), XAckDel, "8.2.0",
+     "Acknowledges pending entries of a group, and removes them.",
      "key group condition:[KEEPREF | DELREF | ACKED] ids:(IDS numids:integer id ...)",
      kKnownGroupsOnly},
     {"xdel", -3, kFastWrite, OneKey(kDeletesEntries), XDel, "5.0.0", "Removes entries.",
      "key id ..."},
-    {"xdelex", -5, kFastWrite | kFromLevel3, OneKey(kDeletesEntries), XDelEx, "8.2.0",
+    {"xdelex", -5, kFastWrite, OneKey(kDeletesEntries), XDelEx, "8.2.0",
      "Removes entries, with a rule for those that groups still need.",
      "key condition:[KEEPREF | DELREF | ACKED] ids:(IDS numids:integer id ...)", kKnownGroupsOnly},
 };

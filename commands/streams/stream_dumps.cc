@@ -38,13 +38,12 @@ DumpedStream::Group DumpedGroup(const Stream& stream, std::string name, SpendWor
 
 // A dump gives released entries to the consumer whose name is empty, with the time 0. That consumer
 // is real only if it was ever seen, or has other entries.
-void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, bool may_release,
-                  Stream* stream) {
+void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, Stream* stream) {
   StreamGroup group(*stream, from.name);
   group.Set(from.last,
             dumped.knows_reads ? from.entries_read : StreamLag(stream).CountTo(from.last));
   for (const DumpedStream::Consumer& consumer : from.consumers) {
-    if (may_release && consumer.name.empty() && consumer.seen_ms == 0) continue;
+    if (consumer.name.empty() && consumer.seen_ms == 0) continue;
     group.PutConsumer(consumer.name, {consumer.seen_ms, consumer.seen_ms});
   }
   for (const DumpedStream::Pending& pending : from.pending) {
@@ -52,7 +51,7 @@ void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, b
                              pending.deliveries};
     std::vector<StreamPlace> places = stream->PlacesOf(pending.id);
     if (places.empty()) places.push_back({pending.id, 0});  // deleted meanwhile
-    if (may_release && entry.consumer.empty() && entry.delivered_ms == 0) {
+    if (entry.consumer.empty() && entry.delivered_ms == 0) {
       for (const StreamPlace& place : places) group.Release(place, entry.deliveries);
       continue;
     }
@@ -100,7 +99,7 @@ void WriteStreamOf(Collection* elements, SpendWork spend, DumpWriter* out) {
   WriteStreamTail(tail, entries, first, out);
 }
 
-void RestoreStream(const DumpedStream& dumped, Collection* elements, uint32_t level) {
+void RestoreStream(const DumpedStream& dumped, Collection* elements) {
   Stream stream(elements);
   const Actor& minter = elements->minter();
   // Redis 6 did not count the entries that were ever added, so these are all that we know of.
@@ -114,8 +113,7 @@ void RestoreStream(const DumpedStream& dumped, Collection* elements, uint32_t le
     last = entry.id;
     elements->Put(StreamEntryName({entry.id, who}), entry.texts);
   }
-  for (const DumpedStream::Group& group : dumped.groups)
-    RestoreGroup(dumped, group, Has(level, Feature::kRedis8Commands), &stream);
+  for (const DumpedStream::Group& group : dumped.groups) RestoreGroup(dumped, group, &stream);
 }
 
 }  // namespace cartwheel

@@ -10,7 +10,7 @@
 namespace cartwheel {
 
 // Into an empty collection, or into one that has the earlier parts (values/rdb/value_cutter.h).
-void RestoreStream(const DumpedStream& dumped, Collection* elements, uint32_t level);
+void RestoreStream(const DumpedStream& dumped, Collection* elements);
 // Writes the value, without its type. It holds one node of entries at a time, and all groups.
 void WriteStreamOf(Collection* elements, SpendWork spend, DumpWriter* out);
 

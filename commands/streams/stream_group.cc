@@ -222,8 +222,7 @@ void StreamGroup::PutConsumer(std::string_view consumer, const ConsumerTimes& ti
 
 bool StreamGroup::Greet(const Execution& x, std::string_view consumer, bool is_active) {
   const bool is_new = !HasConsumer(consumer);
-  const bool keeps_active = !is_active && x.settings().Has(Feature::kConsumerActiveTime);
-  PutConsumer(consumer, {x.now_ms(), keeps_active ? TimesOf(consumer).active_ms : x.now_ms()});
+  PutConsumer(consumer, {x.now_ms(), is_active ? x.now_ms() : TimesOf(consumer).active_ms});
   return is_new;
 }
 
@@ -357,10 +356,7 @@ std::vector<StreamPlace> StreamGroup::PendingAt(StreamId id) {
   return places;
 }
 
-bool RecordsPolls(const Execution& x) {
-  return x.settings().Has(Feature::kPollingConsumers) &&
-         x.workspace()->room() != Workspace::Room::kNone;
-}
+bool RecordsPolls(const Execution& x) { return x.workspace()->room() != Workspace::Room::kNone; }
 
 bool IsStrayConsumer(StreamGroup* group, std::string_view consumer) {
   return group->HasConsumer(consumer) && !group->stream().elements().Has(StreamHeadName());

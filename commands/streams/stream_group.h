@@ -26,7 +26,7 @@ struct PendingEntry {
   uint64_t deliveries = 0;
   Dot dot = {};  // of the entry; 0 if it was deleted or copied
   // Not 0: XNACK has released the entry, and this is its place in the order of releases. Then it
-  // has no consumer, and `delivered_ms` is 0. From level 3 on.
+  // has no consumer, and `delivered_ms` is 0.
   uint64_t turn = 0;
 
   bool is_released() const { return turn != 0; }
@@ -83,7 +83,6 @@ class StreamGroup {
   std::vector<std::string> Consumers();
   bool HasConsumer(std::string_view consumer);
   ConsumerTimes TimesOf(std::string_view consumer);
-  // Below level 1 the two times must be equal.
   void PutConsumer(std::string_view consumer, const ConsumerTimes& times);
   // Records that the consumer is seen now, and whether it is active. Returns true if it is new.
   bool Greet(const Execution& x, std::string_view consumer, bool is_active);

@@ -41,7 +41,7 @@ std::optional<int64_t> StreamLag::Of(StreamId last, std::optional<uint64_t> entr
 
 GroupStanding StandingOf(StreamGroup* group) {
   const StreamLag estimate(&group->stream());
-  // A stream may have late entries and no note of its fork: in a copy, and below level 2.
+  // A stream may have late entries and no note of its fork: in a copy, or from release 0.2.0.
   if (group->stream().IsForked() || group->LateCount() > 0) {
     const uint64_t lag = group->CountNew();
     const uint64_t read = estimate.added() - std::min(estimate.added(), lag);

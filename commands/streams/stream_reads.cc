@@ -8,7 +8,6 @@
 
 #include "base/text.h"
 #include "commands/execution.h"
-#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/streams/stream.h"
 #include "commands/streams/stream_group.h"
@@ -56,10 +55,6 @@ class ReadOptionsParser {
     const std::string_view word = x_.word((*index)++);
     const size_t left = x_.word_count() - *index;
     if (EqualsIgnoreCase(word, "BLOCK") && left > 0) {
-      if (x_.from_script() && !x_.settings().Has(Feature::kValkeyScripts)) {
-        return Fail(
-            NeedsFeature("BLOCK in a script", Feature::kValkeyScripts, x_.settings().level));
-      }
       options_.block_ms = ReadTimeoutMs(x_, (*index)++);
       return options_.block_ms.has_value();
     }

@@ -59,17 +59,17 @@ void IncrByFloat(Execution& x) {
 }
 
 constexpr CommandRow kCounterPrograms[] = {
-    {"decr", 2, kValueWrite | kFast | kBatches, OneKey(kChangesKey), Decr, "1.0.0",
+    {"decr", 2, kValueWrite | kFast, OneKey(kChangesKey), Decr, "1.0.0",
      "Subtracts one from an integer.", "key", kAddsUp},
-    {"decrby", 3, kValueWrite | kFast | kBatches, OneKey(kChangesKey), DecrBy, "1.0.0",
+    {"decrby", 3, kValueWrite | kFast, OneKey(kChangesKey), DecrBy, "1.0.0",
      "Subtracts a number from an integer.", "key decrement", kAddsUp},
-    {"incr", 2, kValueWrite | kFast | kBatches, OneKey(kChangesKey), Incr, "1.0.0",
-     "Adds one to an integer.", "key", kAddsUp},
-    {"incrby", 3, kValueWrite | kFast | kBatches, OneKey(kChangesKey), IncrBy, "1.0.0",
+    {"incr", 2, kValueWrite | kFast, OneKey(kChangesKey), Incr, "1.0.0", "Adds one to an integer.",
+     "key", kAddsUp},
+    {"incrby", 3, kValueWrite | kFast, OneKey(kChangesKey), IncrBy, "1.0.0",
      "Adds a number to an integer.", "key increment", kAddsUp},
     {"incrbyfloat", 3, kValueWrite | kFast, OneKey(kChangesKey), IncrByFloat, "2.6.0",
      "Adds a decimal fraction to a number.", "key increment:double", kAddsUp},
-    {"increx", -2, kValueWrite | kFast | kFromLevel4, OneKey(kChangesKey), IncrEx, "8.8.0",
+    {"increx", -2, kValueWrite | kFast, OneKey(kChangesKey), IncrEx, "8.8.0",
      "Adds to a number within bounds, and sets its expiry.",
      "key increment:[BYFLOAT float:double | BYINT integer:integer] [SATURATE] "
      "[LBOUND lowerbound:string] [UBOUND upperbound:string] expiration:[EX seconds | "

@@ -11,7 +11,6 @@
 
 #include "base/text.h"
 #include "cluster/api/hybrid_clock.h"
-#include "commands/level_gate.h"
 #include "commands/siblings/dyn_programs.h"
 #include "commands/siblings/sibling_host.h"
 #include "server/commands/families.h"

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "commands/level_gate.h"
 #include "commands/scripting/script_engine.h"
 #include "commands/siblings/sibling_host.h"
 #include "server/commands/families.h"

@@ -10,7 +10,6 @@
 
 #include "base/glob.h"
 #include "base/text.h"
-#include "commands/level_gate.h"
 #include "commands/scan_cursor.h"
 #include "commands/scan_options.h"
 #include "server/commands/families.h"

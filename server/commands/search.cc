@@ -11,7 +11,6 @@
 #include "base/glob_prefix.h"
 #include "base/hash.h"
 #include "base/text.h"
-#include "commands/level_gate.h"
 #include "search/request.h"
 #include "server/commands/families.h"
 #include "server/commands/search_replies.h"
@@ -271,29 +270,27 @@ void FtDropIndex(Call& call) {
   FindDocumentsToDelete(call);
 }
 
-constexpr uint32_t kOnIndexes = kAllKeys | kNoScript | kNoMulti | kFromLevel3;
+constexpr uint32_t kOnIndexes = kAllKeys | kNoScript | kNoMulti;
 
 constexpr CommandRow kSearchCommands[] = {
     {"ft._list", 1, kReadonly | kOnIndexes, kNoKeys, FtList, "8.0.0",
      "Lists the search indexes of the database.", "", "not in scripts or MULTI"},
-    {"ft.aggregate", -3, kReadonly | kOnIndexes | kFromLevel4, kNoKeys, FtAggregate, "8.0.0",
+    {"ft.aggregate", -3, kReadonly | kOnIndexes, kNoKeys, FtAggregate, "8.0.0",
      "Groups, computes and sorts the documents that match a query.",
      "index:string query [step ...]",
      "a subset of the reducers and functions; reads each match by quorum; not in scripts or MULTI"},
-    {"ft.aliasadd", 3, kWrite | kOnIndexes | kFromLevel4, kNoKeys, FtAlias<SearchVerb::kAddAlias>,
-     "8.0.0", "Gives a search index another name.", "alias:string index:string",
+    {"ft.aliasadd", 3, kWrite | kOnIndexes, kNoKeys, FtAlias<SearchVerb::kAddAlias>, "8.0.0",
+     "Gives a search index another name.", "alias:string index:string", "not in scripts or MULTI"},
+    {"ft.aliasdel", 2, kWrite | kOnIndexes, kNoKeys, FtAlias<SearchVerb::kDeleteAlias>, "8.0.0",
+     "Removes an alias of a search index.", "alias:string", "not in scripts or MULTI"},
+    {"ft.aliasupdate", 3, kWrite | kOnIndexes, kNoKeys, FtAlias<SearchVerb::kUpdateAlias>, "8.0.0",
+     "Adds an alias, or moves it to another index.", "alias:string index:string",
      "not in scripts or MULTI"},
-    {"ft.aliasdel", 2, kWrite | kOnIndexes | kFromLevel4, kNoKeys,
-     FtAlias<SearchVerb::kDeleteAlias>, "8.0.0", "Removes an alias of a search index.",
-     "alias:string", "not in scripts or MULTI"},
-    {"ft.aliasupdate", 3, kWrite | kOnIndexes | kFromLevel4, kNoKeys,
-     FtAlias<SearchVerb::kUpdateAlias>, "8.0.0", "Adds an alias, or moves it to another index.",
-     "alias:string index:string", "not in scripts or MULTI"},
     {"ft.create", -4, kValueWrite | kOnIndexes, kNoKeys, FtCreate, "8.0.0",
      "Creates a search index over hashes or JSON documents.",
      "index:string [option ...] SCHEMA field ...",
      "a subset of the options; works in every database; not in scripts or MULTI"},
-    {"ft.cursor", -4, kReadonly | kOnIndexes | kFromLevel4, kNoKeys, FtCursor, "8.0.0",
+    {"ft.cursor", -4, kReadonly | kOnIndexes, kNoKeys, FtCursor, "8.0.0",
      "Reads the next rows of an aggregation, or ends it.",
      "action:(READ | DEL) index:string cursor:integer [COUNT rows:integer]",
      "works through any node, and only for the user who has opened it; not in scripts or MULTI"},
@@ -306,8 +303,8 @@ constexpr CommandRow kSearchCommands[] = {
     {"ft.search", -3, kReadonly | kOnIndexes, kNoKeys, FtSearch, "8.0.0",
      "Finds the documents that match a query.", "index:string query [option ...]",
      "ranks only by BM25; searches vectors exactly; not in scripts or MULTI"},
-    {"ft.tagvals", 3, kReadonly | kDangerous | kOnIndexes | kFromLevel4, kNoKeys, FtTagVals,
-     "8.0.0", "Lists the tags that a field has in any document.", "index:string field:string",
+    {"ft.tagvals", 3, kReadonly | kDangerous | kOnIndexes, kNoKeys, FtTagVals, "8.0.0",
+     "Lists the tags that a field has in any document.", "index:string field:string",
      "reads each document by quorum; not in scripts or MULTI"},
 };
 

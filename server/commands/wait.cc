@@ -203,7 +203,7 @@ constexpr CommandRow kWaitCommands[] = {
     {"wait", 3, kBarrier, kNoKeys, WaitCommand, "3.0.0",
      "Waits until enough replicas hold this connection's last write.", "numreplicas timeout",
      "counts the replicas of the last written key, minus one; so the reply is at most N - 1"},
-    {"waitaof", 4, kBarrier | kFromLevel1, kNoKeys, WaitAofCommand, "7.2.0",
+    {"waitaof", 4, kBarrier, kNoKeys, WaitAofCommand, "7.2.0",
      "Waits until enough replicas have synced this connection's writes.",
      "numlocal:integer numreplicas timeout",
      "makes the nodes sync at once, under every fsync policy; the two counts add up to at most N"},

@@ -483,12 +483,10 @@ void NoteOutcome(Call& call, const ProgramOutcome& outcome) {
   for (const auto& [level, text] : outcome.logged) {
     LogEvent(static_cast<LogLevel>(level), "script: {}", text);
   }
-  const auto publish = [&](bool sharded, const std::string& channel, const std::string& text) {
+  for (const auto& [sharded, channel, text] : outcome.messages) {
     server.pubsub.Publish(sharded, channel, text);
     call.Start(PublishOperation{sharded, channel, text}, [](Call&, Answer&) {});
-  };
-  for (const auto& [sharded, channel, text] : outcome.messages) publish(sharded, channel, text);
-  for (const auto& [channel, text] : outcome.published) publish(false, channel, text);
+  }
 }
 
 }  // namespace cartwheel

@@ -158,10 +158,7 @@ Verdict ByLoad(const Case& c) {
 
 [[gnu::noinline]] std::string WhyKeyIsTooLong(const Node& node, const Command& command) {
   if ((command.flags & kRunsScript) == 0) return std::string(kKeyTooLong);
-  if (!node.serves()) return WaitsForRing(node);
-  if (node.state().Has(Feature::kDataInKeys)) return {};
-  return NeedsFeature("a word of more than 65536 bytes in KEYS", Feature::kDataInKeys,
-                      node.state().level);
+  return node.serves() ? "" : WaitsForRing(node);
 }
 
 Verdict ByKeyLength(const Case& c) {
@@ -183,7 +180,9 @@ Verdict ByNoMulti(const Case& c) {
 }
 
 Verdict ByLevel(const Case& c) {
-  return c.RefuseWith(WhyAboveLevel(c.command, c.words, c.server.node->state().level));
+  const uint32_t level = c.server.node->state().level;
+  if (!IsAboveLevel(c.command, level)) return Verdict::kRuns;
+  return c.RefuseWith(WhyAboveLevel(c.command, level));
 }
 
 Verdict ByDeparture(const Case& c) {
@@ -247,7 +246,7 @@ constexpr std::array kChecks{
     Check{ByNoMulti, [](const Situation& s) { return s.session.transaction.open; }},
     Check{ByLevel,
           [](const Situation& s) {
-            return !s.state.Has(Feature::kRedis88Commands) && s.server.node->serves();
+            return !s.state.Has(Feature::kNewestPrograms) && s.server.node->serves();
           }},
     Check{ByDeparture, [](const Situation& s) { return s.server.lingers; }},
     Check{ByMaster,

@@ -24,12 +24,10 @@ int64_t FunctionCatalog::KnownSinceUs(uint64_t version, int64_t now_us) {
 void FunctionCatalog::Take(Texts&& texts, const Now& asked, ScriptEngine* engine) {
   NoteRead(asked);
   mark_.reset();
-  // A peer may have stored a library before this node heard that the level has risen.
-  const bool has_same_level = std::exchange(level_, engine->level()) == engine->level();
   const auto is_same = [](const auto& taken, const auto& own) {
     return taken.first == own.first && taken.second == own.second.text;
   };
-  if (has_same_level && engine->library_count() <= libraries_.size() &&
+  if (engine->library_count() <= libraries_.size() &&
       std::ranges::equal(texts, libraries_, is_same)) {
     return;
   }
@@ -43,14 +41,14 @@ void FunctionCatalog::Take(Texts&& texts, const Now& asked, ScriptEngine* engine
   }
   for (auto& [name, text] : texts) {
     const std::string* const own = TextOf(name);
-    if (!has_same_level || own == nullptr || *own != text) changes.emplace(name, std::move(text));
+    if (own == nullptr || *own != text) changes.emplace(name, std::move(text));
   }
   Apply(std::move(changes), engine);
 }
 
 const FunctionCatalog::Mark* FunctionCatalog::MarkFor(const ScriptEngine& engine) const {
   // Take frees the libraries that a refused change has left in the engine.
-  const bool fits = level_ == engine.level() && engine.library_count() <= libraries_.size();
+  const bool fits = engine.library_count() <= libraries_.size();
   return mark_ && fits ? &*mark_ : nullptr;
 }
 

@@ -89,7 +89,6 @@ class FunctionCatalog {
   bool is_renewing_ = false;
   std::optional<uint64_t> known_version_;
   int64_t known_since_us_ = 0;
-  uint32_t level_ = 0;                                     // at which the texts were loaded
   std::map<std::string, Library, std::less<>> libraries_;  // by name
   size_t text_bytes_ = 0;
   // The names of the libraries, by a function's lowercase name. Two sides of a network partition

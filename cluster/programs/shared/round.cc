@@ -82,7 +82,7 @@ bool Round::Entry::OnlyInserts() const {
 }
 
 bool Round::Entry::HasScript() const {
-  return !call.is_batch && std::ranges::any_of(call.commands, [](const auto& command) {
+  return std::ranges::any_of(call.commands, [](const auto& command) {
     return (command.row->flags & kRunsScript) != 0;
   });
 }
