@@ -97,15 +97,11 @@ void ParseSchemaField(OptionWords* words, IndexDefinition* definition) {
   field.type = TakeChoice(words, FieldType::kVector, "field type",
                           "TAG, NUMERIC, TEXT, GEO or VECTOR for " + QuotedWord(field.name));
   if (field.type == FieldType::kVector) ParseVectorField(words, &field);
-  if (field.vector_type != VectorType::kFloat32) definition->newer = NameOf(field.vector_type);
   if (field.type == FieldType::kTag && !definition->on_json) field.separator = ',';
   while (TakeFieldOption(words, &field)) {
   }
-  if (field.asks_for_suffix_trie) definition->newer = "WITHSUFFIXTRIE";
-  if (field.indexes_empty) definition->newer = "INDEXEMPTY";
   if (field.indexes_missing) {
     if (field.no_index) words->Fail("a field cannot have both NOINDEX and INDEXMISSING");
-    definition->newer = "INDEXMISSING";
     definition->indexes_missing = true;
   }
   if (definition->on_json) {
@@ -134,10 +130,8 @@ void ParseIndexOption(OptionWords* words, IndexDefinition* definition) {
     definition->score = words->Number();
   } else if (words->Take("LANGUAGE")) {
     definition->language_name = words->LanguageName();
-    definition->newer = "LANGUAGE";
   } else if (words->Take("TEMPORARY")) {
     words->Number();  // the index stays, because its end would delete its documents
-    definition->newer = "TEMPORARY";
   } else {
     words->Refuse("option", "ON, PREFIX, STOPWORDS, LANGUAGE, TEMPORARY or SCORE before SCHEMA");
   }

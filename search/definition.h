@@ -61,12 +61,11 @@ struct IndexDefinition {
   std::string language_name = "english";
   std::shared_ptr<Language> language;
   bool indexes_missing = false;  // some field does
-  std::string_view newer;        // names an option that needs Feature::kFullSearch, if it has one
 
   bool ranks_text = false;  // also if the query names no SCORER
 
   //   stored := form:byte count:varint { word:bytes }       the words behind FT.CREATE
-  //   form   := 1, or 2 for `ranks_text`, which needs Feature::kFullSearch
+  //   form   := 1, or 2 for `ranks_text`
   std::string stored;
   uint64_t hash = 0;  // of `stored`
 

@@ -26,10 +26,7 @@ class QueryParser {
  public:
   QueryParser(const IndexDefinition& definition, const QuerySettings& settings,
               std::string_view text)
-      : definition_(definition),
-        settings_(settings),
-        in_(text, &settings),
-        has_alternatives_(text.find('|') != std::string_view::npos) {}
+      : definition_(definition), settings_(settings), in_(text, &settings) {}
 
   SearchResult<SearchQuery> Parse() {
     for (size_t i = 0; i < definition_.fields.size(); ++i) {
@@ -48,7 +45,6 @@ class QueryParser {
       Join(Node::kAnd, &query_.root, Filter(filter));
     if (!in_.error().empty()) return tl::make_unexpected(in_.error());
     SortListedWords(&query_.root);
-    query_.newer = in_.newer();
     return std::move(query_);
   }
 
@@ -97,8 +93,6 @@ class QueryParser {
 
   QueryNode Unary(const Scope& scope) {
     if (++depth_ > kMostNesting) FailTooDeep();
-    if (depth_ + open_groups_ > kMostNesting) in_.NoteNewer("a query with so many brackets");
-    if (!closed_group_) in_.CountSymbols(1);
     in_.SkipSeparators();
     QueryNode node = closed_group_ ? *std::exchange(closed_group_, std::nullopt) : Operand(scope);
     TakeWeight(&node);
@@ -115,16 +109,10 @@ class QueryParser {
              (!in_.Sees("-") || in_.SeesNegativeNumber());
     };
     if (IsFirstDialect() && (in_.Sees("|") || covers_next())) {
-      in_.NoteNewer("a minus before several conditions in DIALECT 1");
       while (in_.Take("|")) Join(Node::kOr, &node, Unary(scope));
       while (covers_next()) Join(Node::kAnd, &node, Any(scope));
     }
     return NegatedNode(std::move(node));
-  }
-
-  QueryNode Optional(QueryNode node) {
-    query_.shapes_scores = true;
-    return OptionalNode(std::move(node));
   }
 
   // Reads =>{$weight: 2}, if that follows.
@@ -139,14 +127,12 @@ class QueryParser {
     if (weight < 0 || weight > kMostFactor) in_.Fail("$weight needs a number from 0 to 1e9");
     if (in_.Take(";") && in_.Take("$")) distances_.Attribute(in_.Word(), nullptr);
     in_.Expect("}");
-    query_.shapes_scores = true;
     WeighNode(weight, node);
   }
 
   QueryNode Operand(const Scope& scope) {
-    const bool is_behind_field = std::exchange(is_behind_field_, false);
     if (!in_.SeesNegativeNumber() && in_.Take("-")) return Negation(scope);
-    if (in_.Take("~")) return Optional(Unary(scope));
+    if (in_.Take("~")) return OptionalNode(Unary(scope));
     if (in_.Take("@")) return InField();
     if (in_.Take("(")) return Groups(scope);
     if (in_.Take("{")) return Tags(OnlyField(scope));
@@ -156,14 +142,11 @@ class QueryParser {
     if (IsFirstDialect() && !is_quoted_ && !in_.Sees("''") && in_.Take("'")) return InQuotes(scope);
     // In DIALECT 1, a run of plain words is one operand.
     const bool begins_run = IsFirstDialect() && SeesPlainWord();
-    const bool is_phrase = in_.SeesQuote();
     QueryNode words{Node::kIgnored};
     do {
       Join(Node::kAnd, &words, TextWord(scope));
       in_.SkipSeparators();
     } while (begins_run && SeesPlainWord());
-    if (IsFirstDialect() && !is_phrase && in_.SeesWord() && (is_behind_field || has_alternatives_))
-      in_.NoteNewer("a pattern among words in DIALECT 1");
     return words;
   }
 
@@ -188,12 +171,9 @@ class QueryParser {
     size_t more = 0;
     while (in_.Take("(")) ++more;
     if (more >= QueryScanner::kMostTerms) FailTooDeep();
-    in_.CountSymbols(more);
-    open_groups_ += more;
     const bool was_quoted = std::exchange(is_quoted_, false);
     QueryNode node = Expression(scope);
     for (EndGroup(")"); more > 0 && in_.error().empty(); EndGroup(")"), --more) {
-      --open_groups_;
       if (in_.Sees(")")) continue;
       closed_group_ = std::move(node);
       node = Expression(scope);
@@ -213,10 +193,7 @@ class QueryParser {
 
   // --- fields. After an error these return the first field, which every schema has.
 
-  size_t Field() {
-    in_.CountSymbols(1);
-    return FieldNamed(in_.Plain(in_.Word(".")));
-  }
+  size_t Field() { return FieldNamed(QueryScanner::WithoutEscapes(in_.Word("."))); }
 
   size_t FieldNamed(std::string_view name) {
     const auto field = definition_.FindField(name);
@@ -247,21 +224,15 @@ class QueryParser {
       return ParseNumberComparison(&in_, scope[0]);
     }
     while (in_.Take("|")) {
-      in_.NoteNewer("a list of fields");
       in_.Take("@");
       const size_t field = Field();
       if (std::ranges::count(scope, field) == 0) scope.push_back(field);
     }
     if (!in_.Take(":"))
       in_.Fail(QuotedWord(in_.Rest()) + " is not supported behind a field: use @a:b or @a:[1 2]");
-    const bool is_word = in_.SeesWord();
-    is_behind_field_ = true;
     QueryNode node = Unary(scope);
     if (!IsFirstDialect() || FieldAt(scope[0]).type != FieldType::kText) return node;
-    while (in_.Take("|")) {
-      if (!is_word && !in_.Sees("@")) in_.NoteNewer("a | behind a field's brackets in DIALECT 1");
-      Join(Node::kOr, &node, Unary(scope));
-    }
+    while (in_.Take("|")) Join(Node::kOr, &node, Unary(scope));
     return node;
   }
 
@@ -284,7 +255,6 @@ class QueryParser {
   QueryNode Star(const Scope& scope) {
     Charge(0, 1);
     if (&scope == &texts_) return {Node::kAnd};
-    in_.NoteNewer("a * behind a field");
     QueryNode any{Node::kOr};
     for (const size_t field : scope) {
       Require(FieldAt(field).type != FieldType::kVector, field, "KNN or VECTOR_RANGE");
@@ -358,8 +328,7 @@ class QueryParser {
   // A document has covid-19 as two words, or as one if it has escaped the minus. It can have -19
   // only as one word.
   QueryNode Compound(const Scope& scope, std::string_view text) {
-    in_.NoteNewer("a word with a minus or a point before a number");
-    QueryNode whole{.kind = Node::kAnyOf, .words = {in_.Plain(text)}};
+    QueryNode whole{.kind = Node::kAnyOf, .words = {QueryScanner::WithoutEscapes(text)}};
     FoldCase(whole.words.data());
     QueryNode node = InTexts(scope, whole);
     if (text[0] != '-') Join(Node::kOr, &node, Words(scope, text, false));
@@ -379,13 +348,11 @@ class QueryParser {
 
   QueryNode QuotedText(const Scope& scope, bool star_before) {
     const bool is_single = in_.Sees("'");
-    if (is_single) in_.NoteNewer("a phrase in single quotes");
     const std::optional<std::string_view> quoted = in_.Quoted();
     if (!quoted) in_.Fail("the phrase's closing quote is missing");
     const std::string_view text = quoted.value_or("");
     if (const bool behind = in_.TakeAdjacent("*"); star_before || behind) {
-      in_.NoteNewer("a pattern in quotes");
-      return Affix(scope, AffixKind(star_before, behind), in_.Plain(text));
+      return Affix(scope, AffixKind(star_before, behind), QueryScanner::WithoutEscapes(text));
     }
     if (QueryScanner inside(text, &settings_); !is_single) {
       inside.Until("*");
@@ -409,7 +376,6 @@ class QueryParser {
       if (!before && !behind) return TextParameter(scope, value);
       QueryNode node = Affix(scope, AffixKind(before, behind), value);
       if (std::string plain = QueryScanner::WithoutEscapes(value); plain != value) {
-        in_.NoteNewer("an escape in a parameter");
         Join(Node::kOr, &node, Affix(scope, AffixKind(before, behind), std::move(plain)));
       }
       return node;
@@ -420,8 +386,7 @@ class QueryParser {
     const bool is_compound = in_.error().empty() && ahead.Word(also) != text;
     const bool behind = in_.TakeAdjacent("*");
     if (!before && !behind) return is_compound ? Compound(scope, text) : Words(scope, text, true);
-    if (is_compound) in_.NoteNewer("a word with a minus or a point before a number");
-    return Affix(scope, AffixKind(before, behind), in_.Plain(text));
+    return Affix(scope, AffixKind(before, behind), QueryScanner::WithoutEscapes(text));
   }
 
   QueryNode Fuzzy(const Scope& scope) {
@@ -468,14 +433,11 @@ class QueryParser {
   const IndexDefinition& definition_;
   const QuerySettings& settings_;
   QueryScanner in_;
-  const bool has_alternatives_;
   SearchQuery query_;
   DistanceParser distances_{definition_, &in_, &query_};
   Scope texts_;                            // of a word without a field
   std::optional<QueryNode> closed_group_;  // the next operand
-  size_t open_groups_ = 0;                 // that depth_ does not count
   bool is_quoted_ = false;                 // within single quotes
-  bool is_behind_field_ = false;           // the next operand
   size_t depth_ = 0;
 };
 

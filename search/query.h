@@ -70,8 +70,6 @@ struct SearchQuery {
   bool descends = false;
   std::vector<QueryColumn> returned;
   bool returns_whole_hash = false;
-  bool shapes_scores = false;  // it has `~` or $weight
-  std::string_view newer;      // names a part that needs Feature::kFullSearch, if there is one
 };
 
 // FILTER or GEOFILTER.
@@ -90,7 +88,7 @@ struct QuerySettings {
   std::vector<std::string_view> text_fields;  // INFIELDS; none: all
 };
 
-// Fills `root`, `distances`, `nearest` and `newer`.
+// Fills `root`, `distances` and `nearest`.
 SearchResult<SearchQuery> ParseSearchQuery(const IndexDefinition& definition,
                                            const QuerySettings& settings, std::string_view text);
 

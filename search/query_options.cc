@@ -17,26 +17,21 @@ void TakeQueryFilter(OptionWords* words, FieldType type, int bounds, QuerySettin
 
 bool TakeQueryOption(OptionWords* words, SearchRequest* request, QuerySettings* settings) {
   constexpr uint32_t kMostNamedFields = 128;
-  const auto takes = [&](std::string_view option) {
-    const bool is_there = words->Take(option);
-    if (is_there) request->newer = option;
-    return is_there;
-  };
-  if (takes("VERBATIM")) {
+  if (words->Take("VERBATIM")) {
     settings->is_verbatim = true;
-  } else if (takes("LANGUAGE")) {
+  } else if (words->Take("LANGUAGE")) {
     settings->language = std::make_shared<Language>(words->LanguageName(), std::nullopt);
-  } else if (takes("TIMEOUT")) {
+  } else if (words->Take("TIMEOUT")) {
     request->timeout_ms = words->Count(0, UINT32_MAX);
-  } else if (takes("FILTER")) {
+  } else if (words->Take("FILTER")) {
     TakeQueryFilter(words, FieldType::kNumeric, 2, settings);
-  } else if (takes("GEOFILTER")) {
+  } else if (words->Take("GEOFILTER")) {
     TakeQueryFilter(words, FieldType::kGeo, 4, settings);
-  } else if (takes("INFIELDS")) {
+  } else if (words->Take("INFIELDS")) {
     const auto names = words->List(kMostNamedFields);
     settings->text_fields.assign(names.begin(), names.end());
   } else {
-    return takes("WITHCOUNT");  // every search counts all its matches
+    return words->Take("WITHCOUNT");  // every search counts all its matches
   }
   return true;
 }

@@ -25,13 +25,6 @@ class QueryScanner {
       plain += text[text[i] == '\\' && i + 1 < text.size() && IsEscapable(text[i + 1]) ? ++i : i];
     return plain;
   }
-  // The same for a part of the query.
-  std::string Plain(std::string_view text) {
-    for (size_t i = 0; i + 1 < text.size(); ++i) {
-      if (text[i] == '\\' && !IsEscapable(text[++i])) NoteNewer("a backslash that escapes nothing");
-    }
-    return WithoutEscapes(text);
-  }
 
   std::string_view Rest() {
     while (at_ < text_.size() && IsIn(kTextBlanks, text_[at_])) ++at_;
@@ -105,7 +98,7 @@ class QueryScanner {
   }
   // A parameter or a word, which is no vector.
   std::string Value(std::string_view also = ".+-") {
-    if (!Take("$")) return Plain(Word(also));
+    if (!Take("$")) return WithoutEscapes(Word(also));
     const std::string_view value = Parameter();
     parameter_bytes_ += value.size();
     if (parameter_bytes_ <= kMostBytes) return std::string(value);
@@ -129,14 +122,6 @@ class QueryScanner {
       FailWith("ERR the query has too many conditions: split it, or list tags as in {a|b}");
   }
   void Refund(size_t weight) { saved_weight_ += weight; }
-  // Nodes below Feature::kFullSearch fold no tags, and count each operand and field as a term.
-  void CountSymbols(size_t count) { symbols_ += count; }
-  // Those nodes refuse this part of the query, or read it in another way. Pass a literal.
-  void NoteNewer(std::string_view what) { newer_ = what; }
-  std::string_view newer() const {
-    const bool is_long = weight_ > kMostWeight || terms_ + symbols_ > kMostTerms;
-    return is_long ? "a query with so many conditions" : newer_;
-  }
 
   // Clients look for the first two words.
   void Fail(std::string_view reason) {
@@ -186,8 +171,6 @@ class QueryScanner {
   size_t weight_ = 0;
   size_t saved_weight_ = 0;
   size_t terms_ = 0;
-  size_t symbols_ = 0;
-  std::string_view newer_;
   std::string error_;
 };
 

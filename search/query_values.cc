@@ -24,26 +24,23 @@ std::vector<std::string> TakeTagSpellings(QueryScanner* in) {
     std::vector<std::string> spellings = {in->Value()};
     std::string plain = QueryScanner::WithoutEscapes(spellings[0]);
     if (plain == spellings[0]) return spellings;
-    in->NoteNewer("an escape in a parameter");
     spellings.push_back(std::move(plain));
     return spellings;
   }
   if (!SeesQuotedTag(*in)) {
     const std::string_view tag = in->Until("|{}*");
     if (tag.empty()) in->Fail("expected a tag");
-    return {in->Plain(tag)};
+    return {QueryScanner::WithoutEscapes(tag)};
   }
-  if (in->Sees("'")) in->NoteNewer("a tag in single quotes");
   const std::optional<std::string_view> tag = in->Quoted();
   if (!tag) in->Fail("the tag's closing quote is missing");
-  return {in->Plain(tag.value_or(""))};
+  return {QueryScanner::WithoutEscapes(tag.value_or(""))};
 }
 
 std::string ExactTag(QueryScanner* in, const IndexField& field, std::string tag) {
   // Redis keeps the outer blanks of a JSON string, and this index does not.
   if (field.separator == 0 && WithoutOuterBlanks(tag).size() != tag.size() &&
       !WithoutOuterBlanks(tag).empty()) {
-    in->NoteNewer("a tag with outer blanks");
     tag = std::string(WithoutOuterBlanks(tag));
   }
   if (tag.empty() && !field.indexes_empty) in->Fail(kNeedsIndexEmpty);
@@ -103,7 +100,6 @@ QueryNode ParseNumberRange(QueryScanner* in, size_t field) {
   const uint64_t above = in->Take("(") ? 1 : 0;
   const uint64_t least = NumberCode(in->Number());
   if (above == 0 && in->Take("]")) {
-    in->NoteNewer("a range with one number");
     return RangeNode(in, field, least, least);
   }
   if (in->Sees("]")) in->Fail("a range with ( needs two bounds");
@@ -114,7 +110,6 @@ QueryNode ParseNumberRange(QueryScanner* in, size_t field) {
 }
 
 QueryNode ParseNumberComparison(QueryScanner* in, size_t field) {
-  in->NoteNewer("a comparison such as @n>3");
   if (const bool is_above = in->Take(">"); is_above || in->Take("<")) {
     const uint64_t gap = in->TakeAdjacent("=") ? 0 : 1;
     const uint64_t code = NumberCode(in->Number());

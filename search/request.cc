@@ -130,7 +130,6 @@ SearchResult<SearchRequest> ParseSearchRequest(SharedDefinition definition,
   query->descends = columns.descends;
   ChooseReturned(*definition, columns.returned, &*query, &rest);
   if (!rest.error().empty()) return tl::make_unexpected(rest.error());
-  if (!query->newer.empty()) request.newer = query->newer;
   request.nearest = query->nearest;
   request.query = std::make_shared<SearchQuery>(std::move(*query));
   request.definition = std::move(definition);

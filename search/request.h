@@ -59,7 +59,6 @@ struct SearchRequest {
   std::optional<ScoreBasis> basis;  // from the coordinator; without it all scores are 0
   SearchRound round;
   uint32_t timeout_ms = 0;  // 0: none
-  std::string_view newer;   // names a part that needs Feature::kFullSearch, if there is one
 
   void Narrow(const SearchRound& to) {
     round = to;

@@ -100,10 +100,6 @@ bool TakeScoreOption(OptionWords* words, SearchRequest* request) {
   return true;
 }
 
-bool SpeaksOfScores(const SearchRequest& request) {
-  return request.with_scores || request.names_scorer || request.query->shapes_scores;
-}
-
 bool IsScoredLeaf(const IndexDefinition& definition, const QueryNode& node) {
   return !node.words.empty() && definition.fields[node.field].type == FieldType::kText;
 }

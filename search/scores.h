@@ -32,8 +32,6 @@ struct ScoredTerm {
 
 // Reads WITHSCORES or SCORER, if one comes next.
 bool TakeScoreOption(OptionWords* words, SearchRequest* request);
-// Whether the request has words that a node knows only with Feature::kFullSearch.
-bool SpeaksOfScores(const SearchRequest& request);
 
 // Whether the node is a condition on words, as opposed to tags or numbers.
 bool IsScoredLeaf(const IndexDefinition& definition, const QueryNode& node);

@@ -22,11 +22,10 @@ inline std::string FieldOfIndex(uint32_t db, std::string_view name) {
 }
 inline constexpr size_t kMostIndexes = 1000;
 
-// It needs Feature::kSearch. It answers with a SearchAnswer, or fails as a read or a program does.
+// It answers with a SearchAnswer, or fails as a read or a program does.
 // A query may wait for kMostSearchUs while replicas work on it.
 inline constexpr int64_t kMostSearchUs = 30'000'000;
 struct SearchOperation {
-  // Those behind kQuery need Feature::kFullSearch.
   enum class Verb : uint8_t {
     kCreate,
     kDrop,

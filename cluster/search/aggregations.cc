@@ -26,12 +26,9 @@ std::string NoCursorText(const CursorCall& call) {
 }  // namespace
 
 void Aggregations::Start(uint64_t client, SearchOperation&& operation) {
-  const ClusterState& state = *turn_->context->state;
   const auto refuse = [&](std::string error) {
     answers_.push_back({client, 0, RefusalOf(std::move(error))});
   };
-  if (!state.Has(Feature::kFullSearch))
-    return refuse(NeedsFeature("aggregation", Feature::kFullSearch, state.level));
   if (operation.verb <= SearchOperation::Verb::kTagValues) {
     running_.push_front(std::make_shared<Entry>(
         Entry{std::make_unique<Aggregation>(uses_, std::move(operation)), Asker{client}}));

@@ -1,5 +1,4 @@
 // Aliases of indexes. Each is a field of the hash of definitions, and its value is an index's name.
-// They need Feature::kFullSearch.
 #pragma once
 
 #include <map>

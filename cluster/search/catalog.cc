@@ -57,7 +57,7 @@ void Catalog::Tell(const NodeStep& step, uint64_t version) const {
 void Catalog::Tick(const NodeStep& step) {
   constexpr int64_t kLookUs = 1'000'000;
   constexpr int kMostQuietLooks = 2;
-  if (step.now.mono_us < look_us_ || !context_->state->Has(Feature::kSearch)) return;
+  if (step.now.mono_us < look_us_) return;
   if (began_ms_ == INT64_MAX) began_ms_ = step.now.wall_ms;
   look_us_ = step.now.mono_us + kLookUs;
   are_all_due_ = true;

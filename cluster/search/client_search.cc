@@ -93,14 +93,6 @@ void ClientSearch::EndTooLarge() {
 // --- the definitions ---
 
 void ClientSearch::LookUp() {
-  if (!context_->state->Has(Feature::kSearch)) {
-    return End(Outcome::kRefused,
-               "ERR search needs level 3: upgrade all nodes, and send DYN.UPGRADE");
-  }
-  if (changes_alias() && !context_->state->Has(Feature::kFullSearch)) {
-    return End(Outcome::kRefused,
-               NeedsFeature("an alias", Feature::kFullSearch, context_->state->level));
-  }
   set_.reset();
   // R has no effect in a strict database.
   const auto majority = static_cast<uint8_t>(context_->ring->n() / 2 + 1);
@@ -173,9 +165,7 @@ void ClientSearch::Change(const Key& index, const Definitions& definitions,
     if (words.size() == 2) return End(Outcome::kDone);
   } else {
     words.push_back(FieldOfIndex(index.db, index.bytes));
-    if (creates) words.push_back(operation_.words.at(0));
-    if (creates && context_->state->Has(Feature::kFullSearch))
-      words.back() = WithRankedText(std::move(words.back()));
+    if (creates) words.push_back(WithRankedText(operation_.words.at(0)));
   }
   for (const auto& [alias, target] : aliases) {
     const bool goes = operation_.verb == Verb::kDropAll || target == index.bytes;
@@ -233,24 +223,11 @@ void ClientSearch::Prepare(const std::string& stored) {
   if (operation_.verb == Verb::kInfo) question_.words = {"*", "LIMIT", "0", "0"};
   SearchResult<SearchRequest> request = question_.Parse(*definition);
   if (!request) return End(Outcome::kRefused, std::move(request.error()));
-  if (!request->newer.empty() && !context_->state->Has(Feature::kFullSearch)) {
-    return End(Outcome::kRefused,
-               NeedsFeature(request->newer, Feature::kFullSearch, context_->state->level));
-  }
   request_ = *std::move(request);
-  if (SpeaksOfScores(request_) && !context_->state->Has(Feature::kFullSearch)) {
-    return End(Outcome::kRefused,
-               "ERR WITHSCORES, SCORER, ~ and $weight need level 4: upgrade all nodes, and send "
-               "DYN.UPGRADE");
-  }
   PlanScores(&question_, &request_);
   question_.most = request_.wanted();
   rest_.reset();
   if (request_.offset + request_.limit > kMostSearchResults) {
-    if (!context_->state->Has(Feature::kFullSearch)) {
-      return End(Outcome::kRefused, NeedsFeature("a LIMIT past 10000 results", Feature::kFullSearch,
-                                                 context_->state->level));
-    }
     if (!request_.nearest && request_.limit != 0) rest_ = {request_.offset, request_.limit};
     PlanRound(std::nullopt);
   }

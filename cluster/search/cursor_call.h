@@ -1,5 +1,5 @@
 // CursorCall: an FT.CURSOR. If another node has the cursor, the call travels there as the question
-// of a MatchesRequest, and the reply comes back as its matches. That needs Feature::kFullSearch.
+// of a MatchesRequest, and the reply comes back as its matches.
 //
 //   call  := 0xff 0xff 0x7f flags:byte db:varint cursor:varint owner:fixed64 rows:varint
 //   flags := 1: DEL, 2: RESP3

@@ -12,8 +12,7 @@
 //               64: it has a score for each hit
 //   texts    := count { bytes }
 //
-// A double is its bits as a fixed64. The flags 32 and 64 need Feature::kFullSearch.
-// With the flag 4, which needs Feature::kFullSearch, a question ends with a round:
+// A double is its bits as a fixed64. With the flag 4, a question ends with a round:
 //
 //   round    := flags:byte offset:varint limit:varint [rank:bytes key:bytes]
 //   flags    := 1: it begins after that hit, 2: it is by key, 4: it lists tags

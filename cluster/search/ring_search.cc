@@ -69,7 +69,6 @@ void RingSearch::Start(const NodeStep& step, uint64_t client, SearchOperation&& 
 }
 
 void RingSearch::On(const NodeStep& step, NodeId from, const MatchesRequest& request) {
-  if (!parts_->turn.context->state->Has(Feature::kSearch)) return;
   parts_->Enter(step);
   parts_->Grant(16);
   if (const auto call = searching::CursorCall::Decode(request.question)) {

@@ -133,9 +133,6 @@ constexpr std::string_view kForeignPrefixes =
 void FtCreate(Call& call) {
   const auto definition = ParseIndexDefinition(call.args().subspan(1));
   if (!definition) return call.Error(definition.error());
-  const ClusterState& state = call.server().node->state();
-  if (!(*definition)->newer.empty() && !state.Has(Feature::kFullSearch))
-    return call.Error(NeedsFeature((*definition)->newer, Feature::kFullSearch, state.level));
   call.scratch = call.arg(1);
   if (!MayReadAllDocuments(call, **definition)) return call.Error(kForeignPrefixes);
   call.Start(OnIndex(call, SearchVerb::kCreate, {(*definition)->stored}), ReplyIndexChanged);
