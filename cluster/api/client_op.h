@@ -110,7 +110,7 @@ struct ScanOperation {
   uint32_t count = 10;  // about how many keys to look at, at least 1
   uint8_t r = 0;
   bool whole = false;      // covers all slots, whatever the mode
-  bool conflicts = false;  // lists only the keys in conflict; it needs Feature::kSiblings
+  bool conflicts = false;  // lists only the keys in conflict
 };
 
 // How many keys of a db have a value, over the whole ring.

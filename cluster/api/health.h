@@ -32,7 +32,6 @@ struct IndexTotals {
   bool operator==(const IndexTotals&) const = default;
 };
 
-// They are told from level 4 on.
 struct ConflictTotals {
   uint64_t copies = 0;              // that are in conflict on one node
   uint64_t resolver_failed_ms = 0;  // since 1970; 0: never
@@ -56,7 +55,7 @@ struct Vitals {
   // With greater numbers, a pong's head could outgrow its room.
   static constexpr uint64_t kMost = (uint64_t{1} << 49) - 1;
 
-  bool is_known = false;    // a node of level 0 tells nothing
+  bool is_known = false;    // false until the member has told them
   bool catches_up = false;  // it is off duty, may lack writes, or has yet to compare with a peer
   bool hands_over = false;  // it holds hints for a live node
   bool is_full = false;     // its disk or its memory takes no values

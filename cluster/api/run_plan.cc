@@ -64,7 +64,7 @@ void RunPlan::Make(const Setting& setting, CommandRun* run) {
       ListSteps();
     }
     SeparateReads(commands_, steps_);
-  } else if (reads > 0 && Has(setting.level, Feature::kMixedRuns)) {
+  } else if (reads > 0) {
     for (CommandRun::Command& command : run->commands) {
       if (command.only_reads) command.flags |= CommandRun::kMayRepeat;
     }
@@ -201,7 +201,6 @@ void RunPlan::SendChainedWritesHome(Indexes slot) {
 // Adds the next writes that can share a wave to group_, with the reads around them. Returns how
 // many commands it has added.
 size_t RunPlan::FillGroup(Indexes rest) {
-  const bool reads_keep_order = Has(setting_.level, Feature::kMixedRuns);
   bool has_write = false;
   bool is_closed = false;
   size_t count = 0;
@@ -210,10 +209,6 @@ size_t RunPlan::FillGroup(Indexes rest) {
       if (is_closed || (has_write && !GoesHome(index))) break;
       has_write = true;
       is_closed = !GoesHome(index);
-    } else if (!reads_keep_order) {
-      is_closed = is_closed || std::ranges::any_of(group_, [&](size_t other) {
-                    return !Reads(other) && Conflict(other, index);
-                  });
     }
     group_.push_back(index);
     ++count;

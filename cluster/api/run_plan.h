@@ -24,7 +24,6 @@ class RunPlan {
  public:
   struct Setting {
     RunPlace place = RunPlace::kInBatches;
-    uint32_t level = 0;
     bool is_followed = false;  // more commands of the connection wait behind the run
   };
   // What is sent for a command. The steps are sorted by their waves.

@@ -14,8 +14,6 @@ inline constexpr std::string_view kDefaultSite = "default";
 // In the place of a site's name: a database has no home site.
 inline constexpr std::string_view kAnySite = "any";
 
-inline constexpr std::string_view kSitesNeedLevel =
-    "sites need feature level 2: upgrade all nodes, then send DYN.UPGRADE";
 inline constexpr std::string_view kSitesForbidEviction =
     "a ring of several sites cannot evict keys: use `maxmemory-policy noeviction`, or a cache of "
     "its "

@@ -59,15 +59,6 @@ void BackupReader::Start(const NodeStep& step, uint64_t client, const BackupOper
 
 Result<BackupReader::Backups::iterator> BackupReader::Begin(const NodeStep& step,
                                                             const BackupOperation& operation) {
-  if (!MayBackUp(*context_->state)) {
-    return Error(ErrorCode::kInvalid,
-                 "a backup needs feature level 1: upgrade all nodes, then send DYN.UPGRADE");
-  }
-  if (operation.force && !context_->state->Has(Feature::kForcedBackups)) {
-    return Error(
-        ErrorCode::kInvalid,
-        "a backup with FORCE needs feature level 3: upgrade all nodes, then send DYN.UPGRADE");
-  }
   if (backups_.size() == kMostBackups) {
     const auto idlest = std::ranges::min_element(backups_, {}, [](const auto& each) {
       return std::pair(each.second.client.has_value(), each.second.client_us);

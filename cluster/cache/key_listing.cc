@@ -24,7 +24,7 @@ void KeyListing::Ask(const NodeStep& step) {
                                   .cursor = cursor_,
                                   .last_slot = runs_[run_].last,
                                   .count = kPageKeys,
-                                  .lean = context_->state->Has(Feature::kLeanScans)});
+                                  .lean = true});
 }
 
 bool KeyListing::OnResponse(NodeId from, const CountResponse& response) {

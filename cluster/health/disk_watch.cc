@@ -40,7 +40,6 @@ void DiskWatch::Test(const NodeStep& step) {
   tested_us_ = now_us_;
   // A node that has given way may get no write that would show how its disk is.
   if (waits_since_us_ == 0) context_->replica.WriteForTest();
-  if (!context_->homes.AsksPeers()) return;
   test_ = context_->NewOperation();
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self() && context_->liveness.IsAlive(member.id))
@@ -84,9 +83,8 @@ bool DiskWatch::FollowHold(const Now& now) {
     return std::exchange(context_->fitness.holds_peers, false);
   }
   if (!held_since_us_) held_since_us_ = now.mono_us;
-  context_->fitness.holds_peers = now.mono_us >= *held_since_us_ + LongHoldUs() &&
-                                  context_->ring->Replicas(0).size() > 1 &&
-                                  context_->homes.AsksPeers();
+  context_->fitness.holds_peers =
+      now.mono_us >= *held_since_us_ + LongHoldUs() && context_->ring->Replicas(0).size() > 1;
   return false;
 }
 

@@ -40,8 +40,7 @@ void HealthWatch::SetNotices(const Notices& notices) {
 }
 
 Vitals HealthWatch::Own() const {
-  const uint32_t highest_level = context_.options.release.highest_level;
-  if (!Has(highest_level, Feature::kVitals) || context_.state == nullptr) return {};
+  if (context_.state == nullptr) return {};
   const auto is_live_peer = [this](NodeId node) {
     return node != context_.self() && context_.liveness.IsAlive(node);
   };

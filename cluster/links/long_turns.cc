@@ -46,7 +46,6 @@ void LongTurns::SetAllowance(int64_t allowance_us) {
 
 void LongTurns::Tell(const NodeStep& step) {
   repeat_us_ = step.now.mono_us + RepeatUs();
-  if (!context_->state->Has(Feature::kLongCalls)) return;
   const LongTurnNotice notice{context_->epoch(), context_->StampOf(step.now).run, number_,
                               allowance_us_};
   for (const Member& member : context_->whole().members) {
@@ -55,7 +54,7 @@ void LongTurns::Tell(const NodeStep& step) {
 }
 
 bool LongTurns::Announce(const NodeStep& step, int64_t allowance_us) {
-  if (allowance_us < LeastUs() || !context_->state->Has(Feature::kLongCalls)) return true;
+  if (allowance_us < LeastUs()) return true;
   allowance_us = std::min(allowance_us, kMostAllowanceUs);
   const int64_t now_us = step.now.mono_us;
   if (allowance_us > allowance_us_) {

@@ -40,7 +40,7 @@ class LongTurns {
   // Work with a shorter allowance needs no notice.
   int64_t LeastUs() const;
   // Call it right before the work. If it returns false, the peers have yet to hear the notice: call
-  // it again in a later turn. Below level 3 it does nothing, and returns true.
+  // it again in a later turn.
   bool Announce(const NodeStep& step, int64_t allowance_us);
 
   // --- the peers' turns

@@ -10,9 +10,7 @@
 
 namespace cartwheel {
 
-bool Offers::MayTake(size_t bytes) const {
-  return bytes >= context_->options.parts_from_bytes && context_->state->Has(Feature::kParts);
-}
+bool Offers::MayTake(size_t bytes) const { return bytes >= context_->options.parts_from_bytes; }
 
 bool Offers::Takes(const Object& object) const {
   if (!object.elements || !MayTake(object.elements->ByteSize())) return false;

@@ -24,7 +24,7 @@ SegmentSender::SegmentSender(NodeContext* context)
     : context_(context), last_request_(Random(context->options.seed).Next() >> 37) {}
 
 bool SegmentSender::MaySegment(NodeId peer) const {
-  return context_->state->Has(Feature::kSegments) && context_->whole().Find(peer) != nullptr &&
+  return context_->whole().Find(peer) != nullptr &&
          context_->whole().Find(context_->self()) != nullptr;
 }
 

@@ -61,9 +61,9 @@ class CommonParts {
   Frame& Micros(auto& us) { return frame().Number(us, kLongestRunUs); }
   Frame& Sent(Is<Stamp> auto& stamp) { return frame().Number(stamp.run).Micros(stamp.sent_us); }
   Frame& Place(Is<Position> auto& at) { return Slot(at.slot).Number(at.high).Number(at.low); }
-  // Optional: a node of level 0 ends its head before this.
+  // Optional.
   Frame& Runs(Is<Release> auto& release) {
-    if (!frame().GoesOn(Has(release.highest_level, Feature::kLevels))) return frame();
+    if (!frame().GoesOn(release.highest_level != 0)) return frame();
     return frame().Number(release.highest_level).Number(release.version);
   }
 

@@ -76,7 +76,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   coordinator.NoteFlushes();
   context.audience.LookSoon();
   const bool has_joined = membership.TakeJoined();
-  context.users.OnState(step, has_joined, membership.NeededLevel());
+  context.users.OnState(step, has_joined);
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
   for (ClientOp& op : strict.TakeReleased()) {
     Dispatch(step, std::move(op));

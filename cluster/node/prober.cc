@@ -37,17 +37,15 @@ std::vector<RingClock::Voter> WeighClocks(const ClusterState& whole) {
 Ping Prober::MakePing(const Now& now) {
   Ping ping = context_.MakePing(now);
   if (!membership_.ready()) ping.epoch = 0;
-  if (Has(context_.options.release.highest_level, Feature::kImports)) tools_.AddTo(&ping);
+  tools_.AddTo(&ping);
   return ping;
 }
 
 ToldTime Prober::TellTime(const Now& now) const {
-  const bool tells = membership_.ready() && membership_.state().Has(Feature::kSteadyTime);
-  return tells ? context_.ring_clock.Tell(now) : ToldTime();
+  return membership_.ready() ? context_.ring_clock.Tell(now) : ToldTime();
 }
 
 void Prober::DoubtClocks() {
-  if (!context_.state->Has(Feature::kImports)) return;
   doubted_epoch_ = context_.epoch();
   context_.replica.set_knows_time(false);
 }
@@ -115,7 +113,6 @@ void Prober::JudgeClock(const NodeStep& step) {
                    .live_peers = static_cast<size_t>(live),
                    .answer_life_us = std::max<int64_t>(context_.options.node_timeout_ms * 1000,
                                                        3 * context_.timeouts.ReplicaUs()),
-                   .tells_time = state.Has(Feature::kSteadyTime),
                    .has_strict = !state.strict.empty()},
                   step.now);
   // The rest of this turn still runs at the time before the verdict.

@@ -29,7 +29,7 @@ void ExpiredEvents::Meet(const NodeStep& step, const KeyName& key, int64_t at_ms
   const bool is_news = Announce(step, key, at_ms);
   if (coordinator == context_->self()) {
     if (is_news) TellListeners(step, key, at_ms);
-  } else if (context_->state->Has(Feature::kSharedAudience)) {
+  } else {
     step.Respond(coordinator, ExpiredNotice{context_->epoch(), key.db, at_ms, true, key.bytes});
   }
 }

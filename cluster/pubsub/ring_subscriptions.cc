@@ -36,12 +36,9 @@ bool RingSubscriptions::IsStandalone() const {
   return context_->options.mode == RedisMode::kStandalone;
 }
 
-bool RingSubscriptions::Routes() const { return context_->state->Has(Feature::kRoutedMessages); }
-
 bool RingSubscriptions::IsShared() const {
   const auto counts = [](const auto& entry) { return entry.second.is_standalone; };
-  return (IsStandalone() || std::ranges::any_of(peers_, counts)) &&
-         context_->state->Has(Feature::kSharedAudience);
+  return IsStandalone() || std::ranges::any_of(peers_, counts);
 }
 
 bool RingSubscriptions::MayBeSkipped() const {
@@ -58,7 +55,7 @@ void RingSubscriptions::NoteChange() {
 void RingSubscriptions::SetOwnCount(Subscription kind, std::string_view name, uint64_t clients) {
   const uint64_t before = SetClients(name, clients, &own_[TableOf(kind)]);
   // Cluster clients publish at the node where they subscribe, so it will need its leases soon.
-  if (kind == Subscription::kShard && context_->state != nullptr && Routes()) uses_shards_ = true;
+  if (kind == Subscription::kShard && context_->state != nullptr) uses_shards_ = true;
   NoteChange();
   for (auto& [id, peer] : peers_) {
     const bool changes_route = MaySkip(peer, kind) && (before == 0) != (clients == 0);
@@ -128,7 +125,7 @@ void RingSubscriptions::Spread(const NodeStep& step, bool sharded, std::string_v
   if (channel.size() + message.size() >= kLargeMessageBytes && IsShared()) {
     publish.large = context_->clock.Tick(step.now.wall_ms);
   }
-  if (sharded && Routes() && !std::exchange(uses_shards_, true)) LookSoon();
+  if (sharded && !std::exchange(uses_shards_, true)) LookSoon();
   std::map<uint8_t, NodeList> by_site;
   for (const Member& member : context_->whole().members) {
     const bool will_read = context_->liveness.IsAlive(member.id) ||
@@ -137,7 +134,7 @@ void RingSubscriptions::Spread(const NodeStep& step, bool sharded, std::string_v
     const auto found = peers_.find(member.id);
     Peer* const peer = found != peers_.end() ? &found->second : nullptr;
     if (peer != nullptr && Skips(*peer, publish, step.now.mono_us)) continue;
-    if (member.site == context_->site || !Routes()) {
+    if (member.site == context_->site) {
       if (peer != nullptr && publish.large != 0) peer->large_sent = publish.large;
       step.Request(member.id, publish);
     } else if (peer != nullptr && peer->has_answered) {
@@ -218,7 +215,7 @@ void RingSubscriptions::OnUpdate(const NodeStep& step, NodeId from, const Audien
     NoteChange();
   }
   AudienceHeard heard{update.request, fits};
-  const bool is_leasing = update.wants_lease && Routes();
+  const bool is_leasing = update.wants_lease;
   // A first table goes ahead of the answer, so that the peer has its lease after one round trip.
   const bool sends_table = is_leasing && !peer.wants_lease && peer.sent_update == 0;
   if (sends_table) {
@@ -354,7 +351,7 @@ void RingSubscriptions::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) 
 int64_t RingSubscriptions::NextDeadline() const {
   const bool may_have_peers =
       IsStandalone() || !peers_.empty() || uses_shards_ || context_->with_sites != nullptr;
-  if (!may_have_peers || !context_->state->Has(Feature::kSharedAudience)) return INT64_MAX;
+  if (!may_have_peers) return INT64_MAX;
   return std::min({next_us_, sender_.NextDeadline(), receiver_.NextDeadline()});
 }
 
@@ -372,15 +369,12 @@ RingSubscriptions::Peer& RingSubscriptions::PeerOf(NodeId id) {
   return peer;
 }
 
-// From level 3 on, a member's entry stays, because it may record a lease.
+// A member's entry stays, because it may record a lease.
 void RingSubscriptions::ChoosePeers() {
-  std::erase_if(peers_, [this](const auto& entry) {
-    if (Routes()) return context_->whole().Find(entry.first) == nullptr;
-    return context_->state->Find(entry.first) == nullptr || !SharesCounts(entry.second);
-  });
+  std::erase_if(
+      peers_, [this](const auto& entry) { return context_->whole().Find(entry.first) == nullptr; });
   for (const Member& member : context_->whole().members) {
-    const bool is_wanted =
-        member.site != context_->site ? Routes() : IsStandalone() || uses_shards_;
+    const bool is_wanted = member.site != context_->site || IsStandalone() || uses_shards_;
     if (is_wanted && member.id != context_->self()) PeerOf(member.id);
   }
 }

@@ -140,7 +140,6 @@ class RingSubscriptions {
   };
 
   bool IsStandalone() const;
-  bool Routes() const;
   bool SharesCounts(const Peer& peer) const { return IsStandalone() || peer.is_standalone; }
   bool WantsLease(const Peer& peer) const { return peer.is_far || uses_shards_; }
   static bool MaySkip(const Peer& peer, Subscription kind) {
@@ -167,7 +166,7 @@ class RingSubscriptions {
   std::map<NodeId, Peer> peers_;
   std::deque<Waiter> waiters_;
   SeenIds delivered_;
-  bool uses_shards_ = false;  // it has run SSUBSCRIBE or SPUBLISH at level 3 or higher
+  bool uses_shards_ = false;  // it has run SSUBSCRIBE or SPUBLISH
   RelaySender sender_{context_};
   RelayReceiver receiver_{context_};
   int64_t next_us_ = 0;

@@ -43,7 +43,7 @@ bool HomeDuty::IsUnreached() const {
 // Peers that answer and never ping cannot dial this node. They have given its slots to others.
 void HomeDuty::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {
   Note(from, pong.off_duty, pong.stamp);
-  if (context_->state->Find(from) == nullptr || !context_->homes.AsksPeers()) return;
+  if (context_->state->Find(from) == nullptr) return;
   const int64_t timeout_us = context_->options.node_timeout_ms * 1000;
   // One pong counts for each round of pings, so a pause of this node counts little.
   if (step.now.mono_us - counted_pong_us_[from] < timeout_us / 7) return;
@@ -89,7 +89,7 @@ void HomeDuty::GiveWay(const NodeStep& step) {
 // The others have had homes of their own, unless they have only just started.
 void HomeDuty::EndSolitude(const NodeStep& step) {
   was_alone_ = false;
-  if (state_ != DutyState::kOn || !context_->homes.AsksPeers() || context_->ring->n() == 1) return;
+  if (state_ != DutyState::kOn || context_->ring->n() == 1) return;
   const std::vector<NodeId> members = context_->state->MemberIds();
   const auto is_other_home = [this](NodeId node) {
     return node != context_->self() && context_->liveness.IsAlive(node) &&

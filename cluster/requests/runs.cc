@@ -46,9 +46,7 @@ PutOperation PutOfCommand(int64_t expires_at_ms, const CommandRun& run,
 }
 
 ProgramOperation ProgramOfCommand(const NodeContext& context, const CommandRun& run,
-                                  CommandRun::Command command) {
-  if (!context.state->Has(Feature::kNoTouch)) command.flags &= ~CommandRun::kNoTouch;
-  command.bound = BoundForPeers(context, command.bound);
+                                  const CommandRun::Command& command) {
   return {KeyOfCommand(run, command), CallOf(run, command, context.options.programs.scripts),
           ROfProgram(context, run, command), run.w, run.connection};
 }
@@ -88,7 +86,7 @@ class Runs::HereHost final : public RunHost {
 
 RunPlace Runs::Place() const {
   if (context_->state->members.size() > 1 || context_->other_sites != nullptr)
-    return context_->HasBatches() ? RunPlace::kInBatches : RunPlace::kSingly;
+    return RunPlace::kInBatches;
   const bool decides = !context_->ring->in_motion() && context_->Replicates(0, context_->self()) &&
                        !context_->IsBehind(0) && !parts_.hand_over->holds();
   return decides ? RunPlace::kHere : RunPlace::kSingly;
@@ -210,8 +208,7 @@ void Runs::StartPut(const NodeStep& step, uint64_t client, const CommandRun& run
 }
 
 void Runs::StartProgram(const NodeStep& step, uint64_t client, const CommandRun& run,
-                        CommandRun::Command command) {
-  if (command.bound) command.bound = BoundForPeers(*context_, command.bound);
+                        const CommandRun::Command& command) {
   if (parts_.batches->TryAdd(step, client, run, command, ROfProgram(*context_, run, command)))
     return;
   if (parts_.forwarder->HasLane(command.at.slot)) parts_.batches->SendAll(step);

@@ -49,7 +49,7 @@ class Runs {
   void StartPut(const NodeStep& step, uint64_t client, const CommandRun& run,
                 const CommandRun::Command& command);
   void StartProgram(const NodeStep& step, uint64_t client, const CommandRun& run,
-                    CommandRun::Command command);
+                    const CommandRun::Command& command);
   size_t LookAhead(std::span<const CommandRun::Command> commands) const;
   void Count(const CommandRun& run, const CommandRun::Command& command,
              const ProgramOutcome& outcome);

@@ -181,11 +181,6 @@ struct ClusterState {
   bool operator==(const ClusterState&) const = default;
 };
 
-// Whether every member knows the messages of a backup.
-inline bool MayBackUp(const ClusterState& state) {
-  return state.Has(Feature::kBackups) || state.members.size() == 1;
-}
-
 void EncodeMember(const Member& member, std::string* out);
 Result<Member> DecodeMember(Reader* in);
 // A state that decodes has kOldestLevel at least, and is sound (cluster/ring/state_rules.h).

@@ -103,9 +103,6 @@ Result<const Import*> OwnedImport(const ClusterState& state, std::string_view na
 
 Result<ClusterState> WithToolNote(const ClusterState& state, const ToolNote& note,
                                   uint64_t flush_time, const Author& author) {
-  if (!state.Has(Feature::kImports)) {
-    return RefuseNote("ERR the ring's level is too low: upgrade all nodes, and send DYN.UPGRADE");
-  }
   if (note.kind == ToolNote::Kind::kBegin) return WithImportBegun(state, note, author);
   if (note.kind == ToolNote::Kind::kWritten) return WithWriteNoted(state, note, author);
   if (note.kind == ToolNote::Kind::kBackup) {

@@ -48,10 +48,6 @@ bool IsAtRest(const ClusterState& state) {
 Result<void> MayChangeLayout(const ClusterState& state, uint32_t db, bool together) {
   const auto refuse = [](std::string why) { return Error(ErrorCode::kInvalid, std::move(why)); };
   if (db >= kSelectableDatabases) return refuse("DB index is out of range");
-  if (!state.Has(Feature::kLayouts)) {
-    return refuse(
-        "a change of layout needs feature level 3: upgrade all nodes, then send DYN.UPGRADE");
-  }
   if (state.strict.contains(db))
     return refuse(fmt::format("database {0} is strict: first send DYN.STRICT {0} OFF", db));
   if (state.home_sites.contains(db)) {

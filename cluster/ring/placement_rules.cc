@@ -24,10 +24,6 @@ Result<void> MayTakePlacement(const ClusterState& state, PlacementStrategy wante
                  "ring");
   }
   if (wanted != PlacementStrategy::kArcs) return {};
-  if (!state.Has(Feature::kArcs)) {
-    return Error(ErrorCode::kInvalid,
-                 "placement arcs needs feature level 3: upgrade all nodes, then send DYN.UPGRADE");
-  }
   for (const Member& member : state.members) {
     if (member.status == MemberStatus::kLeaving) continue;
     const Member* const other = OtherSeatedMember(state, SiteNameOf(state, member), member.id);

@@ -8,9 +8,6 @@ namespace cartwheel {
 
 Result<ClusterState> WithResolverChange(const ClusterState& state, const ResolverChange& change,
                                         const Author& author) {
-  if (!state.Has(Feature::kSiblings))
-    return Error(ErrorCode::kInvalid,
-                 NeedsFeature("DYN.RESOLVER", Feature::kSiblings, state.level));
   Resolvers::key_type place(change.db, change.prefix);
   if (change.resolver && !change.replaces && state.resolvers.contains(place))
     return Error(ErrorCode::kInvalid, "BUSYKEY the prefix has another resolver");

@@ -271,7 +271,6 @@ Result<void> MayJoinSite(const ClusterState& state, const Member& joiner, std::s
   const uint32_t required = RequiredWeight(state, site, joiner.id);
   if (Result<void> may = CheckWeight(joiner.weight_thousandths, required); !may) return may;
   if (!JoinsSeveralSites(state, site)) return {};
-  if (!state.Has(Feature::kSites)) return RefuseForSites(kSitesNeedLevel);
   if (replaced != 0 && SiteNameOf(state, *state.Find(replaced)) != site) {
     return RefuseForSites(fmt::format("node {} is of site {}: its replacement needs that `site`",
                                       FormatNodeId(replaced),
@@ -315,10 +314,6 @@ Result<ClusterState> WithNextPhaseOfSite(const ClusterState& state, uint64_t pla
 
 Result<ClusterState> WithSiteChange(const ClusterState& state, const SitesOperation& operation,
                                     const Author& author) {
-  if (operation.change == SitesOperation::Change::kCopies && !state.Has(Feature::kSiteCopies)) {
-    return RefuseForSites("COPIES needs feature level 3: upgrade all nodes, then send DYN.UPGRADE");
-  }
-  if (!state.Has(Feature::kSites)) return RefuseForSites(kSitesNeedLevel);
   const ClusterState named = WithNamedSites(state);
   const Site* const site = SiteNamed(named, operation.site);
   const auto change = [&]() -> Result<ClusterState> {

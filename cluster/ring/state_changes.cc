@@ -381,10 +381,6 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
     what += fmt::format(" PLACEMENT {}", PlacementName(settings.placement));
   }
   const uint8_t lease_ms = wanted.read_lease_ms.value_or(0);
-  if (lease_ms != 0 && !state.Has(Feature::kReadLeases)) {
-    return RefuseChange(fmt::format("read leases need feature level {}: see DYN.UPGRADE",
-                                    LevelOf(Feature::kReadLeases)));
-  }
   if (wanted.read_lease_ms)
     what += lease_ms == 0 ? " READ-LEASE OFF" : fmt::format(" READ-LEASE {}", lease_ms);
   ClusterState next = NextState(state, author, std::move(what));

@@ -237,9 +237,6 @@ Result<void> CheckSound(const ClusterState& state) {
   if (state.epoch > kLastEpoch) return Wrong("its epoch is too large");
   if (state.lowest_w > state.settings.w) return Wrong("its lowest W is not the lowest");
   if (state.parent_ring_id == state.ring_id) return Wrong("it names itself as its parent");
-  if (state.settings.placement == PlacementStrategy::kArcs && !state.Has(Feature::kArcs)) {
-    return Wrong("its level has no arcs");
-  }
   for (const auto& [db, time] : state.flushed_before) {
     if (time > kLastHybridTime) return Wrong("the time of its flush is too large");
   }

@@ -29,10 +29,6 @@ void AddStrictDatabases(const TogetherSet& databases, ClusterState* state) {
 
 Result<void> MaySwitchStrict(const ClusterState& state, uint32_t db) {
   const auto refuse = [](std::string why) { return Error(ErrorCode::kInvalid, std::move(why)); };
-  if (!state.Has(Feature::kStrict)) {
-    return refuse(
-        "strict databases need feature level 2: upgrade all nodes, then send DYN.UPGRADE");
-  }
   const TogetherSet& together = state.settings.keys.together;
   if (db >= kSelectableDatabases || !together.Contains(db)) {
     return refuse(

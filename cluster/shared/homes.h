@@ -38,11 +38,10 @@ class Homes {
   }
   // The node seems down, and the peers have yet to say whether they hear it.
   bool IsInDoubt(NodeId node) const {
-    if (!AsksPeers() || WayTo(node) != 0 || known_->state->Find(node) == nullptr) return false;
+    if (WayTo(node) != 0 || known_->state->Find(node) == nullptr) return false;
     const auto found = hearers_.find(node);
     return found == hearers_.end() || found->second != 0;
   }
-  bool AsksPeers() const { return known_->state->Has(Feature::kHomeSurvey); }
   // `hearer` is 0 if no peer hears the node. Returns whether that is news.
   bool NoteVerdict(NodeId node, NodeId hearer) {
     const auto [at, is_new] = hearers_.try_emplace(node, hearer);

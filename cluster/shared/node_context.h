@@ -163,14 +163,10 @@ struct NodeContext : KnownRing, HigherParts {
   bool HasSum(uint16_t slot, uint64_t sum) { return !waits.HasParked() && SumOfSlot(slot) == sum; }
   // Whether a question about keys carries the sums of their slots. The memory engine notes each
   // use of a key, so its nodes must look for the keys anyway.
-  bool AsksBySums() const { return state->Has(Feature::kBatches) && !options.programs.in_memory; }
+  bool AsksBySums() const { return !options.programs.in_memory; }
   // Whether a lease may serve the read of a client that has asked for this R.
   bool MayLease(uint8_t wanted_r) const {
     return state->ReadLeaseUs() != 0 && wanted_r == 0 && ring->r() > 1;
-  }
-  // Whether writes and programs travel in batches.
-  bool HasBatches() const {
-    return state->Has(replica.is_cache() ? Feature::kMixedRuns : Feature::kBatches);
   }
   // This node's answer does not count towards R.
   bool IsBehind(uint16_t slot) const {

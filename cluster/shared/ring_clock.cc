@@ -35,7 +35,7 @@ bool IsSet(int64_t wall_ms) { return wall_ms >= kFirstSetMs && wall_ms < kLastSe
 class RingClock::Poll {
  public:
   Poll(const RingClock& ring, const Electorate& electorate, const Now& now, int64_t since_us)
-      : size_(ring.size_), tells_(electorate.tells_time) {
+      : size_(ring.size_) {
     if (IsSet(now.own_wall_ms())) own_ms_ = OffsetOf(now);
     for (const auto& [node, weight] : electorate.members) {
       const Clock* const clock = ring.Find(node);
@@ -94,9 +94,6 @@ class RingClock::Poll {
     if (guide_ != nullptr && RankOf(*guide_) > own) {
       const int64_t told_ms = TimeOf(*guide_);
       time_ms = std::clamp(time_ms, told_ms - guide_->error_ms, told_ms + guide_->error_ms);
-    } else if (!tells_ && !is_backed && backed_size < size_ && answers_ > 0) {
-      // A new member cannot learn this time, so all take the one that it takes.
-      time_ms = EarlierMedian().value_or(time_ms);
     }
     return WithinMajority(time_ms);
   }
@@ -156,7 +153,6 @@ class RingClock::Poll {
   }
 
   const uint32_t size_;
-  const bool tells_;
   std::optional<int64_t> own_ms_;  // nothing if this machine's clock is not set
   std::vector<Vote> votes_;
   double half_ = 0;  // of the weight of all members, less those whose clocks are not set

@@ -45,7 +45,6 @@ class RingClock {
     NodeId self = 0;
     size_t live_peers = 0;
     int64_t answer_life_us = 0;  // Older answers do not vote.
-    bool tells_time = true;      // The ring has Feature::kSteadyTime.
     bool has_strict = false;     // Homes need a while to store that the time is disputed.
   };
   struct Verdict {

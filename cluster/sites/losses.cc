@@ -18,8 +18,7 @@ void Losses::Restore(std::string_view empty) {
 bool Losses::IsInUse() const {
   const ClusterState& whole = context_->whole();
   const Site* const own = SiteOfMember(whole, context_->self());
-  return whole.Has(Feature::kSiteProgress) && whole.has_several_sites() && own != nullptr &&
-         own->status != SiteStatus::kJoining;
+  return whole.has_several_sites() && own != nullptr && own->status != SiteStatus::kJoining;
 }
 
 void Losses::OnState() {

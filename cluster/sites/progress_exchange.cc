@@ -98,9 +98,8 @@ Progress::Own ProgressExchange::OwnOf(const Link& link, const Now& now) const {
 }
 
 // Without a bound, any write since the ring's founding may be missing.
-int64_t ProgressExchange::AgeMs(int64_t bound_ms, const Link& link, const Now& now) const {
+int64_t ProgressExchange::AgeMs(int64_t bound_ms, const Now& now) const {
   const std::vector<Change>& history = context_->whole().history;
-  if (bound_ms == 0) bound_ms = link.assumed_ms;
   if (bound_ms == 0 && !history.empty() && history.back().epoch == 1) {
     bound_ms = std::max<int64_t>(history.back().wall_ms, 0);
   }
@@ -109,32 +108,29 @@ int64_t ProgressExchange::AgeMs(int64_t bound_ms, const Link& link, const Now& n
 
 int64_t ProgressExchange::LagMs(const Link& link, const Now& now) const {
   if (Joins()) return 0;
-  if (!link.lost.empty()) return AgeMs(0, link, now);
+  if (!link.lost.empty()) return AgeMs(0, now);
   const Progress::Own own = OwnOf(link, now);
-  const std::optional<int64_t> owed_ms = IsOn() ? link.progress.OwedMs(now, own) : own.owed_ms;
-  return owed_ms ? AgeMs(*owed_ms, link, now) : 0;
+  const std::optional<int64_t> owed_ms = link.progress.OwedMs(now, own);
+  return owed_ms ? AgeMs(*owed_ms, now) : 0;
 }
 
 int64_t ProgressExchange::BehindMs(const Link& link, const Now& now) const {
   // A new site's bound stands still while one of its members is down.
   if (link.site.status() == SiteStatus::kJoining && !link.site.IsSilent()) return 0;
-  return link.site.takes_writes() ? AgeMs(link.progress.bounds().received_ms, link, now) : 0;
+  return link.site.takes_writes() ? AgeMs(link.progress.bounds().received_ms, now) : 0;
 }
 
 void ProgressExchange::Advance(const Now& now, Link* link) const {
   Progress& progress = link->progress;
   const Progress::Own own = OwnOf(*link, now);
   // Marks say nothing of strict databases. But a new site has copied those before its first marks.
-  const bool marks_suffice = context_->state->strict.empty() || !IsOn();
+  const bool marks_suffice = context_->state->strict.empty();
   if (marks_suffice || progress.bounds().sent_ms == 0) progress.Raise({.sent_ms = own.mark_ms});
   if (marks_suffice || progress.bounds().received_ms == 0) {
     progress.Raise({.received_ms = link->received.OldestMs()});
   }
   if (!losses_->lost().empty()) progress.ForgetReceived();
   progress.Advance(now, own);
-  if (IsOn() && progress.bounds().sent_ms != 0 && progress.bounds().received_ms != 0) {
-    link->assumed_ms = 0;
-  }
 }
 
 // --- reports ---

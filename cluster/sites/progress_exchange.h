@@ -2,8 +2,6 @@
 // reports of both (SiteProgress), and gives the control image its part:
 //
 //   sites := empty:bytes { site:byte sent_ms:varint received_ms:varint }
-//
-// Below Feature::kSiteProgress it sends and stores nothing, and the figures are this node's own.
 #pragma once
 
 #include <cstdint>
@@ -40,11 +38,11 @@ class ProgressExchange {
   int64_t BehindMs(const Link& link, const Now& now) const;
 
  private:
-  bool IsOn() const { return !links_->empty() && context_->state->Has(Feature::kSiteProgress); }
+  bool IsOn() const { return !links_->empty(); }
   bool Joins() const;
   int64_t StrictOwedMs(const Link& link, const Now& now) const;
   Progress::Own OwnOf(const Link& link, const Now& now) const;
-  int64_t AgeMs(int64_t bound_ms, const Link& link, const Now& now) const;
+  int64_t AgeMs(int64_t bound_ms, const Now& now) const;
   void Advance(const Now& now, Link* link) const;
   SiteProgress ReportOf(const Link& link, const Now& now, const PartitionSet& lacking) const;
   void Tell(const NodeStep& step, bool tells_other_sites) const;

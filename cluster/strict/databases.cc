@@ -175,7 +175,6 @@ void Databases::DriveSwitch(const NodeStep& step) {
 // --- the spread of the homes ---
 
 void Databases::WantHomes() {
-  if (!context_->state->Has(Feature::kSpreadHomes)) return;
   wanted_.clear();
   for (auto& [db, database] : databases_)
     database.SetWanted(WantNextHome(database.group().voters(), &wanted_));

@@ -8,11 +8,7 @@
 namespace cartwheel::strict {
 namespace {
 
-std::string_view HowToSave(const Group& group) {
-  return group.context()->state->Has(Feature::kForcedBackups)
-             ? "run `cartwheelctl backup FILE --force`, and then"
-             : "copy the data directories of the others while they are stopped, and then run";
-}
+constexpr std::string_view kHowToSave = "run `cartwheelctl backup FILE --force`, and then";
 
 std::string AdviceWhileAllRun(const Group& group) {
   return fmt::format(
@@ -22,7 +18,7 @@ std::string AdviceWhileAllRun(const Group& group) {
           ? "Then try `cartwheelctl sites home DB SITE --force`: it keeps a better copy, or ends a "
             "move. "
           : "",
-      HowToSave(group));
+      kHowToSave);
 }
 
 }  // namespace
@@ -33,11 +29,8 @@ std::string WhyNoService(const Database& database) {
   if (status.state == StrictStatus::State::kOn) {
     return fmt::format(
         "the home {} answers no command. Look there for a long command, a slow disk or a cut "
-        "link{}",
-        FormatNodeId(status.home),
-        group.context()->state->Has(Feature::kChosenHome)
-            ? ". `cartwheelctl strict DB home NODE` moves the home"
-            : "");
+        "link. `cartwheelctl strict DB home NODE` moves the home",
+        FormatNodeId(status.home));
   }
   const auto lives = [&group](NodeId node) { return group.context()->liveness.IsAlive(node); };
   std::vector<std::string> down;
@@ -57,7 +50,7 @@ std::string WhyNoService(const Database& database) {
       most_run ? "Another replica may have lost writes, as after a reboot, and counts only when it "
                  "has heard them. "
                : "",
-      most_run ? "" : " --force", HowToSave(group));
+      most_run ? "" : " --force", kHowToSave);
 }
 
 }  // namespace cartwheel::strict

@@ -37,10 +37,6 @@ void RefuseHomeMove(const NodeStep& step, uint64_t client, uint32_t db) {
 
 Result<void> HomeMove::MayStart(NodeId successor) const {
   const ClusterState& state = group_->context()->whole();
-  if (!state.Has(Feature::kChosenHome)) {
-    return NoMove(fmt::format("HOME needs feature level {}: upgrade all nodes, and see DYN.UPGRADE",
-                              LevelOf(Feature::kChosenHome)));
-  }
   if (state.Find(successor) == nullptr) return NoMoveTo(successor, "is no member: see DYN.NODES");
   if (!group_->Votes(successor)) {
     std::string voters;

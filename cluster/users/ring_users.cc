@@ -54,7 +54,7 @@ Status UnconfirmedBy(std::span<const Member* const> members) {
 }  // namespace
 
 void RingUsers::Change(const UserChanges& changes, int64_t wall_ms) {
-  CHECK(state_ == State::kKnown && context_->state->Has(Feature::kUsers));
+  CHECK(state_ == State::kKnown);
   if (changes.empty()) return;
   const uint64_t time = std::max(ResetTime(), context_->clock.Tick(wall_ms));
   for (const auto& [name, rules] : changes) {
@@ -68,7 +68,7 @@ void RingUsers::Change(const UserChanges& changes, int64_t wall_ms) {
 }
 
 void RingUsers::Seed(const std::map<std::string, std::string, std::less<>>& users) {
-  CHECK(state_ == State::kKnown && context_->state->Has(Feature::kUsers));
+  CHECK(state_ == State::kKnown);
   if (users.empty()) return;
   for (const auto& [name, rules] : users) {
     table_.emplace(name, UserEntry{.time = kSeedTime, .rules = rules});
@@ -78,7 +78,7 @@ void RingUsers::Seed(const std::map<std::string, std::string, std::less<>>& user
 
 void RingUsers::Reset(const std::map<std::string, std::string, std::less<>>& users,
                       int64_t wall_ms) {
-  CHECK(state_ >= State::kLacking && context_->state->Has(Feature::kUsers));
+  CHECK(state_ >= State::kLacking);
   uint64_t time = context_->clock.Tick(wall_ms);
   for (const auto& [name, entry] : table_) time = std::max(time, entry.time + 1);
   for (const auto& [name, rules] : users) {
@@ -152,20 +152,14 @@ void RingUsers::OnPause(const NodeStep& step, int64_t paused_us) {
   BeginComparing(step);
 }
 
-void RingUsers::OnState(const NodeStep& step, bool has_joined, uint32_t level) {
+void RingUsers::OnState(const NodeStep& step, bool has_joined) {
   if (!context_->options.shares_users) return;
   if (has_joined || state_ == State::kNoRing) {
     is_new_ = is_new_ || has_joined;
     BeginComparing(step);
   }
   for (auto& [id, peer] : peers_) peer.is_new = false;
-  if (!Has(level, Feature::kUsers) && !table_.empty()) {
-    step.effects->log.push_back(
-        {LogLevel::kWarning, "this node's users are gone: its new ring is at level 0"});
-    table_.clear();
-    NoteChange();
-  }
-  if (!Has(level, Feature::kUsers) || context_->whole().members.size() == 1) {
+  if (context_->whole().members.size() == 1) {
     is_new_ = false;
     SetState(State::kKnown);
   }
@@ -209,7 +203,7 @@ void RingUsers::Merge(const NodeStep& step, const UserTable& other) {
 }
 
 void RingUsers::OnPush(const NodeStep& step, NodeId from, const UsersPush& push) {
-  if (state_ == State::kNoRing || !context_->state->Has(Feature::kUsers)) return;
+  if (state_ == State::kNoRing) return;
   if (push.knows) Merge(step, push.table);
   const bool has_more = !is_new_ && hash_ != HashOfUsers(push.table);
   step.Respond(from, UsersHeard{!is_new_, hash_, has_more ? table_ : UserTable(), push.pauses});
@@ -218,7 +212,7 @@ void RingUsers::OnPush(const NodeStep& step, NodeId from, const UsersPush& push)
 }
 
 void RingUsers::OnHeard(const NodeStep& step, NodeId from, const UsersHeard& heard) {
-  if (state_ == State::kNoRing || !context_->state->Has(Feature::kUsers)) return;
+  if (state_ == State::kNoRing) return;
   if (state_ == State::kComparing && heard.pauses != pauses_) return;  // from before the pause
   Peer& peer = peers_[from];
   peer.has_answered = true;
@@ -298,7 +292,7 @@ void RingUsers::GoOn(const NodeStep& step) {
   for (const Member& member : state.members) {
     if (member.id == context_->self()) continue;
     Peer& peer = peers_[member.id];
-    const bool has_table = state.Has(Feature::kUsers) && PushTo(step, member.id, &peer);
+    const bool has_table = PushTo(step, member.id, &peer);
     if (!context_->liveness.IsAlive(member.id)) continue;
     have_answered = have_answered && peer.has_answered;
     if (!has_table) lacking.push_back(&member);

@@ -50,7 +50,7 @@ class RingUsers {
   const UserTable& table() const { return table_; }
   // Rises with each change of the table or the state.
   uint64_t version() const { return version_; }
-  // These two need kKnown and level 1. Each call walks the whole table once.
+  // These two need kKnown. Each call walks the whole table once.
   void Change(const UserChanges& changes, int64_t wall_ms);
   // For the users of the options. They lose against every Change.
   void Seed(const std::map<std::string, std::string, std::less<>>& users);
@@ -67,7 +67,7 @@ class RingUsers {
   bool TakeDirty() { return std::exchange(dirty_, false); }
   // The node has a new state. `has_joined`: the ring is new to it. `level` is the highest that the
   // ring may have reached.
-  void OnState(const NodeStep& step, bool has_joined, uint32_t level);
+  void OnState(const NodeStep& step, bool has_joined);
   // The node has stood still for `paused_us`. If its peers may have taken it for down, it compares.
   void OnPause(const NodeStep& step, int64_t paused_us);
   // Answers Done once the live peers have stored the table. After twice replica-timeout, it answers

@@ -123,8 +123,7 @@ size_t RunStarter::BoundReads(RunPlace place, size_t reads, Call* call) {
   bool may_repeat = true;
   if (place != RunPlace::kInBatches && state.strict.contains(session_->db)) {
     // A strict database runs a pipeline in its order, so no read may come again behind a write.
-    may_repeat = ReplyBound::Travels(state.level) &&
-                 std::ranges::all_of(commands, &CommandRun::Command::only_reads);
+    may_repeat = std::ranges::all_of(commands, &CommandRun::Command::only_reads);
     if (may_repeat) parts_.calls->Bind(call);
   }
   const ReplyBound bound =
@@ -144,7 +143,7 @@ size_t RunStarter::Send(RunPlace place, const RunBuilder& builder, int64_t* stam
       builder.bounded_reads() == 0 ? 0 : BoundReads(place, builder.bounded_reads(), call);
   RunInFlight* const sent = server_->runs.Take();
   const bool is_followed = run.ends.back() < parts_.parser->rest().size();
-  sent->Begin(call, run, {place, server_->node->state().level, is_followed}, *stamp_us);
+  sent->Begin(call, run, {place, is_followed}, *stamp_us);
   parts_.calls->AppendRun(call, sent, builder.reads(), builder.reads() - bounded);
   for (size_t i = 0; i < run.commands.size() && !server_->monitors.empty(); ++i)
     ShowMonitors(*server_, *session_, run, run.commands[i]);

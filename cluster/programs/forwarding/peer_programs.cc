@@ -65,8 +65,8 @@ bool PeerPrograms::IsPlainHome(const NodeStep& step, NodeId from,
                               ? first.placement == 0 && first.epoch == context_->epoch()
                               : first.placement == context_->placement();
   return is_current && !hand_over_->holds() && context_->homes.Of(first.slot) == self &&
-         context_->Replicates(first.slot, self) && context_->HasBatches() &&
-         !context_->replica.disk().Full() && programs_->all_in_flight() < kMaxInFlight &&
+         context_->Replicates(first.slot, self) && !context_->replica.disk().Full() &&
+         programs_->all_in_flight() < kMaxInFlight &&
          context_->transit.Waited(from, first.stamp, step.now.mono_us) <=
              ProgramLifeUs(*context_, 0);
 }
@@ -193,8 +193,7 @@ bool PeerPrograms::RememberProgram(NodeId from, uint64_t request) {
 bool PeerPrograms::BelongsElsewhere(const ProgramRequest& request) const {
   const Ring& ring = *context_->ring;
   const uint16_t slot = request.slot;
-  const bool may_relay =
-      request.passed == 0 && request.epoch == context_->epoch() && context_->homes.AsksPeers();
+  const bool may_relay = request.passed == 0 && request.epoch == context_->epoch();
   const bool moves = ring.phase() == MotionPhase::kSwitch && !ring.OtherReplicas(slot).empty();
   return (!may_relay && !Contains(ring.PreferenceList(slot), context_->self())) ||
          (moves && context_->homes.Of(slot) != context_->self());

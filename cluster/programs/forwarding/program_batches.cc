@@ -16,7 +16,7 @@ bool ProgramBatches::TryAdd(const NodeStep& step, uint64_t client, const Command
   if (command.only_reads && command.GoesHome() && !command.Has(CommandRun::kKeepsOrder))
     return false;
   const uint16_t slot = command.at.slot;
-  if (!HasFormAt(context_->state->level, command) || context_->ring->Moves(slot)) return false;
+  if (context_->ring->Moves(slot)) return false;
   r = context_->ROf(r);
   // Forwarder::AddOwn may raise the R of a stream's reader.
   const auto reads_stream = [](const CommandRow& row, auto) { return row.keys[0].with_ids; };

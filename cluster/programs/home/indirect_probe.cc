@@ -7,7 +7,7 @@ namespace cartwheel {
 void IndirectProbe::AskAbout(const NodeStep& step, NodeId member) {
   const std::vector<Member>& members = context_->state->members;
   const Member* const about = context_->state->Find(member);
-  if (!context_->homes.AsksPeers() || about == nullptr) return;
+  if (about == nullptr) return;
   Case& one = cases_[member];
   if (!one.silent.empty()) return;
   one.request = context_->NewOperation();
@@ -88,7 +88,6 @@ void IndirectProbe::FollowLiveness(const NodeStep& step) {
     const bool was_open = std::erase_if(one.silent, is_down) > 0;
     if (was_open && one.silent.empty()) Decide(member, one.hearer);
   }
-  if (!context_->homes.AsksPeers()) return;
   for (const Member& member : context_->state->members) {
     if (!is_down(member.id)) continue;
     if (context_->homes.IsInDoubt(member.id)) AskAbout(step, member.id);

@@ -8,8 +8,7 @@
 //   reply   := index:varint changed:byte hits:byte misses:byte text:bytes
 //            | index:varint 2:byte 0:byte 0:byte ( hits:varint misses:varint outcome ):bytes
 //
-// The second forms need level 3. `flags` are those of CommandRun. From level 4 on, the flag 128
-// says that a ReplyBound follows.
+// `flags` are those of CommandRun. The flag 128 says that a ReplyBound follows.
 #pragma once
 
 #include <cstdint>
@@ -31,10 +30,6 @@ inline constexpr uint8_t kLongFormOfCommand = 128;
 inline bool HasShortForm(const CommandRun::Command& command) {
   return command.flags == 0 && !command.bound && command.keys.count == 1 &&
          (command.row->flags & (kRunsScript | kPeeks | kBlocking)) == 0;
-}
-// Whether a batch or a lane of that level can carry the command.
-inline bool HasFormAt(uint32_t level, const CommandRun::Command& command) {
-  return Has(level, Feature::kMixedRuns) || HasShortForm(command);
 }
 
 void AppendCommand(const CommandRun& run, const CommandRun::Command& command, std::string* out);

@@ -78,8 +78,7 @@ void Runner::Begin(const NodeStep& step, RunHost* host) {
   host_ = host;
   after_ = 0;
   workspace_.Seed(context_->random.Next());
-  const bool has_chunks = context_->state->Has(Feature::kChunks);
-  workspace_.set_chunks_from(has_chunks ? context_->options.chunks_from_bytes : UINT64_MAX);
+  workspace_.set_chunks_from(context_->options.chunks_from_bytes);
 }
 
 Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {

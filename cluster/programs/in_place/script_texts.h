@@ -2,7 +2,7 @@
 // because the commands behind would overtake the script. So the texts go in front of the commands,
 // unless the home has got them within the last second. The home pins them for longer than that.
 //
-//   texts := { 127:byte script:bytes | 126:byte sha:bytes library:bytes }      from level 3 on
+//   texts := { 127:byte script:bytes | 126:byte sha:bytes library:bytes }
 #pragma once
 
 #include <absl/container/flat_hash_set.h>

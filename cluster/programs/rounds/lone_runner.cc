@@ -11,7 +11,7 @@ bool LoneRunner::Suits(const NodeContext& context, const Round& round) {
   const ProgramCall& call = entry.call;
   if (entry.is_long || entry.may_wait() || call.may_wait || entry.bytes.is_large()) return false;
   if (!call.watched.empty() || entry.HasScript() || round.OnlyReads()) return false;
-  return round.have[0] != 0 && context.HasBatches() && context.state->members.size() > 1 &&
+  return round.have[0] != 0 && context.state->members.size() > 1 &&
          !context.ring->Moves(entry.slot) && context.replica.OpenBytes(round.places[0]) != 0;
 }
 

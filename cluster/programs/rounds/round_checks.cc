@@ -133,9 +133,7 @@ RoundVerdict RoundChecks::CheckRoom(const NodeStep& step, Operation* op) {
   const bool has_room = context_->local_writes.HasRoomFor(op->hint_for);
   const Workspace::Room room = RoomIn(*context_, op->slot(), op->w);
   RoundOf(*op).workspace.set_room(room);
-  if (context_->state->Has(Feature::kChunks)) {
-    RoundOf(*op).workspace.set_chunks_from(context_->options.chunks_from_bytes);
-  }
+  RoundOf(*op).workspace.set_chunks_from(context_->options.chunks_from_bytes);
   if (room == Workspace::Room::kEnough && has_room) return RoundVerdict::GoOn();
   ++context_->counters.disk_full_refusals;
   const auto needs_room = [&](const Round::Entry& entry) { return !has_room || !entry.when_full; };

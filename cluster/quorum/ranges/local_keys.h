@@ -22,7 +22,7 @@ struct LocalPage {
     std::string key;
     KeyType type = KeyType::kNone;  // the type of the live value
     // Without bytes and elements. A collection's context has all events that the copy has heard
-    // of, and Elements::cover has those of them that it lacks. Release 0.3.0 sends no cover.
+    // of, and Elements::cover has those of them that it lacks.
     Object object;
   };
   bool failed = false;

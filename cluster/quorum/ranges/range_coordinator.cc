@@ -41,7 +41,7 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
                            CursorAfterSlot(scan.end_slot) - 1);
   scan.count = std::max<uint32_t>(operation.count, 1);
   scan.conflicts = operation.conflicts;
-  scan.lean = context_->state->Has(Feature::kLeanScans) && !scan.conflicts;
+  scan.lean = !scan.conflicts;
   scan.r = context_->ROf(operation.r);
   scan.final_us = step.now.mono_us + 2 * timeout_us;
   if (!SkipUncovered(&scan)) return step.effects->answers.push_back({client, 0, ScanAnswer{}});

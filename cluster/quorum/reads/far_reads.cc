@@ -117,8 +117,8 @@ void FarReads::Ask(const NodeStep& step, const Read& read, NodeId peer) {
 
 void FarReads::Send(const NodeStep& step, NodeId peer, Unsent* unsent) {
   constexpr size_t kKeptBytes = 16 << 10;
-  step.Request(peer, ValuesRequest{unsent->request, context_->epoch(), unsent->keys,
-                                   BoundForPeers(*context_, unsent_bound_)});
+  step.Request(peer,
+               ValuesRequest{unsent->request, context_->epoch(), unsent->keys, unsent_bound_});
   unsent->count = 0;
   unsent->keys.clear();
   if (unsent->keys.capacity() > kKeptBytes) unsent->keys.shrink_to_fit();

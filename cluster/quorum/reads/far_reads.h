@@ -31,10 +31,7 @@ class FarReads {
   FarReads(NodeContext* context, OperationTable* operations, ReadQuorum* quorum, ReadRepair* repair)
       : context_(context), operations_(operations), quorum_(quorum), repair_(repair) {}
 
-  bool IsFar(uint16_t slot) const {
-    return !context_->Replicates(slot, context_->self()) &&
-           context_->state->Has(Feature::kFarReads);
-  }
+  bool IsFar(uint16_t slot) const { return !context_->Replicates(slot, context_->self()); }
   // Adds a far read to this turn's messages. Returns false if fewer than R replicas are prompt.
   bool TryAdd(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r,
               ReplyBound bound = {});

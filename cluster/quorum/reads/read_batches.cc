@@ -64,7 +64,6 @@ int64_t ReadBatches::DueUs(const Batch& batch) const {
   const uint16_t slot = key.position.slot;
   Replica& replica = context_->replica;
   if (context_->ROf(r) != kBatchR) return nullptr;
-  if (replica.is_cache() && !context_->HasBatches()) return nullptr;
   if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return nullptr;
   std::string_view object;
   const size_t most = std::min(kMostRecordBytes, context_->options.large_value_bytes);
@@ -108,7 +107,6 @@ bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const KeyRef& ke
 
 bool ReadBatches::TryAddDeletion(const NodeStep& step, uint64_t client, const KeyRef& key,
                                  uint8_t r, uint8_t w) {
-  if (!context_->state->Has(Feature::kBatchedDeletions)) return false;
   // It suits any bound, so it does not end the batches of the reads around it.
   Batch* const batch = Add(step, client, key, r, unsent_bound_);
   if (batch == nullptr) return false;
@@ -175,8 +173,8 @@ void ReadBatches::Send(const NodeStep& step, Batch* batch) {
   out.Flush();
   batch->request = context_->NewOperation();
   if (--unsent_ == 0) unsent_slots_.reset();
-  step.Request(batch->peer, SameRequest{batch->request, context_->epoch(), keys, has_sums,
-                                        BoundForPeers(*context_, batch->bound)});
+  step.Request(batch->peer,
+               SameRequest{batch->request, context_->epoch(), keys, has_sums, batch->bound});
 }
 
 bool ReadBatches::OnResponse(const NodeStep& step, NodeId from, const SameResponse& response) {
@@ -349,8 +347,7 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
   replica.LookAhead(places);
   std::string others;
   Writer out(&others);
-  const bool sends_others = context->state->Has(Feature::kNewerCopies) &&
-                            request.bound.bytes() >= ReadBatches::kMostRecordBytes;
+  const bool sends_others = request.bound.bytes() >= ReadBatches::kMostRecordBytes;
   for (auto& [key, have, index, is_answered] : asked) {
     if (context->waits.WouldPark(key.position)) continue;
     const auto head = replica.Head(key);

@@ -120,8 +120,7 @@ ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
   BeginCounting(step, op);
   const size_t want =
       op->explain ? context_->ring->PreferenceList(op->slot()).size() : op->read.needed();
-  const bool wants_hashes =
-      ReadsFromAfar(*context_, *op) && context_->state->Has(Feature::kFarReads);
+  const bool wants_hashes = ReadsFromAfar(*context_, *op);
   while (op->asked.size() - op->failed.size() < want &&
          AskNextReplica(step, op, wants_hashes && !op->asked.empty())) {
     if (op->stage == Stage::kWarming) return ReadProgress::kWaits;  // the read starts again later
@@ -189,7 +188,7 @@ void ReadQuorum::SendRead(const NodeStep& step, const Operation& op, const Asked
                                        .peeks = op.read.use.has_value(),
                                        .slot = op.slot(),
                                        .wants_hash = asked.hash == Asked::Hash::kWanted,
-                                       .bound = BoundForPeers(*context_, op.bound)});
+                                       .bound = op.bound});
 }
 
 void ReadQuorum::SendQuestion(const NodeStep& step, const Operation& op, NodeId node) const {

@@ -20,11 +20,6 @@ enum class ReadProgress : uint8_t {
 // The first prompt replica in this node's zone, or 0.
 NodeId PromptReplicaInZone(const NodeContext& context, uint16_t slot);
 
-// The bound that a read's requests carry.
-inline ReplyBound BoundForPeers(const NodeContext& context, ReplyBound bound) {
-  return ReplyBound::Travels(context.state->level) ? bound : ReplyBound();
-}
-
 class ReadQuorum {
  public:
   ReadQuorum(NodeContext* context, OperationTable* operations)

@@ -92,8 +92,7 @@ bool WriteBatches::AreAllPrompt(const Batch& batch) const {
 // Whether Minting would ask the first replica, and Storing the others.
 bool WriteBatches::MayBegin(const Batch& batch) const {
   const uint16_t slot = batch.items.front().position.slot;
-  return AreAllPrompt(batch) && context_->HasBatches() &&
-         !context_->full_disks.LeaveTooFew(slot, batch.w);
+  return AreAllPrompt(batch) && !context_->full_disks.LeaveTooFew(slot, batch.w);
 }
 
 // Only an operation waits for the reports of more than W replicas.

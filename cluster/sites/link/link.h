@@ -19,8 +19,7 @@ struct Link {
         queue(context, &site, compressor, now.mono_us),
         comparer(context, &site, compressor, &queue),
         received(context->ring->partition_count()),
-        progress(context),
-        assumed_ms(context->state->Has(Feature::kSiteProgress) ? 0 : now.wall_ms) {}
+        progress(context) {}
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
 
@@ -30,8 +29,6 @@ struct Link {
   Marks received;  // of the comparisons from that site
   Progress progress;
   PartitionSet lost;  // by that site, as it has last said
-  // Below Feature::kSiteProgress no bound survives a restart, and figures count from this time.
-  int64_t assumed_ms;
   // At the last look: the oldest strict write that the site may lack. INT64_MAX: none.
   int64_t strict_owed_ms = INT64_MAX;
   bool was_silent = false;    // at the last look

@@ -5,7 +5,7 @@
 //               count { node:fixed64 run:fixed64 call:varint receipt:varint settled:varint }
 //   receipts := count { node:fixed64 run:fixed64 number:varint replies:bytes put_backs:bytes }
 //
-// From level 3 on, the highest bit of `chore` is `may_lag`.
+// The highest bit of `chore` is `may_lag`.
 #pragma once
 
 #include <string>
@@ -31,7 +31,7 @@ struct Progress {
   Chore chore = Chore::kUnite;
   std::vector<std::pair<NodeId, LaneMarks>> lanes;
   // The time may be behind the true one. So the next home goes on from it, and does not leap to the
-  // ring's time. Only with Feature::kSteadyTime.
+  // ring's time.
   bool may_lag = false;
 
   // Adds the lane if it is new.

@@ -71,8 +71,7 @@ void HomeClock::BeginRound(const NodeStep& step, bool has_room, bool is_occupied
   }
   const bool lags = is_apart_ && !follows_ring_ && time_ms() < ring.wall_ms;
   follows_ring_ = !lags && (context.ring_clock.is_sure() || context.whole().members.size() == 1);
-  progress_->may_lag =
-      (lags || context.ring_clock.is_disputed()) && context.state->Has(Feature::kSteadyTime);
+  progress_->may_lag = lags || context.ring_clock.is_disputed();
 }
 
 bool HomeClock::NeedsBatch() const {

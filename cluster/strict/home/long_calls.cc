@@ -91,14 +91,7 @@ int64_t LongCalls::SliceAllowanceUs() const {
 
 // --- the steps of a call ---
 
-// Below level 3, the heartbeat also stands in for the notice. Nothing withdraws it, and silent
-// links close after node-timeout. So it asks for no more than that.
-bool LongCalls::HasWarned(const CallName& name, const TurnWork& work) {
-  size_t bytes = work.bytes;
-  if (!context_->state->Has(Feature::kLongCalls)) {
-    const auto most = static_cast<size_t>(group_->NodeTimeoutUs() / TransferUs(kSlowBytes));
-    bytes = std::max(bytes, std::min(work.Weight(), most * kSlowBytes));
-  }
+bool LongCalls::HasWarned(const CallName& name, size_t bytes) {
   if (TransferUs(bytes) < group_->TimeoutUs() / 2) return true;
   auto& [warned, at_us] = warned_[name.node];
   if (std::exchange(warned, name) == name) return group_->now_us() > at_us;
@@ -121,7 +114,7 @@ bool LongCalls::MayRun(const CallName& name, const ProgramCall& program, size_t 
       allowance_us += kStepPerSlices * (executor_->step().now.mono_us - sliced_us_);
     allowance_us = std::max(allowance_us, SliceAllowanceUs());
   }
-  const bool has_warned = HasWarned(name, work);
+  const bool has_warned = HasWarned(name, work.bytes);
   if (Announce(name, allowance_us) && has_warned) return true;
   group_->TickSoon(executor_->step());
   return false;

@@ -34,7 +34,7 @@ class LongCalls {
   // Like LongTurns::Announce, with more time for a call that has returned.
   bool Announce(const CallName& name, int64_t allowance_us);
   // Returns false in the turn in which the followers learn of a large transfer.
-  bool HasWarned(const CallName& name, const TurnWork& work);
+  bool HasWarned(const CallName& name, size_t bytes);
 
   const Group* const group_;
   NodeContext* const context_;

@@ -69,7 +69,7 @@ bool Publisher::EndRound(const std::vector<ScriptMessage>& messages, Ledger* new
   if (messages.empty()) return MustSettle();
   CHECK(unsent_.empty() || unsent_.back().serial < NextSerial());
   NodeContext* const context = group_->context();
-  if (context->whole().members.size() == 1 || !context->state->Has(Feature::kOrderedScripts)) {
+  if (context->whole().members.size() == 1) {
     unsent_.push_back({NextSerial(), 0, EncodeMessages(0, messages)});
     return true;
   }

@@ -1,6 +1,6 @@
 // Publisher: sends the messages of a home's scripts to all nodes, once their batch is chosen.
 //
-// A leadership may end before its home knows that. So from level 3 on, a round's messages enter its
+// A leadership may end before its home knows that. So a round's messages enter its
 // batch, as a receipt of the lane kMessageLane. The home settles that receipt when it has sent
 // them. A new home sends those that are not settled, and each node drops the ids that it has seen.
 //

@@ -111,12 +111,7 @@ void LaneClient::Start(const NodeStep& step, const SentRun& sent) {
     ++(reads ? counters.reads : counters.programs);
     counters.updates += reads ? 0 : run.CountUpdates(command);
     if (RefusesAsBusy(step, id)) continue;
-    if (HasFormAt(group_->context()->state->level, command)) {
-      lane_.Add({Purpose::kCommand, id}, run, command);
-    } else {
-      const Bytes call = CallOf(run, command, group_->context()->options.programs.scripts);
-      lane_.Add({Purpose::kProgram, id}, {CallKind::kProgram, 0, 0, call});
-    }
+    lane_.Add({Purpose::kCommand, id}, run, command);
   }
 }
 

@@ -59,7 +59,7 @@ enum class ReplyKind : uint8_t {
   kServed,  // as kDone
   // The home has cancelled all tickets of the lane, before the call with that number.
   kReset,
-  // From level 3 on, these answer a command with CommandRun::kMayRepeat.
+  // These answer a command with CommandRun::kMayRepeat.
   kRead,   // as kDone, but a stored receipt has kAgain in its place
   kAgain,  // the coordinator must send the command again
 };
