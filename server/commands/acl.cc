@@ -227,9 +227,6 @@ void AclSetUser(Call& call) {
             : fmt::format("ERR Error in ACL SETUSER modifier '{}': {}", bad->rule, bad->reason));
   }
   const std::string rules = user.Stored();
-  if (const std::string why = users.WhyAboveLevel(name, rules); !why.empty()) {
-    return call.Error("ERR " + why);
-  }
   if (const std::string why = users.Change({{std::string(name), rules}}); !why.empty()) {
     return call.Error("ERR " + why);
   }
@@ -274,9 +271,6 @@ void AclLoad(Call& call) {
     return call.Error(fmt::format(
         "ERR {}: it has no user 'default', so that user would get all rights: add a line for it",
         ResolvePath(server.options, server.options.aclfile)));
-  }
-  if (const std::string why = server.users.WhyAboveLevel(*read); !why.empty()) {
-    return call.Error("ERR " + why);
   }
   if (const std::string why = server.users.ReplaceAll(*read); !why.empty()) {
     return call.Error("ERR " + why);

@@ -319,10 +319,9 @@ void CommandList(Call& call) {
   const std::string_view by = call.arg(3);
   const std::string_view value = call.arg(4);
   if (EqualsIgnoreCase(by, "MODULE")) {
-    const auto modules = ModulesAt(call.server().node->state().level);
-    const auto found = std::ranges::find(modules, value, &BuiltInModule::name);
+    const auto* const found = std::ranges::find(kBuiltInModules, value, &BuiltInModule::name);
     return ReplyNames(call, NamesOfCommands(call, [&](const Command& command) {
-                        return found != modules.end() && command.group == found->group;
+                        return found != kBuiltInModules.end() && command.group == found->group;
                       }));
   }
   if (EqualsIgnoreCase(by, "ACLCAT")) {

@@ -157,10 +157,6 @@ void ConfigSet(Call& call) {
         SetFailure("requirepass", "the ring has its own user 'default': use ACL SETUSER"));
   }
   Node& node = *call.server().node;
-  if (shares_events && !node.state().Has(Feature::kSharedAudience) &&
-      node.whole_state().members.size() > 1) {
-    return call.Error(SetFailure(kEventsOption, "it holds on all nodes, which needs DYN.UPGRADE"));
-  }
   if (!node.state().strict.empty() && changed.maxmemory_policy.evicts != Evicts::kNothing) {
     return call.Error(SetFailure("maxmemory-policy", kStrictForbidsEviction));
   }

@@ -24,8 +24,6 @@
 namespace cartwheel {
 namespace {
 
-const ClusterState& StateOf(const Call& call) { return call.server().node->state(); }
-
 const SiblingHost& SiblingsOf(const Call& call) { return *call.server().node->siblings(); }
 
 // For the key in the call's scratch.
@@ -223,13 +221,6 @@ void PutWithKeptTtl(Call& call, Answer& answer) {
   call.Start(std::move(put), ReplyNewContext);
 }
 
-void RunConditionalPut(Call& call, uint8_t w) {
-  const uint32_t level = StateOf(call).level;
-  if (!Has(level, Feature::kSiblings))
-    return call.Error(NeedsFeature("IFCURRENT", Feature::kSiblings, level));
-  RunAtHome(call, call.r(), w);
-}
-
 // Starts a put of `kind` under the context in argument 2.
 void StartPut(Call& call, Kind kind) {
   if (!RingKnown(call)) return;
@@ -242,8 +233,7 @@ void StartPut(Call& call, Kind kind) {
   if (!context) return call.Error(context.error().message);
   const uint8_t w = options->w != 0 ? options->w : call.w();
   if (options->sites != 0) call.set_sites(options->sites);
-  if (options->if_current || (host.is_cache() && StateOf(call).Has(Feature::kSiblings)))
-    return RunConditionalPut(call, w);
+  if (options->if_current || host.is_cache()) return RunAtHome(call, call.r(), w);
   call.scratch = call.CopyOf(1);
   PutOperation put{call.KeyAt(1),
                    *std::move(context),

@@ -89,12 +89,9 @@ void ReplyChanged(Call& call) {
 // Replies when no FCALL in a strict database can use a catalog from before `stored_us` any more.
 void ReplyAfterLeases(Call& call, int64_t stored_us) {
   if (!HasStrictPeers(call)) return ReplyChanged(call);
-  // An earlier release has only the long lease.
-  const int64_t lease_us = call.server().node->state().Has(Feature::kOrderedScripts)
-                               ? FunctionCatalog::kStrictLeaseUs
-                               : FunctionCatalog::kLeaseUs;
+  constexpr int64_t kLeaseUs = FunctionCatalog::kStrictLeaseUs;
   // The margin is for clocks of different speeds, and for the replicas beyond W.
-  const int64_t left_us = stored_us + lease_us + lease_us / 4 - call.now().mono_us;
+  const int64_t left_us = stored_us + kLeaseUs + kLeaseUs / 4 - call.now().mono_us;
   left_us > 0 ? call.Later(left_us, ReplyChanged) : ReplyChanged(call);
 }
 

@@ -222,12 +222,6 @@ constexpr ImportVerb kImportVerbs[] = {
 void DynImportCommand(Call& call) {
   const Node& node = *call.server().node;
   if (!node.ready()) return call.Error(WaitsForRing(node));
-  if (!node.state().Has(Feature::kImports)) {
-    return call.Error(fmt::format(
-        "ERR DYN.IMPORT needs level {}, and this ring is at level {}: upgrade all nodes, and send "
-        "DYN.UPGRADE",
-        LevelOf(Feature::kImports), node.state().level));
-  }
   if (call.arg_count() == 1) return ListImports(call);
   const auto* const verb = std::ranges::find_if(kImportVerbs, [&](const ImportVerb& one) {
     return EqualsIgnoreCase(call.arg(1), one.name) && call.arg_count() >= one.least_words &&

@@ -20,16 +20,8 @@ struct ResolverState : CallState {
   ResolverChange change;
 };
 
-bool HasResolvers(Call& call) {
-  if (!RingKnown(call)) return false;
-  const ClusterState& ring = call.server().node->state();
-  if (!ring.Has(Feature::kSiblings))
-    call.Error(NeedsFeature("DYN.RESOLVER", Feature::kSiblings, ring.level));
-  return ring.Has(Feature::kSiblings);
-}
-
 bool MayHaveConflicts(Call& call) {
-  if (!HasResolvers(call)) return false;
+  if (!RingKnown(call)) return false;
   const SiblingHost& host = *call.server().node->siblings();
   if (host.is_cache()) {
     call.Error("ERR this ring evicts keys, so they have no siblings to resolve");
@@ -95,7 +87,7 @@ void ResolverRestore(Call& call) {
 
 // DEL prefix
 void ResolverDelete(Call& call) {
-  if (!HasResolvers(call)) return;
+  if (!RingKnown(call)) return;
   ResolverChange change{.db = call.db(), .prefix = call.CopyOf(2)};
   if (!call.server().node->state().resolvers.contains({change.db, change.prefix}))
     return call.Reply().Integer(0);
@@ -106,7 +98,7 @@ void ResolverDelete(Call& call) {
 }
 
 void ResolverList(Call& call) {
-  if (!HasResolvers(call)) return;
+  if (!RingKnown(call)) return;
   const Resolvers& resolvers = call.server().node->state().resolvers;
   ReplyWriter reply = call.Reply();
   reply.Array(resolvers.size());

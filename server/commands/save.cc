@@ -13,18 +13,6 @@ namespace {
 
 constexpr int64_t kMsPerSecond = 1000;
 
-// Peers of level 0 give no backup. Scripts that save before a restart must still work then, so a
-// save only syncs the log, as theirs does.
-bool OnlySyncs(Server* server) {
-  if (MayBackUp(server->node->state()) || server->options.engine != EngineKind::kLmdb) return false;
-  LogText(LogLevel::kWarning,
-          "SAVE and BGSAVE only sync the log, and write no file, until the ring has feature level "
-          "1: upgrade all nodes, then send DYN.UPGRADE");
-  server->save.failure.clear();
-  server->save.last_ms = server->now.wall_ms;
-  return true;
-}
-
 void ReplySaved(Call& call, Answer&) {
   const std::string& failure = call.server().save.failure;
   failure.empty() ? call.Reply().Ok() : call.Error("ERR " + failure);
@@ -32,7 +20,6 @@ void ReplySaved(Call& call, Answer&) {
 
 void SaveCommand(Call& call) {
   Server& server = call.server();
-  if (OnlySyncs(&server)) return call.AwaitSync(ReplySaved);
   // The reply would wait until the log has room.
   if (server.options.engine == EngineKind::kLmdb && server.engine->TakesNothing()) {
     server.save.failure =
@@ -51,7 +38,7 @@ void BgSaveCommand(Call& call) {
   Server& server = call.server();
   if (server.save.running) return call.Error("ERR Background save already in progress");
   server.engine->SyncSoon(server.engine->sequences().applied);
-  if (!OnlySyncs(&server)) BeginSave(&server);
+  BeginSave(&server);
   call.Reply().Simple("Background saving started");
 }
 

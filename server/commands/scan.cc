@@ -139,10 +139,7 @@ void StartScan(Call& call, bool conflicts) {
 void ScanCommand(Call& call) { StartScan(call, false); }
 
 void DynConflictsCommand(Call& call) {
-  if (!RingKnown(call)) return;
-  const ClusterState& ring = call.server().node->state();
-  if (ring.Has(Feature::kSiblings)) return StartScan(call, true);
-  call.Error(NeedsFeature("DYN.CONFLICTS", Feature::kSiblings, ring.level));
+  if (RingKnown(call)) StartScan(call, true);
 }
 
 void GoOnWithKeys(Call& call) {

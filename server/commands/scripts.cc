@@ -205,9 +205,7 @@ void EvalShaCommand(Call& call) {
   call.Start(SearchFor(call, call.arg(1)), [](Call& read, Answer& loaded) {
     if (RunFound(read, loaded)) return;
     const std::string_view sha = read.StateAs<ScriptState>().sha;
-    auto search = SearchAmongEvaluated(read, "hget", {&sha, 1});
-    if (!search) return read.Error(kNoSuchScript);
-    read.Start(*std::move(search), [](Call& asked, Answer& evaluated) {
+    read.Start(SearchAmongEvaluated(read, "hget", {&sha, 1}), [](Call& asked, Answer& evaluated) {
       if (!RunFound(asked, evaluated)) asked.Error(kNoSuchScript);
     });
   });
@@ -292,8 +290,7 @@ void ScriptExists(Call& call) {
     call.scratch.push_back(IsEvaluatedHere(call, sha) ? '1' : '0');
     call.JoinHead(SearchFor(call, sha), ReplyWhichExist);
   }
-  if (auto search = SearchAmongEvaluated(call, "hexists", shas))
-    call.Join(*std::move(search), ReplyWhichExist);
+  call.Join(SearchAmongEvaluated(call, "hexists", shas), ReplyWhichExist);
 }
 
 void ScriptShow(Call& call) {

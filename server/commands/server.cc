@@ -81,9 +81,7 @@ void EndFlushOfIndexes(Call& call, Answer& answer) {
 // As in Redis, a flush also drops search indexes. This node may not have heard of one yet.
 void DropFlushedIndexes(Call& call, Answer& answer) {
   call.state.reset();
-  if (!std::holds_alternative<Done>(answer.result) ||
-      !call.server().node->state().Has(Feature::kSearch))
-    return EndFlush(call, answer);
+  if (!std::holds_alternative<Done>(answer.result)) return EndFlush(call, answer);
   const uint32_t db = call.command().name == "flushall" ? kAllDbs : call.db();
   call.Start(SearchOperation{.verb = SearchOperation::Verb::kDropAll, .db = db}, EndFlushOfIndexes);
 }
@@ -242,10 +240,9 @@ void LolwutCommand(Call& call) {
 }
 
 void ModuleList(Call& call) {
-  const auto modules = ModulesAt(call.server().node->state().level);
   ReplyWriter reply = call.Reply();
-  reply.Array(modules.size());
-  for (const BuiltInModule& one : modules) {
+  reply.Array(kBuiltInModules.size());
+  for (const BuiltInModule& one : kBuiltInModules) {
     reply.Map(4);
     reply.Bulk("name");
     reply.Bulk(one.name);

@@ -110,7 +110,6 @@ void ChooseCommandsForScripts(Call& call) {
   const Node& node = *call.server().node;
   const bool is_strict = IsInStrictDatabase(call);
   if ((!call.server().options.IsStandalone() && !is_strict) || !node.serves() ||
-      !node.state().Has(Feature::kListingsInExec) ||
       !node.state().settings.keys.together.Contains(call.db()))
     return;
   Transaction& transaction = call.session().transaction;
@@ -123,13 +122,12 @@ void ChooseCommandsForScripts(Call& call) {
   for (QueuedCommand& queued : transaction.queue) queued.in_script = FitsScript(queued);
 }
 
-// Below level 4, no home knows DYN.GET, DYN.PUT or DYN.DEL. Returns the highest quorums that they
-// and the connection ask for.
+// Returns the highest quorums that the connection, and its DYN.GET, DYN.PUT and DYN.DEL, ask for.
 DynOptions ChooseDynPrograms(Call& call) {
   Session& session = call.session();
   DynOptions quorums{call.r(), call.w(), session.sites};
   const Node& node = *call.server().node;
-  if (!node.serves() || !node.state().Has(Feature::kSiblings)) return quorums;
+  if (!node.serves()) return quorums;
   const auto raise = [](uint8_t wanted, uint8_t of_ring, uint8_t* quorum) {
     if (wanted > (*quorum != 0 ? *quorum : of_ring)) *quorum = wanted;
   };

@@ -17,11 +17,11 @@ namespace {
 // When the pool reuses a call, the call keeps room for this many answers.
 constexpr size_t kKeptAnswers = 16;
 
-// CLIENT NO-TOUCH. A home of level 0 would refuse a call that says so.
-void CountAsNoUse(const Node& node, AnyOperation* operation) {
+// CLIENT NO-TOUCH.
+void CountAsNoUse(AnyOperation* operation) {
   if (auto* read = std::get_if<ReadOperation>(operation)) read->peeks = true;
   auto* const program = std::get_if<ProgramOperation>(operation);
-  if (program == nullptr || !node.serves() || !node.state().Has(Feature::kNoTouch)) return;
+  if (program == nullptr) return;
   program->call = WithNoTouch(program->call);
   for (auto& [key, call] : program->others) call = WithNoTouch(call);
 }
@@ -45,8 +45,6 @@ void Call::Start(AnyOperation&& operation, Continuation then) {
 }
 
 Bytes Call::ValueAt(size_t index) const { return owner_->source().Keep(arg(index)); }
-
-void Call::AwaitSync(Continuation then) { server_->await_sync(Await(then)); }
 
 uint64_t Call::Await(Continuation then) {
   CHECK(joined_ == nullptr);
@@ -132,7 +130,7 @@ void Call::RefuseJoined() {
 
 void Call::Submit(AnyOperation&& operation) {
   if (bounded_.is_on || place_.run != nullptr) ApplyBound(&operation);
-  if (no_touch_ && command_->name != "touch") CountAsNoUse(*server_->node, &operation);
+  if (no_touch_ && command_->name != "touch") CountAsNoUse(&operation);
   // A call that outlives its client has no session any more.
   if (auto* const program = std::get_if<ProgramOperation>(&operation);
       program != nullptr && owner_ != nullptr && session_ != nullptr)

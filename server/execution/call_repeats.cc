@@ -25,10 +25,7 @@ void Call::ApplyBound(AnyOperation* operation) {
     if (command_->handler == RunProgram && !scratch.empty())
       scratch = WithBound(scratch, bounded_.bound);
   } else if (auto* const program = std::get_if<ProgramOperation>(operation)) {
-    const Node& node = *server_->node;
-    const bool travels = node.serves() && (ReplyBound::Travels(node.state().level) ||
-                                           node.PlaceOfRuns(db_, sites_) == RunPlace::kHere);
-    program->call = WithBound(program->call, travels ? bounded_.bound : ReplyBound());
+    program->call = WithBound(program->call, bounded_.bound);
   }
 }
 
@@ -40,7 +37,7 @@ bool Call::Drops(const Answer& answer) {
     const bool shows = command_->name == "get" || command_->name == "mget";
     for (const Sibling& sibling : read->object.siblings)
       bytes += shows ? sibling.size() : sibling.bytes.size();
-    // The core does not refuse a string in chunks, or one from a fallback or from below level 4.
+    // The core does not refuse a string in chunks, or one from a fallback.
     drops = drops || (shows && bytes > bounded_.bound.bytes());
   }
   bounded_.bytes += bytes;

@@ -113,8 +113,6 @@ class Call {
     heads_only_ = true;
     Join(std::move(operation), done);
   }
-  // As Start. The answer is Done, once every write applied on this node is on its disk.
-  void AwaitSync(Continuation then);
   // As Start, for work outside the core. Returns the id that the answer must carry.
   uint64_t Await(Continuation then);
   std::vector<Answer>& answers() { return answers_; }

@@ -11,7 +11,7 @@ void NoteCompleteBackup(Server* server) {
   if (!node.ready()) return;
   node.tools()->NoteBackup(server->now.wall_ms);
   const ClusterState& state = node.state();
-  if (!state.Has(Feature::kImports) || server->now.wall_ms - state.backup_ms < kStoredEveryMs) {
+  if (server->now.wall_ms - state.backup_ms < kStoredEveryMs) {
     return;
   }
   server->submit({server->calls.Expect([](Answer&) {}), ToolNote{ToolNote::Kind::kBackup}});

@@ -27,11 +27,6 @@ StoredScripts& Stored(Call& call) { return Stored(&call.server()); }
 // No SHA1 has capitals.
 constexpr std::string_view kEvaluatedKey = "EVAL";
 
-bool DropsEvaluated(const Call& call) {
-  const Node& node = *call.server().node;
-  return node.serves() && node.state().Has(Feature::kEvalScripts);
-}
-
 ProgramOperation OnEvaluated(Call& call, const ProgramCall& program) {
   std::string bytes;
   EncodeCall(program, &bytes);
@@ -95,17 +90,9 @@ void BoundScripts(Server* server) {
 }
 
 std::optional<AnyOperation> StoreOf(Call& call, const Script& script, ScriptPlace wanted) {
-  constexpr size_t kRecordBytes = 200;
   if (Stored(call).PlaceOf(script.sha) >= wanted) return std::nullopt;
   if (wanted == ScriptPlace::kEvaluated) {
-    const uint64_t most_bytes = call.server().options.budgets().EvaluatedScripts();
-    if (DropsEvaluated(call)) return WriteAmongEvaluated(call, script, most_bytes);
-    // Earlier releases find a script only under its SHA1, where it stays. So past the bound, the
-    // ring takes no more, as if it had dropped them at once.
-    if (!Stored(call).Spend(script.text.size() + kRecordBytes, most_bytes)) {
-      NoteStored(call, script, wanted);
-      return std::nullopt;
-    }
+    return WriteAmongEvaluated(call, script, call.server().options.budgets().EvaluatedScripts());
   }
   return PutOperation{
       Key{kScriptsDb, script.sha}, std::nullopt, Kind::kValue, script.text, 0, call.w()};
@@ -177,9 +164,8 @@ ReadOperation SearchFor(Call& call, std::string_view sha) {
   return {Key{kScriptsDb, LowerCase(sha)}, call.r(), false};
 }
 
-std::optional<ProgramOperation> SearchAmongEvaluated(Call& call, std::string_view command,
-                                                     std::span<const std::string_view> shas) {
-  if (!DropsEvaluated(call)) return std::nullopt;
+ProgramOperation SearchAmongEvaluated(Call& call, std::string_view command,
+                                      std::span<const std::string_view> shas) {
   std::deque<std::string> names;
   ProgramCall program;
   program.transaction = shas.size() > 1;
@@ -193,8 +179,7 @@ std::optional<ProgramOperation> SearchAmongEvaluated(Call& call, std::string_vie
 
 void JoinSearches(Call& call, std::string_view sha, Joined done) {
   call.Join(SearchFor(call, sha), done);
-  if (auto search = SearchAmongEvaluated(call, "hget", {&sha, 1}))
-    call.Join(*std::move(search), done);
+  call.Join(SearchAmongEvaluated(call, "hget", {&sha, 1}), done);
 }
 
 std::optional<std::string_view> FoundText(Call& call, const Answer& answer) {

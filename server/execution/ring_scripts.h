@@ -45,10 +45,9 @@ double UsedLease(const Server& server, uint32_t db, std::string_view function);
 inline constexpr double kLeaseRenewedAt = 0.8;
 
 ReadOperation SearchFor(Call& call, std::string_view sha);
-// Runs `command`, HGET or HEXISTS, for each of these among the scripts of EVAL. Nothing if the
-// ring's level keeps all scripts under their SHA1.
-std::optional<ProgramOperation> SearchAmongEvaluated(Call& call, std::string_view command,
-                                                     std::span<const std::string_view> shas);
+// Runs `command`, HGET or HEXISTS, for each of these among the scripts of EVAL.
+ProgramOperation SearchAmongEvaluated(Call& call, std::string_view command,
+                                      std::span<const std::string_view> shas);
 // Joins the searches for the script's text in all its places.
 void JoinSearches(Call& call, std::string_view sha, Joined done);
 // The text that a search has found.

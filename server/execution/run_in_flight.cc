@@ -206,7 +206,7 @@ void RunInFlight::DeliverRead(Answer&& answer) {
     if (number != 0) {
       // The spares of an MGET would hold its whole reply once more.
       if (step.is_spare && bytes >= Bytes::kLarge) return EndStep();
-      // A fallback, or a peer below level 4, sends a value whatever its size.
+      // A fallback sends a value whatever its size.
       if (bytes > bound.bytes() && Defers(answer.id, bytes)) return;
     }
     const bool may_resolve =

@@ -160,8 +160,7 @@ bool RunBuilder::TakeScript(const Command& command, CommandRun::Command* next) {
   if (!script) return false;
   // Outside batches and lanes, each call of a run would carry its script's text.
   if (place_ != RunPlace::kHere &&
-      (place_ == RunPlace::kSingly || script->text_bytes > kMostTextBytes ||
-       !server_->node->state().Has(Feature::kMixedRuns)))
+      (place_ == RunPlace::kSingly || script->text_bytes > kMostTextBytes))
     return false;
   if (!script->function.empty()) name = run_.functions.emplace_front(std::move(script->function));
   next->only_reads = next->only_reads || script->only_reads;

@@ -142,9 +142,6 @@ Result<void> Driver::StartNode() {
     if (Result<void> alone = CheckAlone(server_.options); !alone) return alone;
   }
   if (Result<void> fits = CheckMode(); !fits) return fits;
-  if (server_.options.HasUsers() && node_->ready() && !node_->state().Has(Feature::kUsers)) {
-    return tl::unexpected(UsersNeedLevel(server_.options));
-  }
   server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
   if (memory_engine_ != nullptr) {
     // The snapshot of a full node must load, although the load's buffers take room.
@@ -348,9 +345,6 @@ Result<void> Driver::CheckMode() const {
   if (!server_.options.IsStandalone() || !node_->ready()) return {};
   if (!node_->state().settings.keys.together.Contains(0)) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
-  }
-  if (!node_->state().Has(Feature::kSharedAudience)) {
-    LogEvent(LogLevel::kWarning, "nodes share subscribers and events only after DYN.UPGRADE");
   }
   return {};
 }

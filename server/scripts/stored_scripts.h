@@ -25,7 +25,6 @@ class StoredScripts {
     if (flushed_before == flushed_before_) return;
     flushed_before_ = flushed_before;
     shas_.clear();
-    spent_bytes_ = 0;
   }
   void Add(const std::string& sha, ScriptPlace place) {
     if (shas_.size() >= kMost) shas_.clear();
@@ -46,12 +45,6 @@ class StoredScripts {
     });
     prunes_at_ = std::min(shas_.size() * 2 + kLeastPruned, kMost);
   }
-  // Counts a script of EVAL that the ring will never drop. Returns false if `most` has no room.
-  bool Spend(uint64_t bytes, uint64_t most) {
-    if (spent_bytes_ + bytes > most) return false;
-    spent_bytes_ += bytes;
-    return true;
-  }
 
   size_t CountSince(uint64_t flushed_before) const {
     return flushed_before == flushed_before_ ? shas_.size() : 0;
@@ -68,7 +61,6 @@ class StoredScripts {
   uint64_t flushed_before_ = 0;
   std::map<std::string, ScriptPlace, std::less<>> shas_;
   size_t prunes_at_ = kLeastPruned;
-  uint64_t spent_bytes_ = 0;
 };
 
 }  // namespace cartwheel

@@ -191,8 +191,8 @@ void CommandStatsSection(const Server& server, std::string* out) {
   });
 }
 
-void ModulesSection(const Server& server, std::string* out) {
-  for (const BuiltInModule& one : ModulesAt(server.node->state().level)) {
+void ModulesSection(const Server&, std::string* out) {
+  for (const BuiltInModule& one : kBuiltInModules) {
     *out += fmt::format("module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]\r\n",
                         one.name, kModuleVersion);
   }

@@ -80,7 +80,7 @@ IndexTotals IndexTotalsOf(const Server& server) {
 void TellTotals(Server* server) {
   Notices notices = server->node->notices();
   notices.indexes = IndexTotalsOf(*server);
-  if (server->node->serves() && server->node->state().Has(Feature::kSiblings)) {
+  if (server->node->serves()) {
     notices.conflicts = {server->engine->CountConflicts(),
                          std::min(server->node->counters().resolver_last_failure, Vitals::kMost)};
   }

@@ -48,13 +48,6 @@ bool KeepsItsDatabases(const Session& session) {
 
 }  // namespace
 
-Status UsersNeedLevel(const Options& options) {
-  return {ErrorCode::kInvalid,
-          fmt::format("option '{}': users need level 1, and this ring is at level 0: start without "
-                      "the option, upgrade all nodes, and send DYN.UPGRADE",
-                      options.UsersOption())};
-}
-
 void WarnOfKeptPowers(const User& user) {
   const std::string warning = WarningOfKeptPowers(user);
   if (!warning.empty()) LogText(LogLevel::kWarning, warning);
@@ -99,9 +92,7 @@ Result<void> Users::Follow(Session* current) {
   }
   const bool was_unsettled = !std::exchange(are_settled_, ring.state() == RingUsers::State::kKnown);
   if (fits && are_settled_ && was_unsettled && options_->HasUsers()) {
-    if (!node_->state().Has(Feature::kUsers)) {
-      fits = tl::unexpected(UsersNeedLevel(*options_));
-    } else if (ring.table().empty()) {
+    if (ring.table().empty()) {
       fits = CheckUsersOfOptions().map([&] { ring.Seed(of_options_); });
     } else {
       LogDifferences(RulesOfRing());
@@ -119,17 +110,13 @@ Result<void> Users::Follow(Session* current) {
 
 Result<void> Users::CheckUsersOfOptions() const {
   const UserTable& table = node_->users()->table();
-  std::string why = WhyAboveLevel(of_options_);
-  if (why.empty()) why = WhyPastBounds(table, ChangesTo(table, of_options_));
+  const std::string why = WhyPastBounds(table, ChangesTo(table, of_options_));
   if (why.empty()) return {};
   return Error(ErrorCode::kInvalid, fmt::format("option '{}': {}", options_->UsersOption(), why));
 }
 
 // `requirepass` becomes the ring's, because the other nodes may still have the lost one.
 void Users::ResetRing() {
-  if (!node_->state().Has(Feature::kUsers)) {
-    return LogText(LogLevel::kWarning, "reset-users: a ring at level 0 has no users");
-  }
   const std::string& password = options_->requirepass;
   if (!password.empty()) {
     const std::string rules = fmt::format("{}#{}", kAllRights, HashOfPassword(password));
@@ -299,29 +286,7 @@ std::string Users::WhyUnknown() const {
 std::string Users::WhyFixed() const {
   // The core may have begun to compare within this turn.
   const bool are_known = are_settled_ && node_->users()->state() == RingUsers::State::kKnown;
-  if (!are_known || !node_->ready()) return WhyUnknown();
-  if (node_->state().Has(Feature::kUsers)) return {};
-  return "ERR users need level 1, and this ring is at level 0: upgrade all nodes, and send "
-         "DYN.UPGRADE";
-}
-
-std::string Users::WhyAboveLevel(std::string_view name, std::string_view rules) const {
-  const std::optional<ForeignRule> rule = FirstRuleAbove(node_->state().level, rules);
-  if (!rule) return {};
-  const std::string_view subject =
-      DatabaseRule::Binds(rule->text) ? "databases" : "a command or category of a later server";
-  return WithoutControls(fmt::format(
-      "user '{}', rule '{}': a rule for {} "
-      "needs level {}, and this ring is at level {}: remove the rule, or upgrade all "
-      "nodes and send DYN.UPGRADE",
-      Shown(name), Shown(rule->text), subject, LevelOf(rule->needs), node_->state().level));
-}
-
-std::string Users::WhyAboveLevel(const UserRules& users) const {
-  for (const auto& [name, rules] : users) {
-    if (std::string why = WhyAboveLevel(name, rules); !why.empty()) return why;
-  }
-  return {};
+  return are_known && node_->ready() ? "" : WhyUnknown();
 }
 
 std::string Users::Change(const UserChanges& changes) {

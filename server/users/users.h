@@ -22,9 +22,6 @@
 
 namespace cartwheel {
 
-// The refusal of users in the options of a node whose ring is at level 0.
-Status UsersNeedLevel(const Options& options);
-
 // For a node with users: these log a warning, if there is cause.
 void WarnOfKeptPowers(const User& user);  // server/users/rules/kept_powers.h
 void WarnOfUnusedPassword(const Options& options, const User& own_default);
@@ -67,9 +64,6 @@ class Users {
 
   // Returns an error line if the ring's users cannot change now, else an empty string.
   std::string WhyFixed() const;
-  // Why the ring's level does not allow this user, or one of these. An empty string if it does.
-  std::string WhyAboveLevel(std::string_view name, std::string_view rules) const;
-  std::string WhyAboveLevel(const UserRules& users) const;
   // These change the core's table. Call Follow next. Past a bound (user_bounds.h), they change
   // nothing and return the reason.
   [[nodiscard]] std::string Change(const UserChanges& changes);

@@ -2,9 +2,6 @@
 
 #include <string>
 
-#include "base/text.h"
-#include "server/users/rules/database_rule.h"
-
 namespace cartwheel {
 namespace {
 
@@ -93,26 +90,9 @@ bool ListsRule(std::string_view names, std::string_view name) {
 
 bool IsAbsentName(std::string_view name) { return ListsName(kAbsentNames, name); }
 
-std::optional<Feature> FeatureOfForeignName(std::string_view name) {
-  if (ListsRule(kAddedNames, name) || ListsRule(kLaterNames, name) ||
-      ListsRule(kModuleNames, name)) {
-    return Feature::kForeignRules;
-  }
-  if (ListsRule(kNewestNames, name)) return Feature::kNewestFiles;
-  return std::nullopt;
-}
-
-std::optional<ForeignRule> FirstRuleAbove(uint32_t level, std::string_view stored) {
-  for (std::string_view rule : SplitAt(stored, " \n")) {
-    if (DatabaseRule::Binds(rule) && !Has(level, Feature::kDatabaseRules)) {
-      return ForeignRule{rule, Feature::kDatabaseRules};
-    }
-    if (!rule.starts_with('+') && !rule.starts_with('-')) continue;
-    if (rule.ends_with(')')) rule.remove_suffix(1);
-    const std::optional<Feature> needed = FeatureOfForeignName(rule.substr(1));
-    if (needed && !Has(level, *needed)) return ForeignRule{rule, *needed};
-  }
-  return std::nullopt;
+bool IsForeignName(std::string_view name) {
+  return ListsRule(kAddedNames, name) || ListsRule(kLaterNames, name) ||
+         ListsRule(kModuleNames, name) || ListsRule(kNewestNames, name);
 }
 
 }  // namespace cartwheel
