@@ -1,4 +1,4 @@
-// The messages about subscribers and expired keys. They need level 1, and those of relays level 3.
+// The messages about subscribers and expired keys.
 // audience.h, relays.h and expired_events.h in cluster/shared/ have their rules.
 #pragma once
 
@@ -46,14 +46,13 @@ struct AudienceUpdate {
   EventSetting setting = {};
   std::vector<SubscriberCount> counts = {};
   bool drains = false;  // a subscriber leaves, so the answer must follow the published messages
-  bool wants_lease = false;  // from level 3 on
+  bool wants_lease = false;
 };
 struct AudienceHeard {
   static constexpr uint8_t kType = 121;
   uint64_t request = 0;
-  bool taken = false;       // else the receiver lacks the update before
-  uint64_t last_large = 0;  // Publish::large of a message that may still be under way
-  // From level 3 on.
+  bool taken = false;            // else the receiver lacks the update before
+  uint64_t last_large = 0;       // Publish::large of a message that may still be under way
   uint64_t leased_table = 0;     // the request that began the sender's counts; 0: it gives no lease
   RelayPlace last_relayed = {};  // a message that may still be under way
 };

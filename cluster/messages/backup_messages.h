@@ -1,4 +1,4 @@
-// The messages of a backup (cluster/backup/). They need level 1.
+// The messages of a backup (cluster/backup/).
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace cartwheel {
 
-// When a node gives a partition. Release 0.2.0 sends kStrict, and takes any value for that.
+// When a node gives a partition.
 enum class BackupTerms : uint8_t {
   kStrict = 0,      // as its home, unless it may lack writes: the asker cannot warn
   kWithRoom = 1,    // as its home, unless it is full
@@ -16,7 +16,7 @@ enum class BackupTerms : uint8_t {
   kEvenIfFull = 3,  // as its home: no live replica has room
 };
 
-// What a request asks for. All but kAll belong to a backup with FORCE (Feature::kForcedBackups).
+// What a request asks for. All but kAll belong to a backup with FORCE.
 enum class BackupScope : uint8_t {
   kAll = 0,
   kNotStrict = 1,  // the keys of the databases that are not strict in the request's epoch
@@ -59,7 +59,7 @@ struct BackupResponse {
   std::string_view bytes = {};  // or the reason of a refusal or a failure
   bool is_behind = false;       // with kDone: the partition may lack acknowledged writes
   bool is_full = false;         // with kRefused: the asker should try another replica
-  bool has_unresolved = false;  // a resolver has failed in the partition; from level 4 on
+  bool has_unresolved = false;  // a resolver has failed in the partition
 };
 
 }  // namespace cartwheel

@@ -1,5 +1,5 @@
 // The messages of batches: many commands on single keys, for one home or one minter
-// (docs/internals/runs.md). They exist from level 2 on. cluster/programs/in_place/batch_coding.h
+// (docs/internals/runs.md). cluster/programs/in_place/batch_coding.h
 // and cluster/quorum/writes/batched_put.h have their bodies.
 #pragma once
 
@@ -49,10 +49,10 @@ struct MintsRequest {
   int64_t patience_us = 0;  // likewise
   Stamp stamp;
   std::string_view puts;
-  // From level 4 on: the minter should send the new cells to the other replicas itself, in a
+  // The minter should send the new cells to the other replicas itself, in a
   // WritesRequest with the id `request + kMostPuts`. They answer the sender of this request.
   bool spreads = false;
-  bool deletes = false;  // likewise from level 4 on: it has DELs in place of SETs
+  bool deletes = false;  // it has DELs in place of SETs
 };
 
 struct MintsResponse {
@@ -66,7 +66,7 @@ struct MintsResponse {
   std::string_view holders = {};  // as in MintResponse
 };
 
-// It means one ReadRequest for each key, from level 3 on. Each gets its answer in the
+// It means one ReadRequest for each key. Each gets its answer in the
 // ValuesResponse, or a ReadResponse of its own. cluster/messages/far_key.h has both bodies.
 struct ValuesRequest {
   static constexpr uint8_t kType = 228;

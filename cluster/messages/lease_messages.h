@@ -1,4 +1,4 @@
-// The messages of read leases (docs/internals/leases.md). They exist from level 4 on.
+// The messages of read leases (docs/internals/leases.md).
 #pragma once
 
 #include <cstdint>

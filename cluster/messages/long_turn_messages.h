@@ -1,5 +1,5 @@
-// The messages by which a node announces a long turn (cluster/links/long_turns.h). They exist
-// from level 3 on. They are data messages, as those of cluster/messages/messages.h.
+// The messages by which a node announces a long turn (cluster/links/long_turns.h). They are
+// data messages, as those of cluster/messages/messages.h.
 #pragma once
 
 #include <cstdint>

@@ -54,8 +54,8 @@ struct ReadRequest {
   std::string_view key;
   bool peeks = false;  // ReadOperation::peeks
   uint16_t slot = 0;
-  bool wants_hash = false;  // from level 3 on: a replica sends its VersionHash, and no object
-  ReplyBound bound = {};    // from level 4 on: a replica with a larger object sends only its size
+  bool wants_hash = false;  // a replica sends its VersionHash, and no object
+  ReplyBound bound = {};    // a replica with a larger object sends only its size
 };
 enum class ReadStatus : uint8_t { kObject = 0, kSame = 1, kNothing = 2, kFailed = 3 };
 struct ReadResponse {
@@ -90,7 +90,7 @@ struct SameResponse {
   uint64_t request = 0;
   uint64_t placement = 0;  // as the answering node knows it
   std::string_view same;   // a byte for each key: 1 if the version is the same, and counts
-  // From level 4 on: small versions that differ, as in a ValuesResponse. They get no ReadResponse.
+  // Small versions that differ, as in a ValuesResponse. They get no ReadResponse.
   std::string_view others = {};
 };
 
@@ -192,7 +192,7 @@ struct MergeResponse {
   bool stored = false;
   uint64_t placement = 0;  // as the answering node knows it
   uint16_t slot = 0;
-  // These answer the deltas of puts. Releases before 0.5.0 send neither.
+  // These answer the deltas of puts.
   bool behind = false;            // as in ReadResponse
   std::string_view report = {};   // cluster/replica/unreplaced.h
   std::string_view holders = {};  // as in MintResponse
@@ -208,7 +208,7 @@ struct ScanRequest {
   uint16_t last_slot = 0;
   uint32_t count = 0;
   bool lean = false;       // the answer may leave out the records without a value
-  bool conflicts = false;  // only the keys in conflict; from level 4 on
+  bool conflicts = false;  // only the keys in conflict
 };
 struct ScanResponse {
   static constexpr uint8_t kType = 21;
@@ -232,14 +232,14 @@ struct CountRequest {
   uint64_t epoch = 0;
   uint32_t db = 0;
   std::string_view partitions;  // varints
-  bool expiring = false;        // a node of level 0 ignores this
+  bool expiring = false;
 };
 struct CountResponse {
   static constexpr uint8_t kType = 23;
   uint64_t request = 0;
   uint64_t placement = 0;  // as the answering node knows it
   // Varints, in the order of the partitions. If asked for, the counts of expiring keys follow.
-  // Without partitions: how many databases are in use, and their numbers. Older nodes say nothing.
+  // Without partitions: how many databases are in use, and their numbers.
   std::string_view counts;
 };
 
@@ -264,7 +264,7 @@ struct Pong {
   bool off_duty = false;
   Release release = {};
   Vitals vitals = {};
-  ToldTime time = {};  // only with Feature::kSteadyTime
+  ToldTime time = {};
 };
 
 // Asks whether a replica's disk has all writes that the context covers. The asker wants to drop its
@@ -354,7 +354,7 @@ struct TreeResponse {
   bool more = false;           // with leaves: the answer ends before `next`
   Position next;               // when there is more
   std::string_view groups;     // TreeGroup, ascending by index; with kMissed a batch of objects
-  bool may_have_lost = false;  // the sender; releases before 0.3.0 do not say it
+  bool may_have_lost = false;  // the sender
 };
 // "Send me the objects at these positions" (MergeRequest): the asker has nothing there.
 struct FetchRequest {
@@ -406,7 +406,7 @@ struct Publish {
   std::string_view channel;
   std::string_view message;
   uint64_t large = 0;  // a hybrid time, if later frames may overtake this one for its size
-  uint64_t id = 0;     // from level 3 on, if it may come again (cluster/strict/home/publisher.h)
+  uint64_t id = 0;     // if it may come again (cluster/strict/home/publisher.h)
 };
 
 // Cluster state: cluster/membership/control_messages.h, types 30 and up. Handshake:

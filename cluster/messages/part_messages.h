@@ -1,5 +1,4 @@
-// The messages that carry the parts of a large collection (storage/collection/parts.h). They need
-// level 1.
+// The messages that carry the parts of a large collection (storage/collection/parts.h).
 #pragma once
 
 #include <cstdint>

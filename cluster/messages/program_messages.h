@@ -104,12 +104,12 @@ struct ConfirmRequest {
   uint64_t request = 0;
   uint64_t epoch = 0;
   bool fallback = false;
-  std::string_view keys;          // cluster/messages/asked_key.h
-  std::string_view names = {};    // of the programs, for Witness::Note
-  uint16_t slot = 0;              // the round's first slot
-  bool peeks = false;             // it is no use of the keys; a node of level 0 ignores this
-  bool has_sums = false;          // from level 2 on
-  bool wants_same_slots = false;  // from level 3 on, with has_sums
+  std::string_view keys;        // cluster/messages/asked_key.h
+  std::string_view names = {};  // of the programs, for Witness::Note
+  uint16_t slot = 0;            // the round's first slot
+  bool peeks = false;           // it is no use of the keys
+  bool has_sums = false;
+  bool wants_same_slots = false;  // only with has_sums
 };
 struct ConfirmResponse {
   static constexpr uint8_t kType = 64;
@@ -142,7 +142,7 @@ struct WritesRequest {
   std::string_view receipts = {};  // for Witness::Keep
   std::string_view pops = {};      // of the home's own clients, for PopKeeper::KeepAll
   uint16_t slot = 0;               // the round's first slot
-  bool is_plain = false;           // from level 2 on: these are SETs, which keep no order by slot
+  bool is_plain = false;           // these are SETs, which keep no order by slot
   NodeId answer_to = 0;            // MintsRequest::spreads; 0: the sender gets the answer
 
   std::string_view& body() { return writes; }

@@ -1,4 +1,4 @@
-// The messages of search (docs/internals/search.md). They exist from level 3 on.
+// The messages of search (docs/internals/search.md).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The messages that carry a long message in segments (cluster/links/segment_sender.h). They need
-// level 3. A frame's *content* is all that follows its head field, as RESP.
+// The messages that carry a long message in segments (cluster/links/segment_sender.h).
+// A frame's *content* is all that follows its head field, as RESP.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The messages of a ring with several sites (docs/internals/sites.md). They exist from level 2 on.
+// The messages of a ring with several sites (docs/internals/sites.md).
 // They are data messages, as those of cluster/messages/messages.h.
 #pragma once
 
@@ -61,7 +61,7 @@ struct SitesRequest {
   Stamp since;
   uint8_t sites = 0;
   uint32_t db = 0;  // of the write
-  // "First send your copies of these keys": { db:varint key:bytes }. Release 0.3.0 ignores them.
+  // "First send your copies of these keys": { db:varint key:bytes }.
   bool has_keys = false;
   bool is_unchanged = false;  // with keys: the command has written nothing
   std::string_view keys = {};
@@ -145,7 +145,7 @@ struct StopHeard {
 };
 
 // What the sender knows of the exchange between its site and `site`. The members of both get it.
-// It needs Feature::kSiteProgress. See cluster/sites/link/progress.h.
+// See cluster/sites/link/progress.h.
 struct SiteProgress {
   static constexpr uint8_t kType = 220;
   uint64_t epoch = 0;

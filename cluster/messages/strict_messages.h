@@ -1,4 +1,4 @@
-// The messages of strict databases (docs/internals/strict.md). They exist from level 2 on.
+// The messages of strict databases (docs/internals/strict.md).
 #pragma once
 
 #include <compare>
@@ -65,7 +65,7 @@ struct SerialRequest {
   int64_t asked_us = 0;
   HomeBallot promise;
   bool stands = false;           // the sender asks for that promise
-  HomeProposal succession = {};  // optional, with Feature::kChosenHome
+  HomeProposal succession = {};  // optional
 };
 
 struct SerialResponse {
@@ -83,7 +83,6 @@ struct SerialResponse {
   bool is_unwilling = false;  // it stops, has no room, or is unfit
   bool is_doubtful = false;   // Copy::HasDoubtfulHole
   Remains remains = Remains::kRecords;
-  // With Feature::kSpreadHomes:
   bool is_wanted = false;  // as the home, it would even out the homes; and it was not sick
   bool is_chosen = false;  // an operator has made it the home
 };
@@ -199,7 +198,7 @@ enum class SwitchStep : uint8_t {
   kCompare,   // replicas sync their copies, and tell their sums or serials
   kRepair,    // the sums differed, so each replica compares with all others
   kLearn,     // members learn the state
-  // These are the steps of DYN.LAYOUT, and need Feature::kLayouts.
+  // These are the steps of DYN.LAYOUT.
   kTellMode,  // the figure is 1 at a standalone node
   kFindKey,   // the figure is 1 if the node holds a live value
   kDrain,     // coordinators and homes finish their operations

@@ -1,4 +1,4 @@
-// The messages of WAITAOF (cluster/requests/sync_survey.h). They exist from level 1 on. They are
+// The messages of WAITAOF (cluster/requests/sync_survey.h). They are
 // data messages, as those of cluster/messages/messages.h.
 #pragma once
 

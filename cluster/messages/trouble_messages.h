@@ -1,4 +1,4 @@
-// The messages of the console's pages Trouble and Top, from level 3 on. The core knows no clients,
+// The messages of the console's pages Trouble and Top. The core knows no clients,
 // so the driver handles them (server/process/trouble_requests.h).
 #pragma once
 
@@ -15,7 +15,7 @@ struct TroubleRequest {
   uint64_t request = 0;
   std::string_view user;
   std::string_view browser;  // its address, for ACL LOG
-  bool wants_load = false;   // for the page Top; an older node ignores it
+  bool wants_load = false;   // for the page Top
 };
 struct TroubleResponse {
   static constexpr uint8_t kType = 231;

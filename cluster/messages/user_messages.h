@@ -1,4 +1,4 @@
-// The ring's users, and the messages that spread them. They need level 1.
+// The ring's users, and the messages that spread them.
 // cluster/users/ring_users.h has their rules.
 //
 //   table := { name:bytes life:varint time:varint follows:varint rules:bytes }     by name

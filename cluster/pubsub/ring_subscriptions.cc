@@ -137,11 +137,8 @@ void RingSubscriptions::Spread(const NodeStep& step, bool sharded, std::string_v
     if (member.site == context_->site) {
       if (peer != nullptr && publish.large != 0) peer->large_sent = publish.large;
       step.Request(member.id, publish);
-    } else if (peer != nullptr && peer->has_answered) {
-      by_site[member.site].push_back(member.id);
     } else {
-      // A relay could overtake the messages that have left without numbers, at the lower level.
-      sender_.Send(step, publish, {&member.id, 1});
+      by_site[member.site].push_back(member.id);
     }
   }
   for (const auto& [site, recipients] : by_site) sender_.Send(step, publish, recipients);
@@ -272,7 +269,6 @@ void RingSubscriptions::OnHeard(const NodeStep& step, NodeId from, const Audienc
       found->second.sent_update != heard.request)
     return;
   Peer& peer = found->second;
-  peer.has_answered = true;
   if (heard.leased_table != 0 && heard.leased_table == peer.table) {
     peer.lease_until_us = peer.asked_us + kLeaseUs;
     peer.lease_retry_us = 0;

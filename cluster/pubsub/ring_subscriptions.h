@@ -125,8 +125,7 @@ class RingSubscriptions {
     int64_t due_us = 0;  // of its answer, or of the next beat
     uint64_t sent_version = 0;
     uint64_t known_version = 0;
-    bool has_answered = false;  // ever
-    bool must_drain = false;    // a count in `unsent` was lowered
+    bool must_drain = false;  // a count in `unsent` was lowered
     // Values of Publish::large.
     uint64_t large_sent = 0;
     uint64_t large_received = 0;

@@ -1,5 +1,5 @@
-// StrictTable: the part of the cluster state that names the strict databases. It exists from level
-// 2 on. cluster/ring/strict_changes.h changes it.
+// StrictTable: the part of the cluster state that names the strict databases.
+// cluster/ring/strict_changes.h changes it.
 //
 //   table := count { db:varint mode:varint life:fixed64 flushed:varint forced_ms:varint }
 #pragma once

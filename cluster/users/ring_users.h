@@ -54,8 +54,8 @@ class RingUsers {
   void Change(const UserChanges& changes, int64_t wall_ms);
   // For the users of the options. They lose against every Change.
   void Seed(const std::map<std::string, std::string, std::less<>>& users);
-  // Makes these the only users of the ring, also on nodes that are away. It needs level 1, and
-  // kKnown or kLacking.
+  // Makes these the only users of the ring, also on nodes that are away. It needs kKnown or
+  // kLacking.
   void Reset(const std::map<std::string, std::string, std::less<>>& users, int64_t wall_ms);
   // In kLacking: whom the node waits for, and the way out.
   std::string WhyLacking() const;
@@ -65,8 +65,7 @@ class RingUsers {
   std::string Durable() const;
   bool Restore(std::string_view image);
   bool TakeDirty() { return std::exchange(dirty_, false); }
-  // The node has a new state. `has_joined`: the ring is new to it. `level` is the highest that the
-  // ring may have reached.
+  // The node has a new state. `has_joined`: the ring is new to it.
   void OnState(const NodeStep& step, bool has_joined);
   // The node has stood still for `paused_us`. If its peers may have taken it for down, it compares.
   void OnPause(const NodeStep& step, int64_t paused_us);

@@ -75,10 +75,9 @@ BloomHash HashItem(Execution& x, std::string_view item) {
 }
 
 // A look-up leaves most layers after two bits, and an add writes each of its bits.
-bool AffordsItems(Execution& x, std::span<const std::string_view> items, const BloomChain& chain,
-                  uint64_t bit_work) {
-  const uint64_t each =
-      2 * chain.layers.size() * kReadElementWork + chain.layers.back().shape.hashes() * bit_work;
+bool AffordsItems(Execution& x, std::span<const std::string_view> items, const BloomChain& chain) {
+  const uint64_t each = 2 * chain.layers.size() * kReadElementWork +
+                        chain.layers.back().shape.hashes() * kReadElementWork;
   uint64_t work = 0;
   for (const std::string_view item : items) work += each + item.size();
   return x.Affords(work);
@@ -137,7 +136,7 @@ void AddToFilter(Execution& x, size_t first, const FilterOptions& options) {
   BloomFilter filter = OpenFilter(x);
   if (!filter.exists() && !options.creates) return x.Error(kNoFilter);
   const auto chain = filter.exists() ? filter.Chain() : NewChain(x, options);
-  if (!chain || !AffordsItems(x, items, *chain, kReadElementWork)) return;
+  if (!chain || !AffordsItems(x, items, *chain)) return;
   if (!filter.exists()) filter.Create(*chain);
   // A missing or refused key has a stand-in, whose work no meter counts. No client sees this reply.
   if (x.Peek(x.Key(1)) != KeyType::kBloom) return x.Error(kNoFilter);
@@ -186,7 +185,7 @@ void BfExists(Execution& x) {
   std::optional<BloomFilter> filter;
   if (type == KeyType::kBloom || type == KeyType::kNone) filter.emplace(OpenFilter(x));
   if (filter && !filter->exists()) filter.reset();
-  if (filter && !AffordsItems(x, items, filter->Chain(), kReadElementWork)) return;
+  if (filter && !AffordsItems(x, items, filter->Chain())) return;
   if (x.name() != "bf.exists") x.reply().Array(items.size());
   for (const std::string_view item : items) {
     x.reply().Boolean(filter && filter->Contains(HashItem(x, item)));

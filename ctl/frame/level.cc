@@ -2,14 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <cstdint>
-
+#include "base/feature.h"
 #include "ctl/frame/info.h"
 
 namespace cartwheel::ctl {
 namespace {
-
-constexpr int64_t kLeastRingLevel = 4;
 
 Result<Reply> AskOrBeRefused(Connection* node, std::string_view command) {
   node->Send({command});
@@ -18,7 +15,7 @@ Result<Reply> AskOrBeRefused(Connection* node, std::string_view command) {
 
 // Release 0.1.0 names no level, which reads as its level 0.
 bool TellsLowLevel(const Reply& status) {
-  return !status.is_error() && ValueOf(status, "level").integer < kLeastRingLevel;
+  return !status.is_error() && ValueOf(status, "level").integer < kOldestLevel;
 }
 
 }  // namespace
@@ -26,8 +23,8 @@ bool TellsLowLevel(const Reply& status) {
 Result<void> CheckRingLevel(Connection* node) {
   auto status = AskOrBeRefused(node, "DYN.STATUS");
   if (status && TellsLowLevel(*status)) {
-    // A node without a ring also tells level 0, and refuses DYN.NODES. It may have got its ring
-    // between the two questions, so only a later level counts.
+    // A node of 0.5.0 without a ring also tells level 0, and refuses DYN.NODES. It may have got its
+    // ring between the two questions, so only a later level counts.
     const auto members = AskOrBeRefused(node, "DYN.NODES");
     if (members && members->is_error()) return {};
     status = AskOrBeRefused(node, "DYN.STATUS");
@@ -39,7 +36,7 @@ Result<void> CheckRingLevel(Connection* node) {
       fmt::format("the ring of {} is at level {}, and this cartwheelctl needs level {}: run "
                   "0.5.0 on all nodes, and send DYN.UPGRADE. Until then, use the "
                   "cartwheelctl of the ring's release",
-                  node->endpoint().Name(), ValueOf(*status, "level").integer, kLeastRingLevel));
+                  node->endpoint().Name(), ValueOf(*status, "level").integer, kOldestLevel));
 }
 
 }  // namespace cartwheel::ctl

@@ -50,7 +50,6 @@ class DumpedValue {
                                   WorkMeter* meter = nullptr);
 
   Type type() const { return form_.type; }
-  bool is_compact_hash() const { return form_.item == StoredForm::Item::kCompact; }
   // The size of a list, set, hash or sorted set.
   uint64_t elements() const { return elements_; }
   // The earliest deadline of a hash's fields, or 0 if none has one.

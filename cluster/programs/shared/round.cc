@@ -82,9 +82,8 @@ bool Round::Entry::OnlyInserts() const {
 }
 
 bool Round::Entry::HasScript() const {
-  return std::ranges::any_of(call.commands, [](const auto& command) {
-    return (command.row->flags & kRunsScript) != 0;
-  });
+  return std::ranges::any_of(
+      call.commands, [](const auto& command) { return (command.row->flags & kRunsScript) != 0; });
 }
 
 Round::Entry& Round::Add(Entry&& entry) {

@@ -345,7 +345,7 @@ class World {
   std::span<const std::string_view> FieldsOf(std::string_view frame);
   bool IsIgnored(std::span<const std::string_view> fields) const;
   Release ReleaseToStart(int node) const;
-  bool IsKeptOut(const Delivery& delivery, std::span<const std::string_view> fields) const;
+  bool IsKeptOut(const Delivery& delivery) const;
   void CheckReadable(int node, std::span<const std::string_view> fields);
   void Dispatch(int node, Packet packet);
   void SendStored(int node);
