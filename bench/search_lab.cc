@@ -36,7 +36,7 @@ double TimeUs(int runs, absl::FunctionRef<void()> work) {
 struct LabHash {
   LabHash(uint64_t number, const std::vector<std::string>& pairs)
       : key(fmt::format("doc:{}", number)) {
-    Events events{.next = {{1, 1}, 1}, .time = 1 << 20, .operation = 1, .level = kHighestLevel};
+    Events events{.next = {{1, 1}, 1}, .time = 1 << 20, .operation = 1};
     Collection hash(ElementKind::kHash, {}, &object, &events);
     for (size_t i = 0; i < pairs.size(); i += 2) hash.Put(pairs[i], pairs[i + 1]);
   }

@@ -27,7 +27,7 @@ void CheckFilter(const BloomChain& chain, uint64_t offset, std::string_view byte
   CHECK(EncodeBloomHead(filter.Chain()) == EncodeBloomHead(chain));
   CHECK(filter.Read(offset, bytes.size()) == bytes);
   const BloomHash hash("item");
-  CHECK(filter.Add({&hash, 1}, {})[0] != BloomFilter::Added::kNew || filter.Contains(hash));
+  CHECK(filter.Add({&hash, 1}, UINT64_MAX)[0] != BloomFilter::Added::kNew || filter.Contains(hash));
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
     world.transfer_rate_bytes = rates[random->Below(3)];
   }
   world.seed = random->Next();
-  ShapePlacement(options.seed, &world, !options.upgrade);
+  ShapePlacement(options.seed, &world);
   // Seeds take turns in which databases stay together: the default ones, none, all.
   const TogetherSet together[] = {{1, 15}, {}, {0, 15}};
   world.settings.keys.together = together[options.seed % 3];
@@ -110,7 +110,7 @@ class Run : public SeedRun {
       feeds_.Lost(since_us);
       queues_.Lost(since_us);
     });
-    if (options.upgrade) upgrades_.emplace(&world_, Upgrades::WayOf(options.seed), random_.Next());
+    if (options.upgrade) upgrades_.emplace(&world_, random_.Next());
     if (options.seed % 5 == 0) workload_.UsePipelines();
     // Only the simulated network lets a link's messages overtake each other.
     if (!options.cell && HomesAgree(faults_) && !faults_.Has(FaultKind::kReorder))

@@ -119,8 +119,6 @@ std::string_view Forger::EncodedCall(std::string_view key) {
     if (Chance(1, 4)) call.watched.push_back({{0, key}, Number()});
     for (int left = Small(6); left > 0; --left) add(AnyCommand(Chance(31, 32) ? key : Key()));
   }
-  call.is_batch = call.transaction && Chance(1, 4);
-  if (call.is_batch && Chance(3, 4)) std::ranges::fill(call.commands, call.commands[0]);
   std::string bytes;
   EncodeCall(call, &bytes);
   return KeepEncoded(std::move(bytes));

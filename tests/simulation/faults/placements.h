@@ -8,12 +8,11 @@
 
 namespace cartwheel::sim {
 
-// Seven divides none of the other periods in which seeds take turns. `has_level` says whether the
-// founder knows arcs.
-inline void ShapePlacement(uint64_t seed, WorldOptions* world, bool has_level = true) {
+// Seven divides none of the other periods in which seeds take turns.
+inline void ShapePlacement(uint64_t seed, WorldOptions* world) {
   if (seed % 7 < 4) return;
   Random random(~seed);
-  if (random.Chance(2, 3) && has_level) world->settings.placement = PlacementStrategy::kArcs;
+  if (random.Chance(2, 3)) world->settings.placement = PlacementStrategy::kArcs;
   world->changes_placement = random.Chance(3, 4);
   if (random.Chance(1, 2)) world->zones = 2 + static_cast<int>(random.Below(3));
 }

@@ -12,32 +12,15 @@ namespace {
 // The ids of the other operators' commands and of clients' operations are below this.
 constexpr uint64_t kFirstUpgradeCommand = uint64_t{1} << 61;
 
-Release FirstReleaseOf(Upgrades::Way way) {
-  if (way == Upgrades::Way::kFromLevel3) return kLevel3Release;
-  if (way == Upgrades::Way::kFromLevel2) return kLevel2Release;
-  return way == Upgrades::Way::kFromLevel1 ? kLevel1Release : kLevel0Release;
-}
-
 }  // namespace
 
-Upgrades::Way Upgrades::WayOf(uint64_t seed) {
-  const uint64_t rest = seed % 7;  // the world's settings follow from smaller divisors
-  if (rest == 0 || rest == 5) return Way::kFromLevel3;
-  if (rest < 3) return Way::kThroughLevel1;
-  if (rest == 3) return Way::kFromLevel1;
-  return rest == 4 ? Way::kFromLevel2 : Way::kFromLevel0;
-}
-
-Upgrades::Upgrades(World* world, Way way, uint64_t seed)
+Upgrades::Upgrades(World* world, uint64_t seed)
     : world_(*world),
-      way_(way),
-      first_(FirstReleaseOf(way)),
       random_(seed),
       by_command_(random_.Chance(1, 2)),
-      stored_levels_(static_cast<size_t>(world->size()), 0),
-      level_(first_.highest_level) {
+      stored_levels_(static_cast<size_t>(world->size()), kOldestLevel) {
   const auto delay_ms = static_cast<int64_t>(by_command_ ? 0 : 1 + random_.Below(3000));
-  for (int node = 0; node < world_.size(); ++node) world_.Install(node, first_, delay_ms);
+  for (int node = 0; node < world_.size(); ++node) world_.Install(node, kLastRelease, delay_ms);
   world_.set_on_control([this](int node) { OnControl(node); });
 }
 
@@ -50,18 +33,9 @@ void Upgrades::Act() {
   if (stopped_) return;
   const int node = AnyNode();
   const bool goes_back = random_.Chance(1, 12);
-  Restart(node, goes_back ? OlderRelease() : NewerRelease());
+  Restart(node, goes_back ? kLastRelease : kThisRelease);
   const auto pause_us = static_cast<int64_t>(random_.Below(500 * kMs));
   world_.Call(world_.now_us() + pause_us, [this] { Act(); });
-}
-
-Release Upgrades::OlderRelease() {
-  return way_ == Way::kThroughLevel1 && random_.Chance(1, 2) ? kLevel1Release : first_;
-}
-
-Release Upgrades::NewerRelease() {
-  const bool half_way = way_ == Way::kThroughLevel1 && level_ == 0 && random_.Chance(1, 4);
-  return half_way ? kLevel1Release : kThisRelease;
 }
 
 void Upgrades::AskToRise() {
@@ -99,8 +73,7 @@ void Upgrades::OnControl(int node) {
   if (state.level > level_) {
     level_ = state.level;
     risen_ = state.MemberIds();
-    counts_.rose_half_way += has_risen() ? 0 : 1;
-    counts_.rose_under_faults += has_risen() && !stopped_ ? 1 : 0;
+    counts_.rose_under_faults += stopped_ ? 0 : 1;
   }
   CheckPledgesHold();
   counts_.pledges_ended += level < before ? 1 : 0;
@@ -109,7 +82,7 @@ void Upgrades::OnControl(int node) {
   // The worst moment for a rollback: some members have pledged, and others have not.
   if (stopped_ || !random_.Chance(1, 8)) return;
   world_.Call(world_.now_us(), [this, victim = AnyNode()] {
-    world_.Install(victim, OlderRelease());
+    world_.Install(victim, kLastRelease);
     if (world_.IsUp(victim)) world_.Crash(victim, Loss::kNothing);
   });
 }

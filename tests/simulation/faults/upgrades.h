@@ -1,5 +1,5 @@
-// Upgrades: the operator of a ring of an earlier release. While other faults strike, it gives nodes
-// a newer release, takes some back, and asks for the rise. It also judges each rise: no member may
+// Upgrades: the operator of a ring of the last release. While other faults strike, it gives nodes
+// this release, takes some back, and asks for the rise. It also judges each rise: no member may
 // be able to run a release of a lower level afterwards, and all must be able to before.
 #pragma once
 
@@ -17,24 +17,13 @@ class Upgrades {
  public:
   struct Counts {
     uint64_t rose_under_faults = 0;
-    uint64_t rose_half_way = 0;  // to a level below the highest
     uint64_t rollbacks = 0;
     uint64_t pledges = 0;
     uint64_t pledges_ended = 0;  // without a rise
   };
 
-  enum class Way : uint8_t {
-    kFromLevel0,
-    kFromLevel1,
-    kFromLevel2,
-    kFromLevel3,
-    kThroughLevel1,  // from level 0, with three releases in the ring
-  };
-  // The way of a simulation's seed.
-  static Way WayOf(uint64_t seed);
-
-  // Gives every node the way's first release. `world` outlives this.
-  Upgrades(World* world, Way way, uint64_t seed);
+  // Gives every node the last release. `world` outlives this.
+  Upgrades(World* world, uint64_t seed);
 
   void Begin();
   bool has_risen() const { return level_ == kHighestLevel; }
@@ -51,8 +40,6 @@ class Upgrades {
 
  private:
   void Act();
-  Release OlderRelease();
-  Release NewerRelease();
   void AskToRise();
   void Restart(int node, const Release& release);
   void OnControl(int node);
@@ -61,15 +48,13 @@ class Upgrades {
   int AnyNode() { return static_cast<int>(random_.Below(static_cast<uint64_t>(world_.size()))); }
 
   World& world_;
-  const Way way_;
-  const Release first_;
   Random random_;
   const bool by_command_;
   bool stopped_ = false;
   uint64_t last_command_ = 0;
   std::vector<uint32_t> stored_levels_;
-  uint32_t level_;             // the highest that a node has seen decided
-  std::vector<NodeId> risen_;  // the members at the moment of the last rise
+  uint32_t level_ = kOldestLevel;  // the highest that a node has seen decided
+  std::vector<NodeId> risen_;      // the members at the moment of the last rise
   Counts counts_;
   std::optional<std::string> failure_;
 };

@@ -286,7 +286,6 @@ struct Totals {
     counts.twins_back += other.counts.twins_back;
     counts.twins_shown += other.counts.twins_shown;
     upgrades.rose_under_faults += other.upgrades.rose_under_faults;
-    upgrades.rose_half_way += other.upgrades.rose_half_way;
     upgrades.rollbacks += other.upgrades.rollbacks;
     upgrades.pledges += other.upgrades.pledges;
     upgrades.pledges_ended += other.upgrades.pledges_ended;
@@ -329,7 +328,6 @@ void PrintTotals(const Totals& totals, double seconds) {
   if (totals.upgrades.pledges > 0) {
     std::printf("\nupgrades:");
     print("rose-under-faults", totals.upgrades.rose_under_faults);
-    print("rose-half-way", totals.upgrades.rose_half_way);
     print("rollbacks", totals.upgrades.rollbacks);
     print("pledges", totals.upgrades.pledges);
     print("pledges-ended", totals.upgrades.pledges_ended);

@@ -163,7 +163,6 @@ TEST(ColdPages, AVersionWithoutNewsNeedsNone) {
   SimEngine engine(SyncPolicy::kEverySecond);
   engine.MakeCold(1);
   LoneReplica lone(&engine);
-  lone.replica.AllowPages(true);
   const KeyRef key{{}, 0, "k"};
   Random random(1);
   Object old;

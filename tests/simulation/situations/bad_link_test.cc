@@ -20,10 +20,9 @@
 namespace cartwheel::sim {
 namespace {
 
-WorldOptions RingOf(int nodes, uint32_t level = kThisRelease.highest_level) {
+WorldOptions RingOf(int nodes) {
   WorldOptions options;
   options.nodes = nodes;
-  options.release.highest_level = level;
   options.settings.partitions = 16;
   return options;
 }
@@ -208,11 +207,16 @@ TEST_P(BadLink, LeavesNoWaitingClientWithoutItsElement) {
   });
 }
 
-// Nodes of level 0 do not ask their peers. This shows that Rivals notices a second home.
-TEST(BadLinkAtLevelZero, MakesASecondHome) {
-  SmallWorld ring(RingOf(3, /*level=*/0));
+// This shows that Rivals notices a second home.
+TEST(APartitionWithoutQuorums, MakesASecondHome) {
+  WorldOptions options = RingOf(3);
+  options.settings.r = options.settings.w = 1;
+  SmallWorld ring(options);
   const std::vector<int> list = ListOf(ring.world, Rivals::Counter());
-  ring.world.network().Cut(list[0], list[1], FaultKind::kOneWayCut);
+  for (const int other : {list[1], list[2]}) {
+    ring.world.network().Cut(list[0], other, FaultKind::kOneWayCut);
+    ring.world.network().Cut(other, list[0], FaultKind::kOneWayCut);
+  }
   Rivals rivals(&ring);
   rivals.Play(5000);
   EXPECT_GT(rivals.twice(), 0);
@@ -274,9 +278,8 @@ TEST(EndOfAPartition, MakesNoSecondHomeOfANodeThatOnlyLostItsConnections) {
 class LostHome : public testing::TestWithParam<int> {
  protected:
   // How long the slot's last node waits for its first INCR after the home's end.
-  int64_t OutageUs(uint32_t level, bool is_silent) {
-    SmallWorld ring(RingOf(GetParam(), level));
-    CHECK(ring.world.node(0).state().level == level);
+  int64_t OutageUs(bool is_silent) {
+    SmallWorld ring(RingOf(GetParam()));
     const std::vector<int> list = ListOf(ring.world, key_);
     CHECK(Incr(&ring, list.back()) == "1");
     if (is_silent) {
@@ -296,12 +299,12 @@ class LostHome : public testing::TestWithParam<int> {
 };
 INSTANTIATE_TEST_SUITE_P(Nodes, LostHome, testing::Values(3, 5));
 
-// At level 0 no node asks its peers.
-TEST_P(LostHome, IsReplacedAsFastAsWithoutAsking) {
+// Asking the peers adds two round trips at most. The INCR itself takes three. A silent home costs
+// the coordinator one timeout, and the next node half of one.
+TEST_P(LostHome, IsReplacedSoon) {
   const int64_t round_trip_us = 2 * WorldOptions().max_latency_us;
-  for (const bool is_silent : {false, true}) {
-    EXPECT_LE(OutageUs(1, is_silent), OutageUs(0, is_silent) + 2 * round_trip_us) << is_silent;
-  }
+  EXPECT_LE(OutageUs(false), 5 * round_trip_us);
+  EXPECT_LE(OutageUs(true), NodeOptions().replica_timeout_ms * 1600);
 }
 
 TEST_P(LostHome, IsReplacedOnTheOtherSideOfAPartition) {

@@ -335,25 +335,6 @@ TEST_F(ColdBatches, EachCommandRunsOnceAndInOrder) {
   }
 }
 
-class BatchesAtLevelOne : public Batches {
- protected:
-  static WorldOptions LevelOne() {
-    WorldOptions options = WithRuns();
-    options.release = {1, VersionNumber(0, 2, 0)};
-    return options;
-  }
-  BatchesAtLevelOne() : Batches(LevelOne()) {}
-};
-
-// The world also breaks if a node of such a release gets sums.
-TEST_F(BatchesAtLevelOne, NoBatchAndNoEditIsSent) {
-  BeginPushes();
-  EXPECT_EQ(Answers(), "1 2 3");
-  EXPECT_EQ(Seen(" program rpush"), 3);
-  EXPECT_EQ(Seen(" batch ") + Seen(" edit "), 0);
-  EXPECT_FALSE(ring_.world.broken());
-}
-
 class RunsOfOneNode : public Batches {
  protected:
   RunsOfOneNode() : Batches(WithRuns(1)) {}

@@ -68,12 +68,6 @@ class SickRing {
   std::vector<int> order_;
 };
 
-WorldOptions StrictAtLevelTwo() {
-  WorldOptions options = SickRing::Options(true);
-  options.release.highest_level = LevelOf(Feature::kStrict);
-  return options;
-}
-
 bool NamesCause(const std::string& text, const char* cause) {
   return text.find(cause) != std::string::npos;
 }
@@ -96,18 +90,16 @@ TEST(LateCheckpoint, AHomeThatHoldsItsPeersGivesWayBeforeTheyReplaceIt) {
 }
 
 TEST(HungSyncs, AStrictHomeGivesWayAndStillServesItsClients) {
-  for (const WorldOptions& options : {SickRing::Options(true), StrictAtLevelTwo()}) {
-    SickRing ring(options);
-    const uint64_t before = ring.Elections();
-    ring.Hang(0);
-    EXPECT_EQ(ring.Incr(2), "1");
-    ring.Run(5000);
-    EXPECT_EQ(ring.Incr(0), "2");
-    ring.world().ResumeAll();
-    ring.Run(5000);
-    EXPECT_TRUE(ring.StatusAt(0).behind.empty());
-    EXPECT_EQ(ring.Elections(), before + 1);
-  }
+  SickRing ring(SickRing::Options(true));
+  const uint64_t before = ring.Elections();
+  ring.Hang(0);
+  EXPECT_EQ(ring.Incr(2), "1");
+  ring.Run(5000);
+  EXPECT_EQ(ring.Incr(0), "2");
+  ring.world().ResumeAll();
+  ring.Run(5000);
+  EXPECT_TRUE(ring.StatusAt(0).behind.empty());
+  EXPECT_EQ(ring.Elections(), before + 1);
 }
 
 TEST(HungSyncs, AFollowerThatStoresNothingIsBehind) {
@@ -156,7 +148,7 @@ TEST(HungSyncs, AnotherHomeOrMinterGivesWayAndReturns) {
 }
 
 TEST(ClosedPort, AStrictHomeGivesWay) {
-  SickRing ring(StrictAtLevelTwo());
+  SickRing ring(SickRing::Options(true));
   const uint64_t before = ring.Elections();
   ring.Close(1, 0);
   ring.Close(2, 0);
@@ -237,9 +229,6 @@ TEST(ChosenHome, ARefusalNamesItsCauseAndChangesNothing) {
   EXPECT_PRED2(NamesCause, ring.Move(1, ring.id(2)), "or slow");
   EXPECT_EQ(ring.Incr(1), "2");
   EXPECT_EQ(ring.Elections(), before);
-
-  SickRing old(StrictAtLevelTwo());
-  EXPECT_PRED2(NamesCause, old.Move(1, old.id(1)), "needs feature level 3");
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "cluster/pubsub/ring_subscriptions.h"
 #include "commands/notification.h"
 #include "storage/memory/memory_engine.h"
+#include "tests/releases.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world/small_world.h"
 #include "tests/times.h"
@@ -156,7 +157,7 @@ TEST(Reconfigure, SpeedsUpATransferThatHasBegun) {
 
 TEST(Reconfigure, ChangesTheUpgradeDelay) {
   WorldOptions old = ChangingRing::Nodes(3);
-  old.release = Release();
+  old.release = kLastRelease;
   ChangingRing ring(old);
   for (int node = 0; node < old.nodes; ++node) {
     ring.world.Install(node, kThisRelease);
@@ -165,7 +166,7 @@ TEST(Reconfigure, ChangesTheUpgradeDelay) {
     ring.Run(5000);
   }
   ring.Run(15'000);
-  EXPECT_EQ(ring.world.node(0).state().level, 0U);
+  EXPECT_EQ(ring.world.node(0).state().level, kOldestLevel);
   ring.Change([](LiveOptions* options) { options->upgrade_delay_ms = 1000; });
   ring.Run(15'000);
   EXPECT_EQ(ring.world.node(0).state().level, kHighestLevel);

@@ -76,15 +76,6 @@ TEST(SpreadHomes, NoHomeMovesIfThatEvensNothingOut) {
   EXPECT_EQ(ring.HomeOf(1), home);
 }
 
-TEST(SpreadHomes, NoHomeMovesAtLevelTwo) {
-  WorldOptions options = SpreadRing::With(3);
-  options.release.highest_level = LevelOf(Feature::kStrict);
-  SpreadRing ring(options);
-  ring.RestartHomeOf(1);
-  ring.Run(15'000);
-  EXPECT_EQ(ring.Homes().back(), 0U);
-}
-
 TEST(SpreadHomes, AnOperatorsChoiceLastsUntilThatNodeRestarts) {
   SpreadRing ring;
   const int wanted = ring.RestartHomeOf(1);

@@ -12,8 +12,7 @@ void ReadOrderWatch::Begin(const Node& node, const ClientOp& op) {
   if (node.PlaceOfRuns(read->key.db, op.sites) != RunPlace::kInBatches) return;
   const Position position = node.Place(read->key);
   const Ring& ring = node.ring();
-  if (!node.state().Has(Feature::kFarReads) || Contains(ring.Replicas(position.slot), node.id()))
-    return;
+  if (Contains(ring.Replicas(position.slot), node.id())) return;
   open_.push_back({op.id, position, read->r != 0 ? std::min(read->r, ring.n()) : ring.r()});
 }
 

@@ -18,11 +18,6 @@ CommandRun::Command& AddCall(const Node& node, uint32_t db, const CallWords& cal
 // The way of a call that nothing sends to its home. It knows only GET and a plain SET.
 CommandRun::Way OwnWayOfCall(const CommandRun::Command& command);
 bool CallOnlyReads(const Node& node, const CommandRun& run, const CommandRun::Command& command);
-// A bound for a read that no value reaches. It is set only at the levels whose peers must not get
-// it, so that World::CheckReadable sees a leak.
-inline ReplyBound BoundToHide(const Node& node) {
-  return {ReplyBound::Travels(node.state().level) ? uint8_t{0} : ReplyBound::kMostBits};
-}
 // Turns an EVAL into an EVALSHA, and loads its script into the node. Leaves other commands alone.
 void NameScriptBySha(const Node& node, std::vector<std::string>* words);
 

@@ -24,15 +24,13 @@ uint32_t DatabaseOf(const ClientOp& op) {
 }
 
 // Whether a run may have this command of a call on that key.
-bool SuitsRun(const Node& node, const Key& key, const ProgramCall::Command& command,
-              bool is_queued) {
+bool SuitsRun(const Key& key, const ProgramCall::Command& command, bool is_queued) {
   const CommandRow& row = *command.row;
   // No client sends the programs whose names begin with a bar.
   if (!MayBeInRun(row) || row.name.starts_with('|') || command.db != key.db) return false;
   if (KeysOf(row, command.words).count == 0) return false;
   if ((row.flags & kRunsScript) == 0) return true;
-  return !is_queued && (row.name == "eval" || row.name == "eval_ro") &&
-         node.state().Has(Feature::kMixedRuns);
+  return !is_queued && (row.name == "eval" || row.name == "eval_ro");
 }
 
 }  // namespace
@@ -65,11 +63,10 @@ void RunSender::SendWave(const Turn& turn, RunPlace place, std::span<Asked> comm
       command.only_reads = CallOnlyReads(*turn.node, run, command) && random_.Chance(1, 2);
     } else {
       command.only_reads = command.way == CommandRun::Way::kGet;
-      if (command.only_reads) command.bound = BoundToHide(*turn.node);
     }
   }
   RunPlan plan;
-  plan.Make({place, turn.node->state().level}, &run);
+  plan.Make({place}, &run);
   const SentRun wave = plan.NextWave(next_id_);
   CHECK(!plan.HasNextWave());
   turn.node->Step(turn.now, wave, turn.effects);
@@ -160,7 +157,7 @@ bool RunSender::MakeProgram(const Turn& turn, const ProgramOperation& program, A
   ProgramCall call;
   if (!DecodeCall(program.call, &call) || call.may_wait || !call.watched.empty()) return false;
   for (const ProgramCall::Command& command : call.commands) {
-    if (!SuitsRun(*turn.node, program.key, command, call.transaction)) return false;
+    if (!SuitsRun(program.key, command, call.transaction)) return false;
     asked->call.emplace_back(command.words.begin(), command.words.end());
   }
   asked->is_transaction = call.transaction;

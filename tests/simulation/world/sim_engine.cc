@@ -37,8 +37,7 @@ void SimEngine::Close(const Position& position) {
 }
 
 void SimEngine::KeepOpen(const Position& position, OpenRecord&& record) {
-  if (allows_pages_ && FileOf(record) == nullptr)
-    CHECK(PageIfLarge(pages_->cache(), position, 0, &record));
+  if (cold_ && FileOf(record) == nullptr) CHECK(PageIfLarge(pages_->cache(), position, 0, &record));
   open_[position] = std::move(record);
 }
 
@@ -106,8 +105,7 @@ std::optional<uint64_t> SimEngine::Commit(const Position& position, const Loan& 
   auto lent = open_.extract(position);
   record.sequence = Put(position, stored.Encode());
   open_.insert(std::move(lent));
-  if (allows_pages_ && FileOf(record) == nullptr)
-    CHECK(PageIfLarge(pages_->cache(), position, 0, &record));
+  if (cold_ && FileOf(record) == nullptr) CHECK(PageIfLarge(pages_->cache(), position, 0, &record));
   return applied_;
 }
 
@@ -289,7 +287,6 @@ std::vector<std::string> SimEngine::Crash(Loss loss,
   undo_.clear();
   open_.clear();
   pages_.reset();
-  allows_pages_ = false;
   new_due_ = {};
   for (auto& [position, stored] : contents_.records) {
     stored.sequence = 0;

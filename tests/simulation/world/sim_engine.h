@@ -49,7 +49,6 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   Result<std::optional<Found>> Peek(const Position& position) override;
   // Only after MakeCold.
   PageCache* page_cache() override;
-  void AllowPages(bool allows) override { allows_pages_ = allows && cold_.has_value(); }
   const OpenRecord* FindOpen(const Position& position) override;
   std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
   Loan Lend(const Position& position) override { return {&open_.at(position)}; }
@@ -183,7 +182,6 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   DueTimes new_due_;
   std::optional<Position> victim_;
   std::optional<Random> cold_;
-  bool allows_pages_ = false;
   bool full_ = false;
   WriteHold hold_ = WriteHold::kNone;
   bool opens_at_write_ = false;

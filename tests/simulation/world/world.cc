@@ -203,8 +203,6 @@ void World::Serve(int node, std::span<ClientOp> ops) {
     const size_t begun = runs_.Begin({n.node.get(), &n.engine, NowOf(node), &effects_}, ops);
     ops = ops.subspan(begun);
     if (begun > 0) continue;
-    if (auto* const read = std::get_if<ReadOperation>(&ops.front().operation))
-      read->bound = read->bound ? read->bound : BoundToHide(*n.node);
     const auto* put = std::get_if<PutOperation>(&ops.front().operation);
     const bool has_context = put != nullptr && put->context.has_value();
     // The node consumes the operation, so copy the context for the observer first.
@@ -389,7 +387,7 @@ void World::Apply(int node, Deferred input) {
   if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields, placement) && !broken_) {
     broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
   }
-  if (IsIgnored(fields) || IsKeptOut(delivery, fields)) return;
+  if (IsIgnored(fields) || IsKeptOut(delivery)) return;
   CheckReadable(node, fields);
   if (WatchesRegister()) broken_ = register_watch_.NoteFrame(IdOf(delivery.from), fields);
   if (on_frame_) on_frame_(delivery, fields);

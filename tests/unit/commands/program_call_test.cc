@@ -315,22 +315,18 @@ TEST(ProgramCallTest, ElementsCountTowardsTheBounds) {
   EXPECT_EQ(keys.Run({"scard", "a"}), Number(1));
 }
 
-TEST(ProgramCallTest, ABatchRunsItsCommandsAndHasOneKey) {
-  ProgramCall batch;
-  batch.transaction = batch.is_batch = true;
-  for (const char* amount : {"1", "x", "5"}) {
-    batch.commands.push_back(CommandOf({"incrby", "a", amount}));
-  }
-  const Bytes bytes = Encoded(batch);
+TEST(ProgramCallTest, ANewProgramRunsOnlyAtItsLevel) {
+  CommandRow row = *FindProgram("incr");
+  row.flags |= kFromLevel5;
   ProgramCall call;
-  ASSERT_TRUE(DecodeCall(bytes, &call) && call.is_batch);
-  KeyRunner runner({{"a", Holding("1")}, {"b", Object()}});
-  EXPECT_EQ(runner.Run(call), Number(2) + ErrorLine(kNotAnInteger) + Number(7));
-  for (const Words& foreign : {Words{"incrby", "b", "1"}, Words{"append", "a", "1"}}) {
-    call.commands[2] = CommandOf(foreign);
-    ProgramCall forged;
-    EXPECT_FALSE(DecodeCall(Encoded(call), &forged));
-  }
+  call.commands.push_back({0, &row, {"incr", "a"}});
+  KeyRunner runner({{"a", Holding("1")}});
+  runner.settings.level = kOldestLevel;
+  EXPECT_EQ(runner.Run(call),
+            ErrorLine("ERR INCR needs level 5, and this ring is at level 4: upgrade all nodes, and "
+                      "send DYN.UPGRADE"));
+  runner.settings.level = kHighestLevel;
+  EXPECT_EQ(runner.Run(call), Number(2));
 }
 
 }  // namespace

@@ -109,7 +109,7 @@ inline Line ReadOfAll(std::string_view key) {
 
 inline Events EventsFrom(const Dot& first, const Object& object) {
   const uint64_t time = object.LatestTime() + 1;
-  return {.next = first, .time = time, .operation = time << 8, .level = kHighestLevel};
+  return {.next = first, .time = time, .operation = time << 8};
 }
 inline Events EventsOf(const Actor& actor, const Object& object) {
   return EventsFrom({actor, object.context.HighestCounter(actor) + 1}, object);

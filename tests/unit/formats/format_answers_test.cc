@@ -64,7 +64,7 @@ class FormatOfAnswers : public testing::Test {
     options.id = kNodeA;
     options.self = SettledRing().members[0];
     options.evicts = evicts;
-    options.shares_users = state.Has(Feature::kUsers);
+    options.shares_users = shares_users_;
     const auto image =
         ImageOf({.level = static_cast<uint8_t>(state.level), .state = BytesOf(state)});
     Effects effects;
@@ -120,6 +120,7 @@ class FormatOfAnswers : public testing::Test {
   const uint64_t string_hash_ = VersionHash(string_place_, string_);
   const uint16_t slot_ = string_place_.slot;
   Now now_ = {.mono_us = 1'000'000, .wall_ms = kWallMs + 1000};
+  bool shares_users_ = false;
   MemoryEngine engine_;
   std::unique_ptr<Node> node_;
 };
@@ -136,12 +137,15 @@ TEST_F(FormatOfAnswers, ToRoundsAndReadsStayAsFrozen) {
   outcome.changed = true;
   outcome.events = {{{1, "set"}, "sadd", kNotifySet}};
   outcome.ends = {4};
-  outcome.published = {{"channel", "message"}};
+  // The frozen outcome has a script's message in a field that stays empty today.
   std::string receipt;
-  EncodeOutcome(outcome, &receipt);
-  samples.Check("outcome", receipt, [&](const std::string& bytes) {
+  samples.CheckReads("outcome", [&](const std::string& bytes) {
+    receipt = bytes;
+    std::string written;
+    EncodeOutcome(outcome, &written);
     ProgramOutcome decoded;
-    return DecodeOutcome(bytes, &decoded) && decoded == outcome;
+    return DecodeOutcome(bytes, &decoded) && decoded == outcome && written.back() == 0 &&
+           bytes.starts_with(written.substr(0, written.size() - 1));
   });
 
   Check(&samples, "writes",
@@ -156,7 +160,13 @@ TEST_F(FormatOfAnswers, ToRoundsAndReadsStayAsFrozen) {
         ConfirmRequest{
             .request = 2, .epoch = kSettledEpoch, .keys = keys, .names = name, .slot = slot_});
   Check(&samples, "inquiry", InquiryRequest{kSettledEpoch, name + BytesOfNumbers({9})});
-  Check(&samples, "same", SameRequest{3, kSettledEpoch, keys});
+  // The frozen answer sends a version that differs in a frame of its own, as a large one still
+  // goes.
+  std::string same;
+  Encode(SameRequest{3, kSettledEpoch, keys}, &same);
+  samples.CheckReads("same", [&](const std::string& bytes) { return bytes.starts_with(same); });
+  Samples level5(5, "answers_to_requests");
+  Check(&level5, "same", SameRequest{3, kSettledEpoch, keys});
   Check(&samples, "scan", ScanRequest{10, kSettledEpoch, 1, CursorOfSlot(slot_), slot_, 10});
   Check(&samples, "count", CountRequest{11, kSettledEpoch, 1, Varints({0, 1, 2, 3, 4, 5, 6, 7})});
   Check(&samples, "tickets", TicketsRequest{kSettledEpoch, true, 0, Varints({5, 300})});
@@ -250,7 +260,6 @@ TEST_F(FormatOfAnswers, OfAStrictCopyStayAsFrozen) {
   samples.Check("notes", notes);
 
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kStrict);
   state.strict = {{1, {StrictMode::kOn, kName.life}}};
   ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
   const PieceRequest request{kName, kSettledEpoch, 0, string_place_};
@@ -261,8 +270,6 @@ TEST_F(FormatOfAnswers, OfAStrictCopyStayAsFrozen) {
   Check(&samples, "piece", request);
   Check(&samples, "piece_with_hole", PieceRequest{kName, kSettledEpoch, 0, hole});
 
-  state.level = LevelOf(Feature::kForcedBackups);
-  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
   Samples level3(3, "answers_of_strict");
   Check(
       &level3, "rank",
@@ -275,7 +282,6 @@ TEST_F(FormatOfAnswers, OfAStrictHomeStayAsFrozen) {
   constexpr StrictName kName{1, 0x1010};
   // As the only replica, the node needs no vote.
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kStrict);
   state.strict = {{1, {StrictMode::kOn, kName.life}}};
   state.settings.n = state.settings.r = state.settings.w = 1;
   state.serving.n = state.target.n = 1;
@@ -316,19 +322,16 @@ TEST_F(FormatOfAnswers, OfAStrictHomeStayAsFrozen) {
 // Each node makes the same deletion of a user that is older than the mark.
 TEST_F(FormatOfAnswers, ToAResetOfUsersStayAsFrozen) {
   Samples samples(2, "answers_of_users");
-  ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kUsers);
-  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
+  shares_users_ = true;
+  ASSERT_NO_FATAL_FAILURE(Start());
   const UserTable users = {{" reset", {1, 400, 0, "host:7001"}}, {"old", {2, 300, 200, "on"}}};
   Check(&samples, "reset", UsersPush{.epoch = kSettledEpoch, .knows = true, .table = users});
 }
 
 TEST_F(FormatOfAnswers, ToSegmentsStayAsFrozen) {
   Samples samples(3, "answers_to_segments");
-  ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kSegments);
   Fill();
-  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kNothing, state));
+  ASSERT_NO_FATAL_FAILURE(Start());
   std::string frame;
   Encode(ReadRequest{.request = 9, .epoch = kSettledEpoch, .db = 1, .key = "string"}, &frame);
   const FrameReader read(frame);

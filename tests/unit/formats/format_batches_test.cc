@@ -82,17 +82,15 @@ void CheckAskedKey(Samples* samples) {
 
 // The minter is the hash's second actor, and the edit's first.
 void CheckEdit(Samples* samples) {
-  constexpr uint32_t kLevel = 2;
   Object parent;
-  Events earlier{.next = {{kNodeA, 300}, 1}, .time = kTime, .level = kLevel};
+  Events earlier{.next = {{kNodeA, 300}, 1}, .time = kTime};
   for (const char* field : {"changed", "removed", "left"})
     Collection(ElementKind::kHash, {}, &parent, &earlier).Put(field, "old");
 
   Object object = parent;
   Journal journal;
   journal.Reset(false, true);
-  Events events{
-      .next = {{kNodeB, 400}, 1}, .time = kTime + 1, .level = kLevel, .journal = &journal};
+  Events events{.next = {{kNodeB, 400}, 1}, .time = kTime + 1, .journal = &journal};
   ASSERT_TRUE(journal.Begin(object, events.next));
   Collection hash(ElementKind::kHash, {}, &object, &events);
   hash.Put("changed", "new");

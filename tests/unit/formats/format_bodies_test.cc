@@ -103,7 +103,7 @@ TEST(FormatOfStrictBodies, StaysAsFrozen) {
     return in.done() && again == written;
   });
 
-  const Copy hash = After({{"hset", "k", "a", "1"}, {"hset", "k", "b", "2"}}, {.level = 2});
+  const Copy hash = After({{"hset", "k", "a", "1"}, {"hset", "k", "b", "2"}});
   const Events events{.next = {kActorA, 3}, .delta = hash.delta};
   samples.Check("delta", strict::EncodeEvents({PlaceOf(1, "k"), 1, "k"}, events, hash.object));
   std::string drop;

@@ -68,7 +68,7 @@ TEST(FormatOfConflicts, StaysAsFrozen) {
                       ScanRequest{.request = 1, .count = 10, .conflicts = true});
   CheckBoundedMessage(&samples, "BackupResponse",
                       BackupResponse{.backup = 1, .has_unresolved = true});
-  Pong pong{.stamp = {}, .release = {.highest_level = 4}, .time = {.is_known = true}};
+  Pong pong{.stamp = {}, .release = {4, VersionNumber(0, 1, 0)}, .time = {.is_known = true}};
   pong.vitals.notices.conflicts = {.copies = 300, .resolver_failed_ms = 70'000};
   CheckBoundedMessage(&samples, "Pong", pong);
 }

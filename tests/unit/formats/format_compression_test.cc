@@ -36,7 +36,7 @@ TEST(FormatOfTree, HasTheTimesOfCompressedCollectionsFromLevel4On) {
     const bool has_times = ReplacedRecord(frozen, &room).due() == DueOf(plain) && room.empty();
     return has_times && ExpandRecord(frozen, &room) && room == plain;
   };
-  Samples(4, "compressed").CheckCompressed("hash", CompressRecordWithTimes(plain), reads);
+  Samples(4, "compressed").CheckCompressed("hash", CompressRecord(plain), reads);
 }
 
 }  // namespace

@@ -20,9 +20,8 @@ namespace {
 constexpr uint64_t kLateBirth = kTime + (uint64_t{1} << 44);
 
 // With one replica, node A has every key.
-ClusterState RingOfLevel2(uint8_t replicas) {
+ClusterState RingWithReplicas(uint8_t replicas) {
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kSites);
   state.settings.n = state.serving.n = state.target.n = replicas;
   state.settings.r = state.settings.w = static_cast<uint8_t>(replicas / 2 + 1);
   if (replicas == 1) std::ranges::fill(state.serving.owners, 0);
@@ -32,7 +31,7 @@ ClusterState RingOfLevel2(uint8_t replicas) {
 // Node C is a site of its own, and the home site of database 1.
 ClusterState RingWithFarSite() {
   constexpr uint8_t kFar = 5;
-  ClusterState state = RingOfLevel2(1);
+  ClusterState state = RingWithReplicas(1);
   const Placement alone{1, {state.serving.seats.back()}, state.serving.owners};
   state.serving.seats.pop_back();
   state = WithNamedSites(state);
@@ -43,7 +42,7 @@ ClusterState RingWithFarSite() {
 }
 
 ClusterState RingWithStrictDatabase() {
-  ClusterState state = RingOfLevel2(3);
+  ClusterState state = RingWithReplicas(3);
   state.strict = {{1, {StrictMode::kOn, 0x1010}}};
   return state;
 }
@@ -103,7 +102,7 @@ TEST(FormatOfExchanges, MintedHeadsStayAsFrozen) {
   const std::vector<CommandWords> sets = {{"set", "plain", "one"},
                                           {"set", "hash", "two"},
                                           {"set", "expiring", "three", "pxat", "32503680000000"}};
-  const ClusterState state = RingOfLevel2(3);
+  const ClusterState state = RingWithReplicas(3);
   const Ring seats(state);
   const auto replicas = seats.Replicas(PlaceOf(1, "k").slot);
   const NodeId coordinator = replicas[1];

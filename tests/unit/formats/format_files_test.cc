@@ -28,22 +28,27 @@ namespace {
 constexpr uint64_t kMapBytes = 16 << 20;
 constexpr uint64_t kSegmentBytes = 256 << 10;
 
-// Whether the engine opens the directory, and then has exactly these records and hints.
-bool OpensWith(const std::string& directory, const RecordMap& expected) {
+// The records and hints that the engine has when it has opened the directory.
+std::optional<RecordMap> RecordsIn(const std::string& directory) {
   LmdbOptions options;
   options.dir = directory;
   options.segment_bytes = kSegmentBytes;
   options.reserve_bytes = 64 << 10;
   const auto engine = LmdbEngine::Open(std::move(options));
   EXPECT_TRUE(engine) << engine.error().message;
-  if (!engine) return false;
+  if (!engine) return std::nullopt;
   RecordMap found = AllRecords(**engine);
   CheckSums(**engine, found);
   const auto add = [&found](const Position& position, ScannedRecord& met) {
     return found.emplace(position, met.stored_image()).second;
   };
-  return (*engine)->Scan(HintPosition(0, {}), HintPosition(UINT64_MAX, kLastPosition), add) &&
-         found == expected;
+  if (!(*engine)->Scan(HintPosition(0, {}), HintPosition(UINT64_MAX, kLastPosition), add))
+    return std::nullopt;
+  return found;
+}
+
+bool OpensWith(const std::string& directory, const RecordMap& expected) {
+  return RecordsIn(directory) == expected;
 }
 
 // --- the tree ---
@@ -144,6 +149,13 @@ std::string TablesAfterCheckpoint(const RecordMap& records, const LeafChanges& l
   return RawTree(path).Tables(derived);
 }
 
+std::string WithTodaysLayout(std::string_view tables) {
+  const std::string format = std::string(kTreeFormatKey) + '\x08';
+  std::string bytes(tables);
+  bytes.at(bytes.find(format) + format.size()) = kTreeLayout;
+  return bytes;
+}
+
 TEST(FormatOfTree, StaysAsFrozen) {
   const RecordMap records = RecordsAndHints();
   const Position fine = PlaceOf(1, "a");
@@ -163,22 +175,20 @@ TEST(FormatOfTree, StaysAsFrozen) {
     }
     return OpensWith(directory.path(), records);
   };
-  Samples(0, "tree").Check(
+  Samples(0, "tree").CheckOld(
       "tables", TablesAfterCheckpoint(records, {.recounted = {}, .fine_slots = {fine.slot}}, mark),
-      reads);
+      WithTodaysLayout, reads);
 }
 
-TEST(FormatOfTree, HasAnotherLayoutFromLevel1On) {
-  const ScratchDirectory directory;
-  const std::string path = directory.path() + "/tree.mdb";
-  ASSERT_TRUE(Tree::Open(path, kMapBytes).value()->WriteLayout(kLevel1TreeLayout));
-  const auto reads = [&](const std::string& tables) {
-    const std::string other = directory.path() + "/other.mdb";
-    RawTree(other).SetTables(tables);
-    const auto tree = Tree::Open(other, kMapBytes);
-    return tree && (*tree)->layout() == 3;
-  };
-  Samples(1, "layout").Check("empty", RawTree(path).Tables(false), reads);
+// Release 0.1.0 must refuse the store before it replays the log.
+TEST(FormatOfTree, GetsTodaysLayoutWhenTheEngineOpensIt) {
+  Samples(1, "layout").CheckReads("empty", [](const std::string& tables) {
+    const ScratchDirectory directory;
+    const std::string path = directory.path() + "/tree.mdb";
+    const auto layout = [&path] { return Tree::Open(path, kMapBytes).value()->layout(); };
+    RawTree(path).SetTables(tables);
+    return layout() == 3 && OpensWith(directory.path(), {}) && layout() == kTreeLayout;
+  });
 }
 
 Object TwoValues() {
@@ -236,17 +246,18 @@ TEST(FormatOfPages, StaysAsFrozen) {
         {.entries = buffer.InOrder(), .leaves = &leaves, .mark = LogMark(), .pages = &changes},
         {}));
   }
-  Samples(1, "pages").Check("tables", RawTree(path).Tables(false), [&](const std::string& tables) {
+  const auto reads = [&](const std::string& tables) {
     const ScratchDirectory frozen;
     RawTree(frozen.path() + "/tree.mdb").SetTables(tables);
     return OpensWith(frozen.path(), {{position, LargeCollection().Encode()}});
-  });
+  };
+  Samples(1, "pages").CheckOld("tables", RawTree(path).Tables(false), WithTodaysLayout, reads);
 }
 
 // The order by deadline stands behind the fields.
 TEST(FormatOfPages, OfAHashWithDeadlinesStaysAsFrozen) {
   OpenRecord record{.mark = 1, .key = "fields", .object = {}};
-  Events events{.next = {kActorA, 1}, .time = kTime, .level = 1};
+  Events events{.next = {kActorA, 1}, .time = kTime};
   Collection hash(ElementKind::kHash, {}, &record.object, &events);
   for (int i = 0; i < 12; ++i) hash.Put(std::to_string(i), "v", i % 2 * (kFarMs + i));
   const Position position = PlaceOf(0, record.key);
@@ -308,10 +319,17 @@ TEST(FormatOfChunks, StaysAsFrozen) {
 
 // --- the log ---
 
+constexpr const char* kFirstSegment = "/log-0000000001";
+
+std::optional<RecordMap> Replay(const std::string& segment) {
+  const ScratchDirectory directory;
+  SetContents(directory.path() + kFirstSegment, segment + std::string(4096, '\0'));
+  return RecordsIn(directory.path());
+}
+
 // `write` fills a new log. Its replay must leave `expected`.
 void CheckLog(Samples* samples, const std::string& name, const RecordMap& expected,
               const std::function<void(Log*)>& write) {
-  const std::string segment = "/log-0000000001";
   const ScratchDirectory written;
   LogOptions options;
   options.files = PosixFileSystem();
@@ -323,12 +341,9 @@ void CheckLog(Samples* samples, const std::string& name, const RecordMap& expect
   write(log->get());
   ASSERT_TRUE((*log)->Write());
   // The number of zeros behind the records is no part of the format.
-  const std::string used = ContentsOf(written.path() + segment).substr(0, (*log)->segment_offset());
-  samples->Check(name, used, [&](const std::string& bytes) {
-    const ScratchDirectory directory;
-    SetContents(directory.path() + segment, bytes + std::string(4096, '\0'));
-    return OpensWith(directory.path(), expected);
-  });
+  const std::string used =
+      ContentsOf(written.path() + kFirstSegment).substr(0, (*log)->segment_offset());
+  samples->Check(name, used, [&](const std::string& bytes) { return Replay(bytes) == expected; });
 }
 
 TEST(FormatOfLog, StaysAsFrozen) {
@@ -361,7 +376,15 @@ TEST(FormatOfLog, StaysAsFrozen) {
   const Copy changed =
       After({{"hset", "k", "3", "changed", "new", "v"}, {"hdel", "k", "30"}}, hash);
   const OpenRecord after = open(changed.object, kActorA.birth);
-  CheckLog(&samples, "change", {{place, after.Encode()}}, [&](Log* log) {
+  // At level 0, a field that is overwritten moves to the end.
+  Copy moved = After({{"hdel", "k", "3", "30"}, {"hset", "k", "3", "changed", "new", "v"}}, hash);
+  samples.CheckReads("change", [&](const std::string& bytes) {
+    const std::string image = Replay(bytes).value().at(place);
+    Copy replayed{.object = DecodeObject(ReadIntact(image).value().object).value()};
+    return replayed.Run({"hgetall", "k"}) == moved.Run({"hgetall", "k"});
+  });
+  Samples level5(5, "log");
+  CheckLog(&level5, "change", {{place, after.Encode()}}, [&](Log* log) {
     std::string change;
     EXPECT_TRUE(EncodeLoggedChange(place, before, after, SIZE_MAX, &change));
     log->Append(place, before.Encode());
@@ -453,25 +476,22 @@ TEST(FormatOfHighWater, StaysAsFrozen) {
 
 // The sample has both files, as { contents:bytes }.
 TEST(FormatOfControlFile, StaysAsFrozen) {
-  const std::string first = ImageOf({});
-  const std::string last = ImageOf({.state = BytesOf(SettledRing())});
-  const ScratchDirectory written;
-  {
-    ControlFile file(PosixFileSystem(), written.path());
-    ASSERT_TRUE(file.Read() && file.Write(BytesOfNumbers({kNodeA}) + first));
-    auto directory = DataDirectory::Open(written.path());
-    ASSERT_TRUE(directory && directory->WriteControl(last));
-  }
-  std::string files;
-  for (const char* name : {"/node.0", "/node.1"}) {
-    PutBytes(&files, ContentsOf(written.path() + name));
-  }
-  Samples(0, "control_file").Check("both_files", files, [&](const std::string& bytes) {
+  Samples(0, "control_file").CheckReads("both_files", [](const std::string& bytes) {
     const ScratchDirectory scratch;
     Reader in(bytes);
     for (const char* name : {"/node.0", "/node.1"}) SetContents(scratch.path() + name, in.Bytes());
-    const auto directory = DataDirectory::Open(scratch.path());
-    return directory && directory->id() == kNodeA && directory->control() == last;
+    const auto frozen = DataDirectory::Open(scratch.path());
+    if (!frozen || frozen->id() != kNodeA) return false;
+
+    const ScratchDirectory written;
+    ControlFile file(PosixFileSystem(), written.path());
+    EXPECT_TRUE(file.Read() && file.Write(BytesOfNumbers({kNodeA}) + ImageOf({.level = 0})));
+    EXPECT_TRUE(DataDirectory::Open(written.path()).value().WriteControl(frozen->control()));
+    std::string files;
+    for (const char* name : {"/node.0", "/node.1"}) {
+      PutBytes(&files, ContentsOf(written.path() + name));
+    }
+    return files == bytes;
   });
 }
 

@@ -15,11 +15,8 @@ namespace {
 
 constexpr uint64_t kRingOfHello = 0x0102030405060708;
 constexpr std::string_view kClusterSecret = "a secret of 16 bytes or more";
-constexpr uint64_t kBusOfLevel0 = 14;
-constexpr uint64_t kBusOfLevel1 = 15;
-constexpr uint64_t kBusOfLevel2 = 16;
-constexpr uint64_t kBusOfLevel3 = 17;
 constexpr uint64_t kBusOfLevel4 = 18;
+constexpr uint64_t kBusOfLevel5 = 19;
 
 Hello HelloOf(NodeId node, uint64_t bus_version) {
   Hello hello;
@@ -79,46 +76,54 @@ void CheckHandshake(Samples* samples, const std::string& name, const Hello& of_a
   });
 }
 
-TEST(FormatOfHandshake, AtLevel0StaysAsFrozen) {
-  Samples samples(0, "handshake");
-  const Hello acceptor = HelloOf(kNodeA, kBusOfLevel0);
-  const Hello dialler = HelloOf(kNodeB, kBusOfLevel0);
-  CheckHandshake(&samples, "with_secret", acceptor, dialler, kClusterSecret);
-  CheckHandshake(&samples, "without_secret", acceptor, dialler, "");
-}
-
-TEST(FormatOfHandshake, AtLevel1StaysAsFrozen) {
-  Samples samples(1, "handshake");
-  Hello acceptor = HelloOf(kNodeA, kBusOfLevel1);
-  Hello dialler = HelloOf(kNodeB, kBusOfLevel1);
-  CheckHandshake(&samples, "before_the_rise", acceptor, dialler, kClusterSecret);
-  acceptor.level = dialler.level = 1;
-  CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
-  acceptor.tls_port = dialler.tls_port = 6380;
-  CheckHandshake(&samples, "with_tls_port", acceptor, dialler, kClusterSecret);
-  const Challenge offer{kBusOfLevel1, kNodeA, std::string(kNonceBytes, 'a'), {.by_secret = true}};
-  samples.Check("offer_of_tls", Encode(offer), [](const std::string& frame) {
-    const Result<Challenge> read = DecodeChallenge(FrameReader(frame).fields());
-    return read && read->offers.by_secret && !read->offers.by_certificate;
+// Today's nodes read such a frame only as far as its version.
+void CheckRefused(Samples* samples, const std::string& name, HelloRole reader) {
+  samples->CheckReads(name, [reader](const std::string& frame) {
+    Side now(reader, HelloOf(kNodeC, kBusVersion), kClusterSecret);
+    const Result<bool> taken = now.Take(frame);
+    return !taken && taken.error().message.starts_with("it runs a release before 0.5.0");
   });
 }
 
-TEST(FormatOfHandshake, AtLevel2StaysAsFrozen) {
-  Samples samples(2, "handshake");
-  Hello acceptor = HelloOf(kNodeA, kBusOfLevel2);
-  Hello dialler = HelloOf(kNodeB, kBusOfLevel2);
-  acceptor.level = dialler.level = 2;
-  CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
-  acceptor.sentinel_port = dialler.sentinel_port = 300;
-  CheckHandshake(&samples, "with_sentinel_port", acceptor, dialler, kClusterSecret);
+// Today's nodes write the same bytes for the same greeting.
+void CheckOldHandshake(Samples* samples, const std::string& name, const Hello& of_acceptor) {
+  CheckRefused(samples, name + ".challenge", HelloRole::kDialler);
+  CheckRefused(samples, name + ".dialler", HelloRole::kAcceptor);
+  samples->CheckReads(name + ".acceptor", [&](const std::string& frame) {
+    const FrameReader frozen(frame);
+    Hello hello = of_acceptor;
+    hello.nonce = std::string(kNonceBytes, 'a');
+    hello.proof = frozen.fields()[3];
+    return Encode(hello) == frame;
+  });
 }
 
-TEST(FormatOfHandshake, AtLevel3StaysAsFrozen) {
-  Samples samples(3, "handshake");
-  Hello acceptor = HelloOf(kNodeA, kBusOfLevel3);
-  Hello dialler = HelloOf(kNodeB, kBusOfLevel3);
-  acceptor.level = dialler.level = 3;
-  CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
+TEST(FormatOfHandshake, OfLevels0To3IsRefusedByItsVersion) {
+  Samples level0(0, "handshake");
+  CheckOldHandshake(&level0, "with_secret", HelloOf(kNodeA, 14));
+  CheckOldHandshake(&level0, "without_secret", HelloOf(kNodeA, 14));
+
+  Samples level1(1, "handshake");
+  Hello acceptor = HelloOf(kNodeA, 15);
+  CheckOldHandshake(&level1, "before_the_rise", acceptor);
+  acceptor.level = 1;
+  CheckOldHandshake(&level1, "after_the_rise", acceptor);
+  acceptor.tls_port = 6380;
+  CheckOldHandshake(&level1, "with_tls_port", acceptor);
+  level1.Check("offer_of_tls",
+               Encode(Challenge{15, kNodeA, std::string(kNonceBytes, 'a'), {.by_secret = true}}));
+
+  Samples level2(2, "handshake");
+  acceptor = HelloOf(kNodeA, 16);
+  acceptor.level = 2;
+  CheckOldHandshake(&level2, "after_the_rise", acceptor);
+  acceptor.sentinel_port = 300;
+  CheckOldHandshake(&level2, "with_sentinel_port", acceptor);
+
+  Samples level3(3, "handshake");
+  acceptor = HelloOf(kNodeA, 17);
+  acceptor.level = 3;
+  CheckOldHandshake(&level3, "after_the_rise", acceptor);
 }
 
 TEST(FormatOfHandshake, AtLevel4StaysAsFrozen) {
@@ -126,6 +131,14 @@ TEST(FormatOfHandshake, AtLevel4StaysAsFrozen) {
   Hello acceptor = HelloOf(kNodeA, kBusOfLevel4);
   Hello dialler = HelloOf(kNodeB, kBusOfLevel4);
   acceptor.level = dialler.level = 4;
+  CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
+}
+
+TEST(FormatOfHandshake, AtLevel5StaysAsFrozen) {
+  Samples samples(5, "handshake");
+  Hello acceptor = HelloOf(kNodeA, kBusOfLevel5);
+  Hello dialler = HelloOf(kNodeB, kBusOfLevel5);
+  acceptor.level = dialler.level = 5;
   CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
 }
 

@@ -95,8 +95,7 @@ void CheckPrograms(Frames* frames) {
     outcome.misses = 400;
     outcome.events = {{{kDb, "key"}, "event", kNotifyStream}};
     outcome.ends = {2, 500};
-    outcome.published = {{"channel", "message"}};
-    frames->Check("ProgramResponse" + n, ProgramResponse{.request = kRequest,
+    frames->CheckWithRetiredField("ProgramResponse" + n, ProgramResponse{.request = kRequest,
         .status = ProgramStatus::kBusy, .which = 'W', .needed = 3, .answered = 2, .sloppy = one,
         .placement = kPlacement, .bytes = 600, .outcome = outcome, .home = kNodeB, .since = kTime,
         .timeout_ms = 700, .slot = kSlot});
@@ -305,7 +304,7 @@ void CheckToldTime(Frames* frames) {
   frames->Check("Pong.time", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
       .release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)},
       .time = {.is_known = true, .backed_size = 5, .correction_ms = -60'000}});
-  Pong pong{.stamp = {}, .release = {.highest_level = 300}, .time = {.is_known = true}};
+  Pong pong{.stamp = {}, .release = {300, VersionNumber(0, 1, 0)}, .time = {.is_known = true}};
   pong.vitals.notices.cross_slot_db = 300;
   frames->Check("Pong.cross_slot", pong);
   pong.vitals.notices.indexes = {.count = 3, .building = 2, .past_memory = 1, .bytes = 300};
@@ -436,6 +435,9 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   Frames level4(4, &sampled);
   CheckReports(&level4);
   CheckLeases(&level4);
+  Frames level5(5, &sampled);
+  level5.Check("SeedAnswer.level",
+               SeedAnswer{.asked = "asked", .settings = {}, .refusal = {}, .level = 300});
   Frames level3(3, &sampled);
   level3.Check(
       "SeedAnswer_with_weight",

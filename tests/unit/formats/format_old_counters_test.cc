@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "storage/successor.h"
@@ -38,16 +37,7 @@ class CountersWithoutCuts : public testing::Test {
 
 // One side has counted from 100 to 101, and the other has set 7.
 TEST_F(CountersWithoutCuts, StayASiblingOfASet) {
-  Side one(1, 1);
-  Side other(2, 1);
-  one({"incrby", "k", "100"});
-  Meet(&one, &other);
-  one.wall_ms += 1;
-  one({"incr", "k"});
-  other.wall_ms += 2;
-  other({"set", "k", "7"});
-  Meet(&one, &other);
-  Begin(OldObjects("counter_beside_set").Get("both", one.Stored()));
+  Begin(OldObjects("counter_beside_set").Get("both"));
   EXPECT_EQ(a_.Values(), (Listed{"7", "101"}));
   Apart({"expire", "k", "60"}, {"expire", "k", "60"});
   EXPECT_EQ(a_.Values(), (Listed{"7", "101"}));
@@ -56,9 +46,7 @@ TEST_F(CountersWithoutCuts, StayASiblingOfASet) {
 }
 
 TEST_F(CountersWithoutCuts, AreCollectedOnce) {
-  Side one(1, 1);
-  one({"incrby", "k", "100"});
-  Begin(OldObjects("counter").Get("hundred", one.Stored()));
+  Begin(OldObjects("counter").Get("hundred"));
   Apart({"getdel", "k"}, {"incr", "k"});
   EXPECT_EQ(a_.Get(), "1");
 }
@@ -67,22 +55,11 @@ TEST_F(CountersWithoutCuts, AreCollectedOnce) {
 // what both had before.
 TEST(CountersWithoutCutsOfTwoSides, LoseNoIncrement) {
   OldObjects old("counters_apart");
-  using Commands = std::vector<Side::Command>;
-  for (const auto& [past, before] : std::vector<std::pair<std::string, Commands>>{
-           {"nothing", {}},
-           {"set", {{"set", "k", "0"}}},
-           {"zero", {{"incrby", "k", "0"}}},
-           {"tombstone", {{"incr", "k"}, {"del", "k"}}}}) {
-    Side one(1, 1);
-    Side other(2, 1);
-    for (const Side::Command& command : before) one(command);
-    Meet(&one, &other);
-    one({"incrby", "k", "1"});
-    other({"incrby", "k", "100"});
+  for (const std::string past : {"nothing", "set", "zero", "tombstone"}) {
     Side early(1);
     Side late(2);
-    early.Merge(old.Get(past + ".one", one.Stored()));
-    late.Merge(old.Get(past + ".hundred", other.Stored()));
+    early.Merge(old.Get(past + ".one"));
+    late.Merge(old.Get(past + ".hundred"));
     early({"incrby", "k", "10"});
     early.Merge(late.Stored());
     late({"incrby", "k", "1000"});

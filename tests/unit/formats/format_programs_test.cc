@@ -10,6 +10,7 @@
 #include "commands/programs.h"
 #include "storage/sibling_copy.h"
 #include "tests/unit/formats/frozen_values.h"
+#include "tests/unit/formats/old_objects.h"
 #include "tests/unit/formats/samples.h"
 #include "values/rdb/dump_writer.h"
 #include "values/rdb/module_value.h"
@@ -27,7 +28,7 @@ std::string DumpOf(Copy copy) { return BulkAtEndOf(copy.Run({"dump", "k"})); }
 
 void CheckDump(Samples* samples, const std::string& name, Copy copy, const CommandWords& read) {
   samples->Check(name, DumpOf(copy), [&](const std::string& dump) {
-    Copy restored{.level = copy.level};
+    Copy restored;
     return restored.Run({"restore", "k", "0", dump}) == "+OK\r\n" &&
            restored.Run(read) == copy.Run(read);
   });
@@ -47,22 +48,20 @@ TEST(FormatOfDumps, StaysAsFrozen) {
   check("sorted_set", After({{"zadd", "k", "-inf", "low", "1.5", "a"}}),
         {"zrange", "k", "0", "-1", "withscores"});
   check("list", After({{"rpush", "k", "a", "b", "a"}}), {"lrange", "k", "0", "-1"});
-  check("stream", BusyStream(), {"xinfo|stream", "stream", "k", "full"});
+  check("stream", {.object = OldObjects("stream").Get("busy")},
+        {"xinfo|stream", "stream", "k", "full"});
 }
 
 TEST(FormatOfDumps, OfLevel3StaysAsFrozen) {
   Samples samples(3, "dumps");
-  CheckDump(&samples, "document",
-            After({{"json.set", "k", "$", R"({"a":[1,-2.5,"b",null]})"}}, {.level = 3}),
+  CheckDump(&samples, "document", After({{"json.set", "k", "$", R"({"a":[1,-2.5,"b",null]})"}}),
             {"json.get", "k"});
   CheckDump(&samples, "released_entry",
             After({{"xadd", "k", "1-0", "f", "v"},
                    {"xgroup|create", "create", "k", "group", "$"},
-                   {"xnack", "k", "group", "fail", "ids", "1", "1-0", "force"}},
-                  {.level = 3}),
+                   {"xnack", "k", "group", "fail", "ids", "1", "1-0", "force"}}),
             {"xinfo|stream", "stream", "k", "full"});
-  Copy filter =
-      After({{"bf.reserve", "k", "0.001", "1"}, {"bf.madd", "k", "a", "b"}}, {.level = 3});
+  Copy filter = After({{"bf.reserve", "k", "0.001", "1"}, {"bf.madd", "k", "a", "b"}});
   const CommandWords read = {"bf.mexists", "k", "a", "b", "c"};
   CheckDump(&samples, "filter", filter, read);
 
@@ -72,8 +71,7 @@ TEST(FormatOfDumps, OfLevel3StaysAsFrozen) {
   DumpWriter part(kDumpedModule);
   WriteBloomPart(*chain, 0, BulkAtEndOf(filter.Run({"bf.scandump", "k", "1"})), &part);
   samples.CheckCompressed("part_of_filter", part.Finish(), [&read](const std::string& dump) {
-    return After({{"restore", "k", "0", dump}}, {.level = 3}).Run(read) ==
-           "*3\r\n:1\r\n:0\r\n:0\r\n";
+    return After({{"restore", "k", "0", dump}}).Run(read) == "*3\r\n:1\r\n:0\r\n:0\r\n";
   });
 }
 
@@ -118,10 +116,11 @@ TEST(FormatOfCalls, StaysAsFrozen) {
   exec.resp = Resp::k3;
   check("exec_in_resp3", BytesOfCall(exec));
 
-  ProgramCall batch;
-  batch.commands = {CommandIn(3, {"hset", "k", "a", "1"}), CommandIn(3, {"hset", "k", "b", "2"})};
-  batch.transaction = batch.is_batch = true;
-  check("batch", BytesOfCall(batch));
+  // No node sends the flag of a batch any more. Such a call reads as an EXEC.
+  samples.CheckReads("batch", [](const std::string& bytes) {
+    ProgramCall decoded;
+    return DecodeCall(bytes, &decoded) && decoded.transaction && decoded.commands.size() == 2;
+  });
 }
 
 TEST(FormatOfCalls, ACallMayCarryRightsFromLevel1On) {
@@ -187,12 +186,11 @@ TEST(FormatOfCalls, WordsOfNodeProgramsStayAsFrozen) {
 }
 
 TEST(FormatOfCalls, ChangesMayCarryDeadlinesFromLevel1On) {
-  const Copy after =
-      After({{"hsetex", "k", "pxat", "32503680000000", "fields", "1", "a", "1"}}, {.level = 1});
+  const Copy after = After({{"hsetex", "k", "pxat", "32503680000000", "fields", "1", "a", "1"}});
   const std::string written = EncodeChanges(after.delta, ElementKind::kHash);
   Samples(1, "node_programs").Check("change_with_deadline", written, [](const auto& changes) {
-    return After({{"|change", "k", changes}}, {.level = 1})
-               .Run({"hpexpiretime", "k", "fields", "1", "a"}) == "*1\r\n:32503680000000\r\n";
+    return After({{"|change", "k", changes}}).Run({"hpexpiretime", "k", "fields", "1", "a"}) ==
+           "*1\r\n:32503680000000\r\n";
   });
 }
 

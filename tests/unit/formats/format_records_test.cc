@@ -40,6 +40,18 @@ void CheckRecord(Samples* samples, const std::string& name, const Object& object
   samples->Check(name, RecordOf(db, "k", object, mark), ReadsAsRecordOf(object, db, mark));
 }
 
+// For commands that write other bytes today. The frozen record must encode as it is, and give the
+// same reply to `read`.
+void CheckOldRecord(Samples* samples, const std::string& name, const Object& today,
+                    const CommandWords& read) {
+  samples->CheckReads(name, [&](const std::string& image) {
+    const Object old = DecodeObject(ReadIntact(image).value().object).value();
+    return ReadsAsRecordOf(old, 0, 0)(image) && RecordOf(0, "k", old) == image &&
+           old.context == today.context &&
+           Copy{.object = old}.Run(read) == Copy{.object = today}.Run(read);
+  });
+}
+
 Object Merged(Object mine, const Object& theirs) {
   MergeInto(&mine, theirs);
   return mine;
@@ -119,22 +131,32 @@ TEST(FormatOfRecords, CollectionsStayAsFrozen) {
     CheckRecord(&samples, name, copy.object);
     CheckRecord(&samples, name + ".last_delta", copy.delta);
   };
+  Samples level5(5, "collection_records");
+  const auto check_old = [&](const std::string& name, const Copy& copy, const CommandWords& read) {
+    CheckOldRecord(&samples, name, copy.object, read);
+    CheckOldRecord(&samples, name + ".last_delta", copy.delta, read);
+    CheckRecord(&level5, name, copy.object);
+  };
   const Copy hash = After({{"hset", "k", "a", "1", "b", "", "gone", "x"}, {"hdel", "k", "gone"}});
   check("hash", hash);
-  check("hash_with_counters",
-        After({{"hincrby", "k", "a", "5"}, {"hincrbyfloat", "k", "f", "-0.5"}}, hash));
+  check_old("hash_with_counters",
+            After({{"hincrby", "k", "a", "5"}, {"hincrbyfloat", "k", "f", "-0.5"}}, hash),
+            {"hmget", "k", "a", "b", "f", "gone"});
   check("hash_with_expiry",
         After({{"pexpireat", "k", "32503680000000"}, {"hset", "k", "later", "v"}}, hash));
   check("hash_of_blocks", LargeHash());
   check("set", After({{"sadd", "k", "a", "b", "3"}, {"srem", "k", "b"}}));
-  check("sorted_set",
-        After({{"zadd", "k", "-inf", "low", "1.5", "a", "0", "b"}, {"zincrby", "k", "2", "a"}}));
+  check_old("sorted_set",
+            After({{"zadd", "k", "-inf", "low", "1.5", "a", "0", "b"}, {"zincrby", "k", "2", "a"}}),
+            {"zrange", "k", "0", "-1", "withscores"});
   check("geo", After({{"geoadd", "k", "13.361389", "38.115556", "Palermo"}}));
   check("list", After({{"rpush", "k", "b", "d"},
                        {"lpush", "k", "a"},
                        {"lset", "k", "0", "A"},
                        {"linsert", "k", "before", "d", "c"}}));
-  check("stream", BusyStream());
+  CheckRecord(&samples, "stream", OldObjects("stream").Get("busy"));
+  CheckRecord(&samples, "stream.last_delta", BusyStream().delta);
+  CheckRecord(&level5, "stream", BusyStream().object);
   check("last_element_removed", After({{"hdel", "k", "a", "b"}}, hash));
   CheckRecord(&samples, "hyperloglog", After({{"pfadd", "k", "a", "b", "c"}}).object);
 }
@@ -142,7 +164,6 @@ TEST(FormatOfRecords, CollectionsStayAsFrozen) {
 TEST(FormatOfCollections, DocumentsStayAsFrozen) {
   Samples samples(3, "json_records");
   Copy copy;
-  copy.level = 3;
   const std::string text = R"({"l":[1,2],"n":1,"s":")" + std::string(4096, 's') + "\"}";
   copy = After({{"json.set", "k", "$", text},
                 {"json.set", "k", "l[1]", "{}"},
@@ -157,19 +178,20 @@ TEST(FormatOfCollections, DocumentsStayAsFrozen) {
 TEST(FormatOfCollections, FieldsAndConsumersNoteMoreFromLevel1On) {
   Samples samples(1, "collection_records");
   Copy hash = After({{"hset", "k", "b", "1", "a", "2"}});
-  hash.level = 1;
   hash = After({{"hset", "k", "b", "3"}, {"hincrby", "k", "b", "1"}}, hash);
-  CheckRecord(&samples, "hash_with_insertion", hash.object);
+  CheckOldRecord(&samples, "hash_with_insertion", hash.object, {"hgetall", "k"});
   EXPECT_EQ(hash.Run({"hkeys", "k"}), "*2\r\n$1\r\nb\r\n$1\r\na\r\n");
 
   hash = After({{"hpexpireat", "k", "32503680000000", "fields", "1", "a"},
                 {"hsetex", "k", "pxat", "32503680000001", "fields", "1", "c", "text"}},
                hash);
-  CheckRecord(&samples, "hash_with_deadlines", hash.object);
+  CheckOldRecord(&samples, "hash_with_deadlines", hash.object,
+                 {"hpexpiretime", "k", "fields", "3", "a", "b", "c"});
+  Samples level5(5, "field_records");
+  CheckRecord(&level5, "hash_with_deadlines", hash.object);
 
   const Copy stream = After({{"xgroup|create", "create", "k", "group", "0", "mkstream"},
-                             {"xgroup|createconsumer", "createconsumer", "k", "group", "idle"}},
-                            {.level = 1});
+                             {"xgroup|createconsumer", "createconsumer", "k", "group", "idle"}});
   CheckRecord(&samples, "stream_with_idle_consumer", stream.object);
 }
 
@@ -206,8 +228,7 @@ TEST(FormatOfRecords, OriginsAndCutsExistFromLevel2On) {
               After({{"hincrby", "k", "reset", "5"},
                      {"hset", "k", "reset", "1"},
                      {"hincrby", "k", "reset", "2"},
-                     {"hincrby", "k", "new", "1"}},
-                    {.level = 2})
+                     {"hincrby", "k", "new", "1"}})
                   .object);
   std::string replaced;
   EncodeReplaces({{7, 1}}, put.siblings[0].counter, &replaced);
@@ -224,8 +245,7 @@ TEST(FormatOfRecords, OriginsAndCutsExistFromLevel2On) {
   }
   CheckRecord(&samples, "cuts_without_length", long_cuts);
   const Copy scores =
-      After({{"zincrby", "k", "5", "a"}, {"zadd", "k", "1", "a"}, {"zincrby", "k", "2", "a"}},
-            {.level = 2});
+      After({{"zincrby", "k", "5", "a"}, {"zadd", "k", "1", "a"}, {"zincrby", "k", "2", "a"}});
   CheckRecord(&samples, "sorted_set_with_cuts", scores.object);
 }
 
@@ -233,18 +253,13 @@ TEST(FormatOfRecords, OriginsAndCutsExistFromLevel2On) {
 TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
   Samples samples(0, "merged_records");
   const Copy both = After({{"hset", "k", "a", "1", "b", "2", "n", "10"}});
-  const Copy other = {.home = kActorB, .object = both.object};
   OldObjects old("merged_sides");
-  const auto side = [&old](const std::string& name, const Copy& copy) {
-    return Copy{.object = old.Get(name, copy.object),
-                .delta = old.Get(name + ".last_delta", copy.delta)};
+  const auto side = [&old](const std::string& name) {
+    return Copy{.object = old.Get(name), .delta = old.Get(name + ".last_delta")};
   };
   // Both sides have overwritten "a", and added to "n". The right one has then removed "b".
-  const Copy left =
-      side("left", After({{"hset", "k", "a", "left"}, {"hincrby", "k", "n", "1"}}, both));
-  const Copy right = side(
-      "right",
-      After({{"hset", "k", "a", "right"}, {"hincrby", "k", "n", "2"}, {"hdel", "k", "b"}}, other));
+  const Copy left = side("left");
+  const Copy right = side("right");
   CheckRecord(&samples, "concurrent_fields", Merged(left.object, right.object));
   CheckRecord(&samples, "delta_before_its_past", Merged({}, left.delta));
   CheckRecord(&samples, "removal_before_its_element",
@@ -268,23 +283,16 @@ TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
   CheckRecord(&samples, "deleted_with_cover", with_gaps);
   CheckRecord(&samples, "cover_beside_write", Merged(with_gaps, right.object));
 
-  const Copy stream = BusyStream();
-  const Copy added = After({{"xadd", "k", "1700000000124-0", "side", "b"},
-                            {"xreadgroup", "group", "group", "b", "streams", "k", ">"}},
-                           {.home = kActorB, .object = stream.object});
-  const Copy ahead = After({{"xadd", "k", "1700000000999-0", "side", "a"},
-                            {"xreadgroup", "group", "group", "a", "streams", "k", ">"}},
-                           stream);
-  CheckRecord(&samples, "stream_of_two_sides",
-              Merged(old.Get("stream", added.object), old.Get("stream_ahead", ahead.object)));
+  // Both sides have added an entry to BusyStream, and read it.
+  CheckRecord(&samples, "stream_of_two_sides", Merged(old.Get("stream"), old.Get("stream_ahead")));
 }
 
 TEST(FormatOfRecords, AForkedStreamStaysAsFrozen) {
   Samples samples(2, "collection_records");
-  const Copy left = After({{"xadd", "k", "1-0", "side", "a"}}, {.level = 2});
-  const Copy right = After({{"xadd", "k", "2-0", "side", "b"}}, {.home = kActorB, .level = 2});
-  const Copy met = After({{"xadd", "k", "3-0", "side", "both"}},
-                         {.object = Merged(left.object, right.object), .level = 2});
+  const Copy left = After({{"xadd", "k", "1-0", "side", "a"}});
+  const Copy right = After({{"xadd", "k", "2-0", "side", "b"}}, {.home = kActorB});
+  const Copy met =
+      After({{"xadd", "k", "3-0", "side", "both"}}, {.object = Merged(left.object, right.object)});
   CheckRecord(&samples, "forked_stream", met.object);
 }
 
@@ -292,8 +300,7 @@ TEST(FormatOfRecords, AReleasedEntryStaysAsFrozen) {
   Samples samples(3, "released_entries");
   const Copy stream = After({{"xadd", "k", "1-0", "f", "v"},
                              {"xgroup|create", "create", "k", "group", "$"},
-                             {"xnack", "k", "group", "fatal", "ids", "1", "1-0", "force"}},
-                            {.level = 3});
+                             {"xnack", "k", "group", "fatal", "ids", "1", "1-0", "force"}});
   CheckRecord(&samples, "stream", stream.object);
 }
 
@@ -378,7 +385,7 @@ TEST(FormatOfSums, StaysAsFrozen) {
   // WATCH takes these at one node, and EXEC compares them at another.
   const View view{kWallMs, 0};
   const View flushed{kWallMs, kTime + 1000};
-  const Object stream = OldObjects("stream").Get("busy", BusyStream().object);
+  const Object stream = OldObjects("stream").Get("busy");
   samples.Check("watched_versions",
                 BytesOfNumbers({WatchedVersion(StringOf("v"), view), WatchedVersion(stream, view),
                                 WatchedVersion(StringOf("v"), flushed)}));

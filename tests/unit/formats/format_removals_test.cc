@@ -13,11 +13,7 @@ namespace {
 TEST(FormatOfRemovals, AtLevel3StaysAsFrozen) {
   Samples samples(3, "removals");
   Object object;
-  Events events{.next = {{kNodeA, 300}, 1},
-                .time = kTime,
-                .operation = 7,
-                .level = 3,
-                .notes_removals = true};
+  Events events{.next = {{kNodeA, 300}, 1}, .time = kTime, .operation = 7, .notes_removals = true};
   const auto check = [&](const char* name) {
     std::string bytes;
     EncodeObject(object, &bytes);

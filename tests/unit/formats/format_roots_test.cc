@@ -16,7 +16,7 @@ TEST(FormatOfRootedKinds, StaysAsFrozen) {
     std::string written;
     EncodeObject(copy.object, &written);
     samples.Check(name, written, [&](const std::string& bytes) {
-      Copy decoded{.level = 3};
+      Copy decoded;
       return DecodeObject(bytes, &decoded.object) && decoded.Run(read) == reply;
     });
   };
@@ -25,11 +25,9 @@ TEST(FormatOfRootedKinds, StaysAsFrozen) {
                {"json.del", "k", "$.a"},
                {"json.numincrby", "k", "$.b", "2"},
                {"json.arrpop", "k", "$.c", "0"},
-               {"json.arrappend", "k", "$.c", "{}"}},
-              {.level = 3}),
+               {"json.arrappend", "k", "$.c", "{}"}}),
         {"json.get", "k"}, "$18\r\n{\"b\":3,\"c\":[2,{}]}\r\n");
-  check("filter",
-        After({{"bf.reserve", "k", "0.001", "1"}, {"bf.madd", "k", "a", "b"}}, {.level = 3}),
+  check("filter", After({{"bf.reserve", "k", "0.001", "1"}, {"bf.madd", "k", "a", "b"}}),
         {"bf.mexists", "k", "a", "b", "c"}, "*3\r\n:1\r\n:1\r\n:0\r\n");
   samples.Check("key_types", BytesOfNumbers({static_cast<uint64_t>(KeyType::kJson),
                                              static_cast<uint64_t>(KeyType::kBloom)}));
@@ -41,12 +39,11 @@ TEST(FormatOfBloomBuffers, StaysAsFrozen) {
   for (const auto& [name, capacity] : {std::pair("upper", "2200"), {"lowest", "1000"}}) {
     const Copy copy = After({{"bf.reserve", "k", "1e-6", capacity},
                              {"bf.madd", "k", "a", "b", "c", "d"},
-                             {"bf.add", "k", "e"}},
-                            {.level = 4});
+                             {"bf.add", "k", "e"}});
     std::string written;
     EncodeObject(copy.object, &written);
     samples.Check(name, written, [](const std::string& bytes) {
-      Copy decoded{.level = 4};
+      Copy decoded;
       return DecodeObject(bytes, &decoded.object) &&
              decoded.Run({"bf.mexists", "k", "a", "d", "e", "f"}) ==
                  "*4\r\n:1\r\n:1\r\n:1\r\n:0\r\n";

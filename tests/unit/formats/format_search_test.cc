@@ -58,8 +58,8 @@ TEST(FormatOfRingSearch, DefinitionsAndRanksStayAsFrozen) {
 
   constexpr std::string_view kFloat2("\0\0\0\x40", 4);
   constexpr std::string_view kFloat0("\0\0\0\0", 4);
-  const Copy hash = After(
-      {{"hset", "k", "text", "Wheel", "tag", "Red", "number", "-1.5", "v", kFloat2}}, {.level = 3});
+  const Copy hash =
+      After({{"hset", "k", "text", "Wheel", "tag", "Red", "number", "-1.5", "v", kFloat2}});
   const auto check = [&](const std::string& name, const CommandWords& words) {
     FoundDocument found;
     ASSERT_EQ(TestSearchDocument(ParseSearchRequest(definition, words).value(), "k", hash.object,
@@ -98,7 +98,7 @@ TEST(FormatOfRingSearch, ScoresStayAsFrozen) {
     const auto decoded = DecodeIndexDefinition(bytes);
     return decoded && (*decoded)->ranks_text && (*decoded)->stored == bytes;
   });
-  const Copy hash = After({{"hset", "k", "text", "a wheel, the cart and wheels"}}, {.level = 4});
+  const Copy hash = After({{"hset", "k", "text", "a wheel, the cart and wheels"}});
   FoundDocument found;
   ASSERT_EQ(TestSearchDocument(question.Parse(DecodeIndexDefinition(stored).value()).value(), "k",
                                hash.object, View{kWallMs, 0}, &found),

@@ -4,9 +4,11 @@
 #include <string>
 
 #include "base/coding.h"
+#include "base/hash.h"
 #include "cluster/membership/own_ring.h"
 #include "cluster/node/node.h"
 #include "cluster/ring/sites.h"
+#include "legacy/conversion/old_levels.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
@@ -14,16 +16,20 @@
 namespace cartwheel::frozen {
 namespace {
 
-// Gossip compares the hash. If it differs within one epoch, the nodes take the ring for split.
+// A sample below level 4 must convert to the bytes of `state`. Gossip compares the hash: if it
+// differs within one epoch, the nodes take the ring for split.
 void CheckState(Samples* samples, const std::string& name, const ClusterState& state) {
-  samples->Check(name, BytesOf(state), [&](const std::string& bytes) {
-    const Result<ClusterState> decoded = DecodeState(bytes);
+  uint64_t hash = 0;
+  samples->CheckOld(name, BytesOf(state), legacy::RaiseState, [&](const std::string& bytes) {
+    hash = Hash64(bytes);
+    const Result<ClusterState> decoded = DecodeState(legacy::RaiseState(bytes));
     EXPECT_TRUE(decoded) << decoded.error().message;
     return decoded && *decoded == state;
   });
+  samples->Check(name + ".hash", BytesOfNumbers({hash}));
   OwnRing ring(kNodeA);
   ring.Restore(state);
-  samples->Check(name + ".hash", BytesOfNumbers({ring.hash()}));
+  EXPECT_EQ(ring.hash(), Hash64(BytesOf(state)));
 }
 
 TEST(FormatOfStates, AtLevel0StaysAsFrozen) {
@@ -33,24 +39,18 @@ TEST(FormatOfStates, AtLevel0StaysAsFrozen) {
   CheckState(&samples, "switch", RingInMotion(MotionPhase::kSwitch));
 }
 
-ClusterState AtLevel1(ClusterState state) {
-  state.level = 1;
-  return state;
-}
-
 TEST(FormatOfStates, AtLevel1StaysAsFrozen) {
   Samples samples(1, "states");
-  ClusterState provisional = AtLevel1(SettledRing());
+  ClusterState provisional = SettledRing();
   provisional.key_is_provisional = true;
-  CheckState(&samples, "settled", AtLevel1(SettledRing()));
+  CheckState(&samples, "settled", SettledRing());
   CheckState(&samples, "provisional_key", provisional);
-  CheckState(&samples, "fetch", AtLevel1(RingInMotion(MotionPhase::kFetch)));
+  CheckState(&samples, "fetch", RingInMotion(MotionPhase::kFetch));
 }
 
 TEST(FormatOfStates, WithImportsStaysAsFrozen) {
   Samples samples(2, "states");
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kImports);
   state.backup_ms = kWallMs;
   state.imports.push_back({2, "name", "source:6379", "owner", kWallMs, {}});
   state.imports.back().databases = {{0, {kWallMs, true, false}}, {9, {kWallMs + 1, false, true}}};
@@ -60,7 +60,6 @@ TEST(FormatOfStates, WithImportsStaysAsFrozen) {
 TEST(FormatOfStates, WithStrictDatabasesStaysAsFrozen) {
   Samples samples(2, "strict_states");
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kStrict);
   state.settings.keys.together = {1, 15};
   state.strict = {{1, {StrictMode::kOn, 0x1010, 0x1011, kWallMs}},
                   {2, {StrictMode::kHeld, 0x1012}},
@@ -71,7 +70,6 @@ TEST(FormatOfStates, WithStrictDatabasesStaysAsFrozen) {
 TEST(FormatOfStates, WithSitesStaysAsFrozen) {
   Samples samples(2, "site_states");
   ClusterState state = WithNamedSites(RingInMotion(MotionPhase::kFetch));
-  state.level = LevelOf(Feature::kSites);
   state.settings.keys.together = {1, 15};
   const Member far{UINT64_MAX, "far", 7009, 17009, "default", 1000, MemberStatus::kNormal, 5};
   state.members.push_back(far);
@@ -101,7 +99,6 @@ TEST(FormatOfStates, WithSitesStaysAsFrozen) {
 TEST(FormatOfStates, WithSectionsStaysAsFrozen) {
   Samples samples(3, "state_sections");
   ClusterState state = WithNamedSites(SettledRing());
-  state.level = LevelOf(Feature::kSiteCopies);
   state.sites.front().most_copies = state.sites.front().serving.n = 2;
   CheckState(&samples, "site_copies", state);
   state.layouts = {.closed = 0, .changed = {{0, 2}, {300, 1}}, .epoch = 2};
@@ -111,7 +108,6 @@ TEST(FormatOfStates, WithSectionsStaysAsFrozen) {
 TEST(FormatOfStates, WithResolversOrLeasesStaysAsFrozen) {
   Samples samples(4, "state_sections");
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kSiblings);
   state.resolvers[{0, ""}] = {"newest", "#!lua name=a"};
   state.resolvers[{3, "cart:"}] = {"unite", "#!lua name=b"};
   CheckState(&samples, "resolvers", state);
@@ -123,7 +119,6 @@ TEST(FormatOfStates, WithResolversOrLeasesStaysAsFrozen) {
 TEST(FormatOfStates, WithArcsStaysAsFrozen) {
   Samples samples(3, "arc_states");
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kArcs);
   state.settings.placement = PlacementStrategy::kArcs;
   state.serving.has_arcs = true;
   std::ranges::sort(state.serving.owners);
@@ -150,7 +145,7 @@ std::string ImageAfterStart(const std::string& image, NodeId id, const ClusterSt
   const auto node = Node::Start(options, &engine, image, now, &effects);
   EXPECT_TRUE(node) << node.error().message;
   std::string written = effects.control.value_or("");
-  const size_t births = image[0] == 4 ? 1 : 2;  // the offset, behind the format and the level
+  const size_t births = 2;  // the offset, behind the format and the level
   if (!node || (*node)->state() != state || written.size() < births + sizeof(uint64_t)) return {};
   if (GetFixed64(&written[births]) < GetFixed64(&image[births])) return {};
   return written.replace(births, sizeof(uint64_t), image, births, sizeof(uint64_t));
@@ -158,8 +153,9 @@ std::string ImageAfterStart(const std::string& image, NodeId id, const ClusterSt
 
 void CheckImage(Samples* samples, const std::string& name, const std::string& image, NodeId id,
                 const ClusterState& state) {
-  samples->Check(name, ImageAfterStart(image, id, state), [&](const std::string& bytes) {
-    return !bytes.empty() && ImageAfterStart(bytes, id, state) == image;
+  const auto raised = [](std::string_view bytes) { return legacy::RaiseControl(bytes)->image; };
+  samples->CheckOld(name, ImageAfterStart(image, id, state), raised, [&](const std::string& bytes) {
+    return ImageAfterStart(raised(bytes), id, state) == image;
   });
 }
 
@@ -183,14 +179,13 @@ TEST(FormatOfControlImages, AtLevel0StaysAsFrozen) {
 TEST(FormatOfControlImages, AtLevel1StaysAsFrozen) {
   Samples samples(1, "control_images");
   const ClusterState before = SettledRing();
-  const ClusterState after = AtLevel1(InNextEpoch(before));
-  CheckImage(&samples, "pledged", ImageOf({.level = 1, .state = BytesOf(before)}), kNodeA, before);
+  const ClusterState after = InNextEpoch(before);
+  CheckImage(&samples, "pledged", ImageOf({.state = BytesOf(before)}), kNodeA, before);
   CheckImage(&samples, "has_voted_for_the_rise",
-             ImageOf({.level = 1, .state = BytesOf(before), .accepted = BytesOf(after)}), kNodeA,
-             before);
-  CheckImage(&samples, "member_behind",
-             ImageOf({.level = 1, .may_have_lost = true, .state = BytesOf(after)}), kNodeA, after);
-  std::string with_users = ImageOf({.level = 1, .state = BytesOf(after)});
+             ImageOf({.state = BytesOf(before), .accepted = BytesOf(after)}), kNodeA, before);
+  CheckImage(&samples, "member_behind", ImageOf({.may_have_lost = true, .state = BytesOf(after)}),
+             kNodeA, after);
+  std::string with_users = ImageOf({.state = BytesOf(after)});
   PutBytes(&with_users, std::string("\0\3app\2\7\1\2on", 11));
   CheckImage(&samples, "with_users", with_users, kNodeA, after);
 }
@@ -198,10 +193,9 @@ TEST(FormatOfControlImages, AtLevel1StaysAsFrozen) {
 TEST(FormatOfControlImages, WithAStrictPromiseStaysAsFrozen) {
   Samples samples(2, "control_images");
   ClusterState state = SettledRing();
-  state.level = LevelOf(Feature::kStrict);
   state.settings.keys.together = {1, 15};
   state.strict = {{9, {StrictMode::kOn, 0x1010}}};
-  std::string image = ImageOf({.level = 2, .state = BytesOf(state)});
+  std::string image = ImageOf({.state = BytesOf(state)});
   PutBytes(&image, "");
   PutBytes(&image, "\x09" + BytesOfNumbers({0x1010}) + "\3\4" + BytesOfNumbers({kNodeB}) + "\2");
   CheckImage(&samples, "with_promise", image, kNodeA, state);
@@ -210,13 +204,12 @@ TEST(FormatOfControlImages, WithAStrictPromiseStaysAsFrozen) {
 TEST(FormatOfControlImages, WithTheTimesOfSitesStaysAsFrozen) {
   Samples samples(3, "control_images");
   ClusterState state = WithNamedSites(SettledRing());
-  state.level = LevelOf(Feature::kSiteProgress);
   const Member far{UINT64_MAX, "far", 7009, 17009, "default", 1000, MemberStatus::kNormal, 5};
   state.members.push_back(far);
   state.sites.push_back(
       {far.site, "far", SiteStatus::kNormal, state.epoch,
        Placement{state.settings.n, {{far.id}}, std::vector<uint32_t>(state.settings.partitions)}});
-  std::string image = ImageOf({.level = 3, .state = BytesOf(state)});
+  std::string image = ImageOf({.state = BytesOf(state)});
   PutBytes(&image, "");
   PutBytes(&image, "");
   PutBytes(&image, std::string("\0\5\6\7", 4));

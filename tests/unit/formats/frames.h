@@ -1,6 +1,7 @@
 // Frames compares messages with their frozen samples.
 #pragma once
 
+#include <algorithm>
 #include <set>
 #include <string>
 #include <variant>
@@ -24,6 +25,24 @@ class Frames {
       std::string again;
       DecodeData(fields, [&again](const auto& m) { Encode(m, &again); });
       return again;
+    });
+  }
+
+  // The sample fills a field that today's nodes leave empty.
+  template <typename Message>
+  void CheckWithRetiredField(const std::string& name, const Message& message) {
+    std::string written;
+    Encode(message, &written);
+    types_->insert(Message::kType);
+    samples_.CheckReads(name, [&](const std::string& frame) {
+      const FrameReader frozen(frame);
+      const FrameReader today(written);
+      const auto is_kept = [](std::string_view old, std::string_view now) {
+        return now.empty() || now == old;
+      };
+      std::string again;
+      if (Message read; Decode(frozen.fields(), &read)) Encode(read, &again);
+      return again == written && std::ranges::equal(frozen.fields(), today.fields(), is_kept);
     });
   }
 

@@ -58,14 +58,12 @@ std::string Copy::Run(const CommandWords& words) {
   Workspace workspace;
   workspace.Add({0, "k"}, View{kWallMs, 0}, Object(object));
   workspace.set_minter([&](const Workspace::Entry&) {
-    return Events{
-        .next = dot, .time = time, .operation = ValueAt(dot, "").operation, .level = level};
+    return Events{.next = dot, .time = time, .operation = ValueAt(dot, "").operation};
   });
   ProgramCall call;
   call.commands.push_back(CommandIn(0, words));
   ProgramOutcome outcome;
-  EXPECT_TRUE(RunCall(call, ProgramSettings{.level = level}, kWallMs, &workspace, &outcome))
-      << words[0];
+  EXPECT_TRUE(RunCall(call, ProgramSettings(), kWallMs, &workspace, &outcome)) << words[0];
   const Workspace::Entry* const entry = workspace.Find({0, "k"});
   object = entry->object;
   if (entry->events) delta = entry->events->delta;
@@ -115,6 +113,7 @@ ClusterState SettledRing() {
   ClusterState state;
   state.ring_id = 0x0102030405060708;
   state.epoch = 3;
+  state.level = 4;
   state.context_key = Secret();
   state.settings.n = 3;
   state.settings.r = 2;

@@ -45,7 +45,6 @@ struct Copy {
   Actor home = kActorA;
   Object object = {};
   Object delta = {};  // of the last command that changed elements
-  uint32_t level = 0;
 
   // Returns the reply.
   std::string Run(const CommandWords& words);
@@ -58,14 +57,14 @@ Copy LargeHash();
 Copy BusyStream();
 
 ContextKey Secret();
-// Rings of level 0. The settled one has nodes A, B and C. The other one gains C, and loses B.
+// Rings of level 4. The settled one has nodes A, B and C. The other one gains C, and loses B.
 ClusterState SettledRing();
 ClusterState RingInMotion(MotionPhase phase);
 std::string BytesOf(const ClusterState& state);
 
 // The parts of a node's control image.
 struct Durable {
-  uint8_t level = 0;
+  uint8_t level = 4;
   bool may_have_lost = false;
   std::string state = {};     // encoded; empty: no ring
   std::string accepted = {};  // the encoded state that the node has accepted for the next epoch

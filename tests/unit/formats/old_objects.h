@@ -2,7 +2,6 @@
 // and today's commands would write other bytes.
 #pragma once
 
-#include <cstdlib>
 #include <string>
 #include <string_view>
 
@@ -14,16 +13,12 @@ namespace cartwheel {
 class OldObjects {
  public:
   explicit OldObjects(std::string_view file)
-      : samples_(FolderOfLevel(0).parent_path() / "legacy", file,
-                 std::getenv("CARTWHEEL_ADD_SAMPLES") != nullptr) {}
+      : samples_(FolderOfLevel(0).parent_path() / "legacy", file, false) {}
 
-  // `written` comes from the writers of the old level.
-  Object Get(const std::string& name, const Object& written) {
-    std::string bytes;
-    EncodeObject(written, &bytes);
+  Object Get(const std::string& name) {
     Object object;
-    samples_.Check(name, bytes,
-                   [&object](const std::string& frozen) { return DecodeObject(frozen, &object); });
+    samples_.CheckReads(
+        name, [&object](const std::string& frozen) { return DecodeObject(frozen, &object); });
     return object;
   }
 

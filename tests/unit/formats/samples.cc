@@ -143,6 +143,14 @@ void Samples::Check(const std::string& name, std::string_view written, const Rea
       name, reads ? reads : [](const std::string&) { return true; });
 }
 
+void Samples::CheckOld(const std::string& name, std::string_view written,
+                       const std::function<std::string(std::string_view)>& convert,
+                       const Reads& reads) {
+  if (!Has(name) || convert(frozen_[name]) == frozen_[name]) return Check(name, written, reads);
+  CheckReads(
+      name, [&](const std::string& frozen) { return convert(frozen) == written && reads(frozen); });
+}
+
 void Samples::CheckReads(const std::string& name, const Reads& reads) {
   EXPECT_TRUE(checked_.insert(name).second) << "two checks have the name " << name;
   if (!Has(name)) {

@@ -50,6 +50,9 @@ class Samples {
   // Fails the test unless `written` equals the sample, and `reads` accepts the sample. Hashes and
   // other results that nobody decodes need no `reads`.
   void Check(const std::string& name, std::string_view written, const Reads& reads = {});
+  // The same for a sample that `convert` turns into today's form.
+  void CheckOld(const std::string& name, std::string_view written,
+                const std::function<std::string(std::string_view)>& convert, const Reads& reads);
   // For a form that today's code reads, but no longer writes in the same way.
   void CheckReads(const std::string& name, const Reads& reads);
   // Another release of zstd may write other bytes. So only the reading is frozen.

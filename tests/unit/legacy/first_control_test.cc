@@ -67,7 +67,7 @@ TEST(FirstControlTest, BirthsBallotsAndTheJoinAreKept) {
   EXPECT_TRUE(IsFirstControl(old));
   EXPECT_FALSE(IsFirstControl(image) || IsFirstControl(""));
   const ControlImage control = DecodeControlImage(image, kThisRelease).value();
-  EXPECT_EQ(control.level, 1U);
+  EXPECT_EQ(control.level, 4U);
   EXPECT_EQ(control.births, 999U);
   EXPECT_TRUE(control.may_have_lost);
   const MembershipImage membership = DecodeMembershipImage(control.membership).value();
@@ -86,7 +86,7 @@ TEST(FirstControlTest, AStateInMotionKeepsEveryFieldAndNoKeyMoves) {
   ClusterState expected;
   expected.ring_id = kRing;
   expected.epoch = 2;
-  expected.level = 1;
+  expected.level = 4;
   expected.context_key = state.context_key;
   expected.key_is_provisional = true;
   expected.settings = {3, 1, 2, 2, PlacementStrategy::kTokens, {Partitioner::kMd5, {}}, 7};
@@ -122,7 +122,7 @@ TEST(FirstControlTest, TheKeyFollowsFromTheSecretAndTheRing) {
 
 // Nodes may convert with different releases.
 TEST(FirstControlTest, TheConvertedBytesNeverChange) {
-  EXPECT_EQ(Hash64(ConvertedMembership(FirstState(3)).state), 18125821261526434518U);
+  EXPECT_EQ(Hash64(ConvertedMembership(FirstState(3)).state), 11482947113464111419U);
 }
 
 TEST(FirstControlTest, DamageGivesAnErrorOrAnImageThatStarts) {

@@ -95,18 +95,6 @@ TEST_F(QuerySpellingTest, ALongChainOfAlternativesBecomesOneList) {
   EXPECT_EQ(keys_.Parse({NestedIds(3000)}).value().query->root.children.size(), 1U);
 }
 
-TEST_F(QuerySpellingTest, NamesWhatEarlierNodesWouldReadInAnotherWay) {
-  for (const std::string query :
-       {"covid-19", "@g:{'a'}", "@g:{a\\b}", "@g:*", "@n:[1]", "@n>1", "@t|u:a", "\"ab\"*",
-        "-@g:{a} b", "-a|b", "@t:(a)|b", "@t:x y*", "x y*|z"})
-    EXPECT_NE(keys_.Parse({query}).value().newer, "") << query;
-  EXPECT_NE(keys_.Parse({NestedIds(200)}).value().newer, "");
-  EXPECT_EQ(keys_.Parse({"*", "timeout", "5"}).value().newer, "TIMEOUT");
-  for (const std::string query : {"x-y", R"(@g:{"a\-b"|c})", "(-@g:{a}) b", "@t:'a b*'", "x y*"})
-    EXPECT_EQ(keys_.Parse({query}).value().newer, "") << query;
-  EXPECT_EQ(keys_.Parse({NestedIds(100)}).value().newer, "");
-}
-
 TEST(QueryLanguageTest, StemsByTheLanguageOfTheIndexOrOfTheQuery) {
   IndexedKeys keys("i LANGUAGE German SCHEMA t TEXT");
   keys.Run({"hset", "a", "t", "Kinder"});

@@ -45,7 +45,6 @@ TEST(VectorTypesTest, HashesDocumentsAndQueriesHaveTheTypeOfTheirField) {
     const auto field = fmt::format("VECTOR FLAT 6 TYPE {} DIM 2 DISTANCE_METRIC L2", NameOf(type));
     IndexedKeys hashes("i SCHEMA v " + field);
     IndexedKeys documents("i ON JSON SCHEMA $.v AS v " + field);
-    EXPECT_EQ(hashes.index.definition()->newer, NameOf(type));
     hashes.Run({"hset", "far", "v", VectorOfType(type, {0.1, 4})});
     hashes.Run({"hset", "near", "v", VectorOfType(type, {0.1, 1})});
     hashes.Run({"hset", "huge", "v", VectorOfType(type, {0.1, 1e300})});

@@ -37,11 +37,10 @@ class RunPlanTest : public testing::Test {
   }
 
   // Lists the commands of each wave. A spare has a "?", and a read that may be repeated an "r".
-  std::string Plan(const std::vector<std::string>& lines, RunPlace place = RunPlace::kInBatches,
-                   uint32_t level = kHighestLevel) {
+  std::string Plan(const std::vector<std::string>& lines, RunPlace place = RunPlace::kInBatches) {
     run_.Clear();
     for (const std::string& line : lines) Add(line);
-    plan_.Make({place, level}, &run_);
+    plan_.Make({place}, &run_);
     std::string text;
     std::vector<bool> is_sent(lines.size());
     while (plan_.HasNextWave()) {
@@ -119,14 +118,9 @@ TEST_F(RunPlanTest, AReadBetweenWritesHasASpareForTheCaseThatTheFirstFails) {
   EXPECT_FALSE(plan_.MayUseSpare(2, [](size_t command) { return command != 0; }));
 }
 
-TEST_F(RunPlanTest, BelowLevel3AReadBetweenWritesHasItsOwnWave) {
-  EXPECT_EQ(Plan({"incr a", "get a", "incr a"}, RunPlace::kInBatches, 2), "0|1|2");
-}
-
 TEST_F(RunPlanTest, ALaneStoresOnlyTheReadsThatAWriteFollows) {
   const std::vector<std::string> lines = {"get a", "get c", "mget a b", "incr b", "get b"};
   EXPECT_EQ(Plan(lines, RunPlace::kInLane), "01r234r");
-  EXPECT_EQ(Plan(lines, RunPlace::kInLane, 2), "01234");
 }
 
 TEST_F(RunPlanTest, RandomRunsKeepTheirOrder) {
@@ -137,7 +131,7 @@ TEST_F(RunPlanTest, RandomRunsKeepTheirOrder) {
   for (uint32_t round = 0; round < 5000; ++round) {
     std::vector<std::string> lines(1 + random.Below(12));
     for (std::string& line : lines) line = all[random.Below(all.size())];
-    const std::string text = Plan(lines, RunPlace::kInBatches, 2 + round % 2);
+    const std::string text = Plan(lines);
     ASSERT_EQ(plan_.size(), lines.size() + std::ranges::count(text, '?'));
     for (size_t pair = 0; pair < plan_.size() * plan_.size(); ++pair) {
       const RunPlan::Step earlier = plan_[pair / plan_.size()];

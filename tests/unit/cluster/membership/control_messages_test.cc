@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tests/unit/cluster/messages/frame_reader.h"
-#include "tests/unit/cluster/messages/level0_form.h"
+#include "tests/unit/cluster/messages/shortest_form.h"
 
 namespace cartwheel {
 namespace {
@@ -77,7 +77,10 @@ TEST(ControlMessages, SurviveTheWire) {
 TEST(ControlMessages, FieldsOfALaterVersionAreIgnored) {
   for (ControlMessage message : OneOfEach()) {
     // A later version sends every optional number that precedes its own.
-    if (auto* const seed = std::get_if<SeedAnswer>(&message)) seed->required_weight = 1;
+    if (auto* const seed = std::get_if<SeedAnswer>(&message)) {
+      seed->required_weight = 1;
+      seed->level = kHighestLevel;
+    }
     const std::string frame = EncodeControl(message);
     const FrameReader reader(frame);
     std::vector<std::string_view> fields(reader.fields().begin(), reader.fields().end());
@@ -102,7 +105,7 @@ TEST(ControlMessages, CutOrUnknownFramesAreRefused) {
     std::visit(drop_site, plain);
     const bool has_new_end =
         std::holds_alternative<SeedAnswer>(message) || EncodeControl(plain) != frame;
-    const size_t shortest = FrameReader(EncodeControl(AsOfLevel0(plain))).fields()[0].size();
+    const size_t shortest = FrameReader(EncodeControl(WithoutRelease(plain))).fields()[0].size();
     for (size_t length = 0; length < fields[0].size(); ++length) {
       std::vector<std::string_view> cut = fields;
       cut[0] = fields[0].substr(0, length);

@@ -23,7 +23,7 @@ class Cluster {
   struct Node {
     NodeOptions options;
     std::string disk;
-    uint32_t stored_level = 0;
+    uint32_t stored_level = kOldestLevel;
     bool up = false;
     bool has_data = false;
     std::unique_ptr<Random> random;

@@ -11,9 +11,9 @@
 namespace cartwheel {
 namespace {
 
-// A ring of three, of an earlier release. Its nodes wait for DYN.UPGRADE, unless a test sets a
+// A ring of three, of the last release. Its nodes wait for DYN.UPGRADE, unless a test sets a
 // delay.
-class Levels : public testing::TestWithParam<Release> {
+class Levels : public testing::Test {
  protected:
   void SetUp() override {
     for (NodeId id = 1; id <= 3; ++id) {
@@ -67,17 +67,10 @@ class Levels : public testing::TestWithParam<Release> {
     return ErrorOf(cluster, id, op).find(part) != std::string::npos;
   }
 
-  const Release old_ = GetParam();
+  const Release old_ = kLastRelease;
   const uint32_t old_level_ = old_.highest_level;
   Cluster cluster;
 };
-INSTANTIATE_TEST_SUITE_P(From, Levels,
-                         testing::Values(kLevel0Release, kLevel1Release, kLevel2Release,
-                                         kLevel3Release));
-
-// Two earlier releases meet today's.
-using ThreeReleases = Levels;
-INSTANTIATE_TEST_SUITE_P(From, ThreeReleases, testing::Values(kLevel0Release));
 
 TEST(NewRings, BeginAtTheFoundersHighestLevel) {
   Cluster cluster;
@@ -89,7 +82,7 @@ TEST(NewRings, BeginAtTheFoundersHighestLevel) {
 TEST(LoneNodes, RiseOnlyAfterTheirPledgeIsOnTheDisk) {
   Cluster cluster;
   NodeOptions& options = cluster.Add(1, {}).options;
-  options.release = kLevel0Release;
+  options.release = kLastRelease;
   cluster.Boot(1);
   cluster.Run(1000);
   options.release = kThisRelease;
@@ -103,13 +96,13 @@ TEST(LoneNodes, RiseOnlyAfterTheirPledgeIsOnTheDisk) {
     out->control = m->Durable();
     m->Tick(cluster.now(), out);
   });
-  EXPECT_EQ(cluster[1].state().level, 0);
+  EXPECT_EQ(cluster[1].state().level, kOldestLevel);
   cluster.Run(200);
   EXPECT_EQ(cluster[1].state().level, kHighestLevel);
   EXPECT_TRUE(AnsweredWith<Done>(cluster, 1, 1));
 }
 
-TEST_P(Levels, NewReleasesStoreTheOldFormsUntilTheRise) {
+TEST_F(Levels, NewReleasesStoreTheOldFormsUntilTheRise) {
   const std::string before = cluster[2].disk;
   RestartAll(kThisRelease);
   cluster.Run(60'000);
@@ -117,7 +110,7 @@ TEST_P(Levels, NewReleasesStoreTheOldFormsUntilTheRise) {
   EXPECT_EQ(cluster[2].disk, before);
 }
 
-TEST_P(Levels, TheCommandAnswersWhenAllKnowTheNewLevel) {
+TEST_F(Levels, TheCommandAnswersWhenAllKnowTheNewLevel) {
   RestartAll(kThisRelease);
   Upgrade(1, 1);
   for (int ms = 0; ms < 1000 && cluster[1].answers.empty(); ++ms) cluster.Run(1);
@@ -128,7 +121,7 @@ TEST_P(Levels, TheCommandAnswersWhenAllKnowTheNewLevel) {
   EXPECT_TRUE(AnsweredWith<Done>(cluster, 2, 2));
 }
 
-TEST_P(Levels, CommandsAtAllNodesRaiseTheLevelOnce) {
+TEST_F(Levels, CommandsAtAllNodesRaiseTheLevelOnce) {
   RestartAll(kThisRelease);
   const uint64_t epoch = cluster[1].state().epoch;
   for (NodeId id = 1; id <= 3; ++id) Upgrade(id, 1);
@@ -138,7 +131,7 @@ TEST_P(Levels, CommandsAtAllNodesRaiseTheLevelOnce) {
   EXPECT_EQ(cluster[1].state().epoch, epoch + 1);
 }
 
-TEST_P(Levels, OldAndSilentMembersAreNamedAndNobodyPledges) {
+TEST_F(Levels, OldAndSilentMembersAreNamedAndNobodyPledges) {
   Restart(1, kThisRelease);
   Restart(2, kThisRelease);
   cluster.Lose(2);
@@ -154,7 +147,7 @@ TEST_P(Levels, OldAndSilentMembersAreNamedAndNobodyPledges) {
   EXPECT_EQ(cluster[1].state().epoch, epoch);
 }
 
-TEST_P(Levels, AMemberThatGoesBackAfterTheSurveyStopsTheRiseAndFreesAll) {
+TEST_F(Levels, AMemberThatGoesBackAfterTheSurveyStopsTheRiseAndFreesAll) {
   RestartAll(kThisRelease);
   UpgradeUntilPledged();
   Restart(3, old_);
@@ -165,7 +158,7 @@ TEST_P(Levels, AMemberThatGoesBackAfterTheSurveyStopsTheRiseAndFreesAll) {
   ExpectLevel(old_level_);
 }
 
-TEST_P(Levels, PledgesEndIfTheRaiserDies) {
+TEST_F(Levels, PledgesEndIfTheRaiserDies) {
   RestartAll(kThisRelease);
   UpgradeUntilPledged();
   cluster.Lose(1);
@@ -180,7 +173,7 @@ TEST_P(Levels, PledgesEndIfTheRaiserDies) {
   ExpectLevel(old_level_);
 }
 
-TEST_P(Levels, AnotherChangeMakesTheRiseBeginAgain) {
+TEST_F(Levels, AnotherChangeMakesTheRiseBeginAgain) {
   RestartAll(kThisRelease);
   cluster.Flush(2, 7, std::nullopt);
   Upgrade(1, 1);
@@ -190,7 +183,7 @@ TEST_P(Levels, AnotherChangeMakesTheRiseBeginAgain) {
   ExpectLevel(kHighestLevel);
 }
 
-TEST_P(Levels, TheDelayBeginsAnewAfterARollback) {
+TEST_F(Levels, TheDelayBeginsAnewAfterARollback) {
   RestartAll(kThisRelease, 60'000);
   cluster.Run(50'000);
   Restart(3, old_);
@@ -202,7 +195,7 @@ TEST_P(Levels, TheDelayBeginsAnewAfterARollback) {
   ExpectLevel(kHighestLevel);
 }
 
-TEST_P(Levels, AMemberThatIsDownBlocksTheRiseUntilItReturns) {
+TEST_F(Levels, AMemberThatIsDownBlocksTheRiseUntilItReturns) {
   RestartAll(kThisRelease, 10'000);
   cluster.Lose(3);
   cluster.Run(60'000);
@@ -215,7 +208,7 @@ TEST_P(Levels, AMemberThatIsDownBlocksTheRiseUntilItReturns) {
   ExpectLevel(kHighestLevel);
 }
 
-TEST_P(Levels, OneMemberWithoutADelayKeepsTheLevelForTheCommand) {
+TEST_F(Levels, OneMemberWithoutADelayKeepsTheLevelForTheCommand) {
   RestartAll(kThisRelease, 1000);
   cluster[2].options.upgrade_delay_ms = 0;
   cluster.Run(30'000);
@@ -226,7 +219,7 @@ TEST_P(Levels, OneMemberWithoutADelayKeepsTheLevelForTheCommand) {
   ExpectLevel(kHighestLevel);
 }
 
-TEST_P(Levels, TheLongestDelayCountsAndARestartBeginsItAgain) {
+TEST_F(Levels, TheLongestDelayCountsAndARestartBeginsItAgain) {
   RestartAll(kThisRelease, 1000);
   cluster[2].options.upgrade_delay_ms = 60'000;
   cluster.Run(50'000);
@@ -238,48 +231,7 @@ TEST_P(Levels, TheLongestDelayCountsAndARestartBeginsItAgain) {
   ExpectLevel(kHighestLevel);
 }
 
-TEST_P(ThreeReleases, TheRingRisesAsFarAsItsOldestMemberCan) {
-  Restart(1, kThisRelease);
-  Restart(2, kLevel1Release);
-  Upgrade(1, 1);
-  cluster.Run(2100);
-  EXPECT_TRUE(ErrorHas(1, 1, "(10.0.0.1:7003) runs Cartwheel 0.1.0, whose highest level is 0"));
-  EXPECT_FALSE(ErrorHas(1, 1, FormatNodeId(2)));
-  Restart(3, kThisRelease);
-  Upgrade(1, 2);
-  cluster.Run(1000);
-  ExpectLevel(1);
-  Upgrade(2, 3);
-  cluster.Run(2100);
-  EXPECT_TRUE(ErrorHas(2, 3, "(10.0.0.1:7002) runs Cartwheel 0.2.0, whose highest level is 1"));
-  Restart(2, kLevel2Release);
-  Upgrade(3, 4);
-  cluster.Run(1000);
-  ExpectLevel(2);
-  Restart(2, kLevel3Release);
-  Upgrade(3, 5);
-  cluster.Run(1000);
-  ExpectLevel(3);
-  Restart(2, kThisRelease);
-  Upgrade(3, 6);
-  cluster.Run(1000);
-  ExpectLevel(kHighestLevel);
-}
-
-TEST_P(ThreeReleases, AMemberThatGoesHalfWayBackAfterTheSurveyIsNamed) {
-  RestartAll(kThisRelease);
-  UpgradeUntilPledged();
-  Restart(3, kLevel1Release);
-  cluster.Run(2500);
-  EXPECT_TRUE(ErrorHas(1, 1, fmt::format("from level 0 to {}", kHighestLevel)));
-  EXPECT_TRUE(ErrorHas(1, 1, "(10.0.0.1:7003) runs Cartwheel 0.2.0, whose highest level is 1"));
-  ExpectLevel(0);
-  Upgrade(1, 2);
-  cluster.Run(1000);
-  ExpectLevel(1);
-}
-
-TEST_P(Levels, AnOldReleaseJoinsOnlyBeforeTheRise) {
+TEST_F(Levels, AnOldReleaseJoinsOnlyBeforeTheRise) {
   RestartAll(kThisRelease);
   cluster.Add(4, {1}).options.release = old_;
   cluster.Boot(4);
@@ -306,18 +258,49 @@ TEST_P(Levels, AnOldReleaseJoinsOnlyBeforeTheRise) {
   EXPECT_TRUE(cluster.OneRing({1, 2, 3}));
 }
 
-TEST_P(Levels, AnEmptyRingOfOneGivesUpItsLevelToJoin) {
+TEST_F(Levels, AnEmptyRingOfOneGivesUpItsLevelToJoin) {
   cluster.Add(4, {});
   cluster.Boot(4);
   EXPECT_EQ(cluster[4].stored_level, kHighestLevel);
-  EXPECT_EQ(cluster[4].membership->LevelOfPeers(), 0);
+  EXPECT_EQ(cluster[4].membership->LevelOfPeers(), kOldestLevel);
   cluster.Join(4, 1, Cluster::AddressOf(1));
   cluster.Run(3000);
   EXPECT_TRUE(cluster.OneRing({1, 2, 3, 4}));
   EXPECT_EQ(cluster[4].stored_level, old_level_);
 }
 
-TEST_P(Levels, AStateAboveTheReleaseIsRefused) {
+// The test answers for a ring that the last release runs at level 3.
+TEST(RingsOfLowerLevels, AreNotAskedToTakeANewNode) {
+  for (const bool is_too_old : {true, false}) {
+    Cluster cluster;
+    cluster.Add(2, {1});
+    cluster.Boot(2);
+    const std::string address = ToString(Cluster::AddressOf(1));
+    const std::string test = "level of " + address;
+    const SeedAnswer answer{.asked = address,
+                            .ring = 77,
+                            .epoch = 1,
+                            .members = 1,
+                            .settings = cluster[2].options.settings,
+                            .refusal = {}};
+    const auto has_asked = [&cluster] {
+      const std::optional<JoinTarget> target = DecodeMembershipImage(cluster[2].disk)->target;
+      return target && target->ring != 0;
+    };
+    cluster.Forge(1, 2, answer);
+    EXPECT_FALSE(has_asked());
+    SeedAnswer tested = answer;
+    tested.asked = test;
+    if (!is_too_old) tested.refusal = "the ring is at level 4";
+    tested.refused_for_good = !is_too_old;
+    cluster.Forge(1, 2, tested);
+    cluster.Forge(1, 2, answer);
+    EXPECT_EQ(has_asked(), !is_too_old);
+    EXPECT_EQ(cluster[2].Logged("that ring is below level 4"), is_too_old);
+  }
+}
+
+TEST_F(Levels, AStateAboveTheReleaseIsRefused) {
   std::string risen;
   EncodeState(WithLevel(cluster[1].state(), old_level_ + 1, {1, 0}), &risen);
   cluster.Forge(1, 2, StatePush{false, false, risen});
@@ -353,7 +336,7 @@ TEST(ProvisionalKeys, AreReplacedOnceEvenIfTheyDiffer) {
   EXPECT_FALSE(WithBranch(back, keyed).key_is_provisional);
 }
 
-TEST_P(Levels, NeverFall) {
+TEST_F(Levels, NeverFall) {
   const ClusterState old = cluster[1].state();
   const ClusterState risen = WithLevel(old, kHighestLevel, {1, 0});
   const ClusterState branch = WithFlush(WithFlush(old, 0, 1, {2, 0}), 0, 2, {2, 0});

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/node/full_context.h"
 #include "cluster/repair/merkle_tree.h"
-#include "cluster/shared/node_context.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
 
 namespace cartwheel {
@@ -85,6 +85,23 @@ class PeerNetwork {
   virtual void Deliver(const Packet& packet) = 0;
   virtual void Answered(NodeId, Effects*) {}
   virtual int64_t TakesUs(const std::string&) { return 1000; }
+  // Calls on(step, message) for the frame, or for the message that its segment completes.
+  template <typename On>
+  static void Dispatch(FullContext* context, const NodeStep& step, NodeId from, const On& on) {
+    const auto visit = [&]<typename Message>(const Message& message) {
+      if constexpr (std::is_same_v<Message, FrameSegment>) {
+        const auto again = [&](const NodeStep& whole, NodeId) {
+          Dispatch(context, whole, from, on);
+        };
+        context->segment_receiver.OnSegment(step, from, message, again);
+      } else if constexpr (std::is_same_v<Message, SegmentHeard>) {
+        context->segments.OnHeard(step, from, message);
+      } else {
+        on(step, message);
+      }
+    };
+    EXPECT_EQ(DecodeData(step.fields, visit), Decoding::kDone);
+  }
   // A plain write.
   static NewVersion Plain(uint64_t operation, Kind kind, std::string bytes) {
     return {.operation = operation,

@@ -37,6 +37,7 @@ Hello SomeHello() {
   hello.ring_id = 77;
   hello.started_at_ms = 1700000000000;
   hello.up_ms = 5000;
+  hello.level = kOldestLevel;
   hello.cluster_name = "carts";
   hello.address = kLive;
   hello.nonce = Nonce('d');
@@ -102,15 +103,13 @@ TEST(HelloTest, ARelayCannotTakeTheOfferOfTlsAway) {
   }
 }
 
-TEST(HelloTest, OnlyASecretLetsANodeOfLevel0InWithoutTls) {
-  for (const bool has_secret : {true, false}) {
-    const std::string secret = has_secret ? "secret" : "";
-    Side old = Dialler(secret);
-    old.self.bus_version = kOldestBusVersion;
-    Side acceptor(HelloRole::kAcceptor, 2, secret, {has_secret, true});
-    acceptor.Take(old.Take(Encode(Challenge{.node = 2, .nonce = Nonce('a')})));
-    EXPECT_EQ(acceptor.end,
-              has_secret ? "sure" : "it has no tls-cluster, and shares no cluster-secret");
+TEST(HelloTest, NoVersionOfTheBusGetsAPlainLinkToANodeWithTls) {
+  for (uint64_t version = BusVersionOfLevel(0); version <= kBusVersion; ++version) {
+    Side plain = Dialler();
+    plain.self.bus_version = version;
+    Side acceptor(HelloRole::kAcceptor, 2, "secret", {.by_secret = true});
+    acceptor.Take(plain.Take(Encode(Challenge{.node = 2, .nonce = Nonce('a')})));
+    EXPECT_TRUE(!acceptor.end.empty() && acceptor.end != "sure") << version;
   }
 }
 
@@ -146,7 +145,9 @@ TEST(HelloTest, LaterFieldsOfANewerVersionAreIgnored) {
 }
 
 TEST(HelloTest, MalformedBytesAreRefused) {
-  const Wire wire(Encode(SomeHello()));
+  Hello shortest = SomeHello();
+  shortest.level = 0;
+  const Wire wire(Encode(shortest));
   const std::vector<std::string_view> good(wire.fields().begin(), wire.fields().end());
   for (size_t count = 0; count < good.size(); ++count) {
     EXPECT_FALSE(DecodeHello(std::span(good).first(count)));
@@ -198,8 +199,7 @@ TEST(HandshakeTest, AnotherNameOrSecretIsRefusedWithItsReasonOnBothSides) {
 
 TEST(HandshakeTest, AnOlderBusIsRefusedByItsVersion) {
   const std::string line =
-      "it speaks bus version 1, the oldest known here is 14: stop all nodes of that release, and "
-      "upgrade them together";
+      "it runs a release before 0.5.0 (bus 1): upgrade that node, as upgrading.md says";
   const std::string nonce = Nonce('a');
   // As version 1 wrote them.
   Side dialler = Dialler();
@@ -211,58 +211,58 @@ TEST(HandshakeTest, AnOlderBusIsRefusedByItsVersion) {
   EXPECT_EQ(acceptor.end, line);
 }
 
-TEST(HandshakeTest, ANodeOfLevel0IsRefusedOnlyAfterTheRise) {
-  for (const uint32_t level : {0U, 1U}) {
+// Earlier releases log the cluster's name.
+TEST(HandshakeTest, AReleaseBeforeTheLastIsRefusedAndToldWhy) {
+  for (uint32_t level = 0; level < kOldestLevel; ++level) {
     Side old = Dialler();
-    old.self.bus_version = kOldestBusVersion;
+    old.self.bus_version = BusVersionOfLevel(level);
     Side acceptor = Acceptor();
-    acceptor.self.level = level;
     const std::string answer = acceptor.Take(old.Take(acceptor.handshake.Open(acceptor.self)));
-    EXPECT_EQ(acceptor.end, level == 0 ? "sure"
-                                       : "it supports levels up to 0 (bus 14), and this ring is at "
-                                         "level 1 (bus 15): upgrade that node");
-    // The release of level 0 logs this name.
+    EXPECT_TRUE(acceptor.end.starts_with("it runs a release before 0.5.0")) << acceptor.end;
     EXPECT_EQ(DecodeHello(Wire(answer).fields())->cluster_name,
-              level == 0 ? "carts" : "at level 1; this node is at level 0: upgrade it");
+              "at level 4; this node is below level 4: upgrade it");
   }
 }
 
-TEST(HandshakeTest, ANodeOfLevel1IsRefusedOnlyAtLevel2) {
-  for (const uint32_t level : {0U, 1U, 2U}) {
+TEST(HandshakeTest, TheLastReleaseIsRefusedOnlyAfterTheRise) {
+  for (const uint32_t level : {kOldestLevel, kHighestLevel}) {
     Side old = Dialler();
     Side acceptor = Acceptor();
-    old.self.bus_version = kOldestBusVersion + 1;
+    old.self.bus_version = kOldestBusVersion;
     acceptor.self.level = level;
     Converse(&old, &acceptor);
-    EXPECT_EQ(acceptor.end, level < 2 ? "sure"
-                                      : "it supports levels up to 1 (bus 15), and this ring is at "
-                                        "level 2 (bus 16): upgrade that node");
+    EXPECT_EQ(acceptor.end, level == kOldestLevel
+                                ? "sure"
+                                : "it supports levels up to 4 (bus 18), and this ring is at "
+                                  "level 5 (bus 19): upgrade that node");
   }
 }
 
-TEST(HandshakeTest, ANodeOfLevel2IsRefusedOnlyAtLevel3) {
-  for (const uint32_t level : {2U, 3U}) {
-    Side old = Dialler();
-    Side acceptor = Acceptor();
-    old.self.bus_version = kOldestBusVersion + 2;
-    acceptor.self.level = level;
-    Converse(&old, &acceptor);
-    EXPECT_EQ(acceptor.end, level < 3 ? "sure"
-                                      : "it supports levels up to 2 (bus 16), and this ring is at "
-                                        "level 3 (bus 17): upgrade that node");
+TEST(HandshakeTest, AConvertedNodeGetsNoLinkToItsRingAtALowerLevel) {
+  for (uint32_t level = 0; level < kOldestLevel; ++level) {
+    for (const bool dials : {false, true}) {
+      Side dialler = Dialler();
+      Side acceptor = Acceptor();
+      Hello& old = (dials ? acceptor : dialler).self;
+      old.bus_version = kOldestBusVersion;
+      old.level = level;
+      Converse(&dialler, &acceptor);
+      const std::string& end = (dials ? dialler : acceptor).end;
+      EXPECT_TRUE(end.starts_with("its ring is at level " + std::to_string(level))) << end;
+    }
   }
 }
 
-TEST(HandshakeTest, ANodeOfLevel3IsRefusedOnlyAtLevel4) {
-  for (const uint32_t level : {3U, 4U}) {
+// Such a node says level 0.
+TEST(HandshakeTest, TheLastReleaseMayComeWithoutARingOrWithAnEmptyOne) {
+  for (const uint64_t ring : {0, 78}) {
     Side old = Dialler();
     Side acceptor = Acceptor();
-    old.self.bus_version = kOldestBusVersion + 3;
-    acceptor.self.level = level;
+    old.self.bus_version = kOldestBusVersion;
+    old.self.level = 0;
+    old.self.ring_id = ring;
     Converse(&old, &acceptor);
-    EXPECT_EQ(acceptor.end, level < 4 ? "sure"
-                                      : "it supports levels up to 3 (bus 17), and this ring is at "
-                                        "level 4 (bus 18): upgrade that node");
+    EXPECT_EQ(acceptor.end, "sure");
   }
 }
 
@@ -274,7 +274,7 @@ TEST(HandshakeTest, ANodeBelowTheRingsLevelLearnsWhyItIsRefused) {
   Converse(&dialler, &later);
   EXPECT_TRUE(later.end.ends_with("upgrade that node")) << later.end;
   EXPECT_EQ(dialler.end,
-            "its ring is at level 5, and this node supports levels up to 4: upgrade this node");
+            "its ring is at level 6, and this node supports levels up to 5: upgrade this node");
 }
 
 TEST(HandshakeTest, AClientPortIsNamedAsOne) {

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
-#include "tests/unit/cluster/messages/level0_form.h"
+#include "tests/unit/cluster/messages/shortest_form.h"
 
 namespace cartwheel {
 namespace {
@@ -325,7 +325,7 @@ TEST(MessagesTest, ShortFramesAreRefused) {
     const size_t quiet = FrameReader(FrameOf(plain)).fields()[0].size();
     if (pong != nullptr) pong->vitals = {};
     const size_t shorter = FrameReader(FrameOf(plain)).fields()[0].size();
-    const size_t shortest = FrameReader(FrameOf(AsOfLevel0(plain))).fields()[0].size();
+    const size_t shortest = FrameReader(FrameOf(WithoutRelease(plain))).fields()[0].size();
     for (size_t length = 0; length < reader.fields()[0].size(); ++length) {
       std::vector<std::string_view> cut(reader.fields().begin(), reader.fields().end());
       cut[0] = cut[0].substr(0, length);

@@ -7,10 +7,9 @@
 namespace cartwheel {
 namespace {
 
-TEST(ControlImages, HaveTheOldFormatOnlyAtLevel0) {
-  for (const uint32_t level : {0U, 1U, 2U, 3U, 4U}) {
+TEST(ControlImages, KeepTheirLevel) {
+  for (const uint32_t level : {kOldestLevel, kHighestLevel}) {
     const std::string bytes = EncodeControlImage({level, 7, true, "membership"});
-    EXPECT_EQ(bytes[0], level == 0 ? 4 : 5);
     const Result<ControlImage> read = DecodeControlImage(bytes, kThisRelease);
     ASSERT_TRUE(read.has_value());
     EXPECT_EQ(read->level, level);
@@ -21,7 +20,7 @@ TEST(ControlImages, HaveTheOldFormatOnlyAtLevel0) {
 
 TEST(ControlImages, KeepStrictPromisesWithAndWithoutUsers) {
   for (const char* users : {"", "users"}) {
-    const std::string bytes = EncodeControlImage({2, 7, false, "membership", users, "promises"});
+    const std::string bytes = EncodeControlImage({4, 7, false, "membership", users, "promises"});
     const Result<ControlImage> read = DecodeControlImage(bytes, kThisRelease);
     ASSERT_TRUE(read.has_value());
     EXPECT_EQ(read->users, users);
@@ -30,24 +29,26 @@ TEST(ControlImages, KeepStrictPromisesWithAndWithoutUsers) {
   }
 }
 
-TEST(ControlImages, KeepTheSitesTimesFromLevel3On) {
-  for (const uint32_t level : {2U, 3U}) {
-    const std::string bytes = EncodeControlImage({level, 7, false, "members", "", "", "times"});
-    EXPECT_EQ(DecodeControlImage(bytes, kThisRelease)->sites, level == 3 ? "times" : "");
-  }
+TEST(ControlImages, KeepTheSitesTimes) {
+  const std::string bytes = EncodeControlImage({4, 7, false, "members", "", "", "times"});
+  EXPECT_EQ(DecodeControlImage(bytes, kThisRelease)->sites, "times");
+}
+
+TEST(ControlImages, BelowTheOldestLevelNeedTheConversion) {
+  EXPECT_FALSE(DecodeControlImage(EncodeControlImage({3, 7, false, ""}), kThisRelease));
 }
 
 TEST(ControlImages, OfALaterReleaseAreRefusedWithBothVersions) {
-  std::string bytes = EncodeControlImage({5, 7, false, "of a form that we cannot know"});
+  std::string bytes = EncodeControlImage({6, 7, false, "of a form that we cannot know"});
   EXPECT_EQ(Node::CheckControl(bytes).error().message,
-            "the node's data is at level 5, and Cartwheel 0.5.0 supports levels up to 4: start the "
+            "the node's data is at level 6, and Cartwheel 0.6.0 supports levels up to 5: start the "
             "release that wrote it, or a later one");
   bytes[0] = 6;
   EXPECT_EQ(Node::CheckControl(bytes).error().message,
-            "the node's control image has format 6, and Cartwheel 0.5.0 reads formats 4 and 5: "
+            "the node's control image has format 6, and Cartwheel 0.6.0 reads format 5: "
             "start the release that wrote it");
   EXPECT_TRUE(Node::CheckControl(""));
-  EXPECT_FALSE(Node::CheckControl(EncodeControlImage({1, 7, false, "damaged"})));
+  EXPECT_FALSE(Node::CheckControl(EncodeControlImage({4, 7, false, "damaged"})));
 }
 
 }  // namespace

@@ -94,6 +94,7 @@ class TransferPeers : public PeerNetwork<TransferPeer> {
     for (const auto& [other, peer] : peers_) {
       if (other == id) continue;
       peer->context->liveness.Suspect(id);
+      peer->context->segments.OnPeerLost(id);
       Transfer* const transfer = peer->transfer.get();
       Call(other, [&, node = id](const NodeStep& step) { transfer->OnPeerLost(step, node); });
     }
@@ -138,9 +139,10 @@ class TransferPeers : public PeerNetwork<TransferPeer> {
     if (!(*this)[packet.from].up) return;
     if (swallowed == std::pair(packet.from, packet.to)) return;
     const FrameReader reader(packet.frame);
-    Call(packet.to, [&](const NodeStep& step) {
-      const auto on = [&](const auto& message) { On(step, &peer, packet.from, message); };
-      EXPECT_EQ(DecodeData(reader.fields(), on), Decoding::kDone);
+    const auto on = [&](const NodeStep& step, const auto& m) { On(step, &peer, packet.from, m); };
+    Call(packet.to, [&](NodeStep step) {
+      step.fields = reader.fields();
+      Dispatch(peer.context.get(), step, packet.from, on);
     });
   }
   static void On(const NodeStep& step, Peer* peer, NodeId from, const TransferRequest& m) {

@@ -149,7 +149,7 @@ TEST_F(ReaperTest, ARepairBetweenTheDropsDoesNotBringATombstoneBack) {
 
 Object DeltaOfJsonPut(const Dot& dot, std::string_view name, Object* document) {
   constexpr int64_t kWallMs = PeerNetwork<ReaperPeer>::kWallMs;
-  Events events{.next = dot, .time = HybridClock::FromWall(kWallMs), .level = 3};
+  Events events{.next = dot, .time = HybridClock::FromWall(kWallMs)};
   Collection(ElementKind::kJson, {kWallMs, 0}, document, &events).Put(name, "1");
   return events.delta;
 }

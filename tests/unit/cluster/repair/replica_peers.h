@@ -146,9 +146,10 @@ class ReplicaPeers : public PeerNetwork<ReplicaPeer> {
     std::string last(fields.back());
     if (damage && type >= TreeRequest::kType && type <= FetchRequest::kType) damage(&last);
     fields.back() = last;
-    Call(packet.to, [&](const NodeStep& step) {
-      const auto on = [&](const auto& message) { On(step, &peer, packet.from, message); };
-      EXPECT_EQ(DecodeData(fields, on), Decoding::kDone);
+    const auto on = [&](const NodeStep& step, const auto& m) { On(step, &peer, packet.from, m); };
+    Call(packet.to, [&](NodeStep step) {
+      step.fields = fields;
+      Dispatch(&peer.context, step, packet.from, on);
     });
   }
   static void On(const NodeStep& step, Peer* peer, NodeId from, const MergeRequest& m) {

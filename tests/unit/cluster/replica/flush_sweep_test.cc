@@ -32,14 +32,14 @@ class FlushSweepTest : public testing::Test {
   // Another node's document "k" of database 1 arrives.
   void MergeRoot(int64_t written_ms) {
     Object object;
-    Events events{.next = {{9, 1}, 1}, .time = HybridClock::FromWall(written_ms), .level = 3};
+    Events events{.next = {{9, 1}, 1}, .time = HybridClock::FromWall(written_ms)};
     Collection(ElementKind::kJson, {written_ms, 0}, &object, &events).Put(kRootName, "1");
     const KeyRef ref{PositionOf(1, "k", placement_), 1, "k"};
     ASSERT_TRUE(replica_.Merge(ref, std::move(object), {wall_ms_, flushed_[1]}));
   }
   // Another node, which has not heard of any flush, changes its collection "k" of database 1.
   void ChangeElsewhere(ElementKind kind, const std::function<void(Collection&)>& change) {
-    Events events{.next = next_, .time = HybridClock::FromWall(++wall_ms_), .level = 3};
+    Events events{.next = next_, .time = HybridClock::FromWall(++wall_ms_)};
     Collection collection(kind, {wall_ms_, 0}, &elsewhere_, &events);
     change(collection);
     next_ = events.next;

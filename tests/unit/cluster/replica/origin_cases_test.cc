@@ -37,10 +37,6 @@ class TwoSides : public testing::Test {
     EXPECT_EQ(VersionHash({}, a_.Stored()), VersionHash({}, b_.Stored()));
     return reply;
   }
-  void AtLevel1() {
-    a_.Rise(1);
-    b_.Rise(1);
-  }
   void GrowContext() {
     for (size_t i = 0; i <= kLongContext; ++i) {
       a_.Restart();
@@ -329,14 +325,6 @@ TEST_F(TwoSides, AResetCountsOnceIfOneSideHasMissedThePruning) {
   }
 }
 
-TEST_F(TwoSides, Level1WritesNoNewForm) {
-  AtLevel1();
-  Begin({{"set", "k", "1"}, {"incr", "k"}, {"expire", "k", "60"}, {"getset", "k", "0"}});
-  a_.Put("2", CausalContext());
-  a_.Run({{"del", "k"}, {"incr", "k"}, {"persist", "k"}});
-  for (const Object& delta : a_.sent) EXPECT_FALSE(HasLevel2Form(delta));
-}
-
 TEST_F(TwoSides, AResetOfAnElementTakesOnlyWhatItHasSeen) {
   Begin({{"hincrby", "k", "f", "100"}});
   Apart({{"hset", "k", "f", "40"}}, {{"hincrby", "k", "f", "1"}});
@@ -367,16 +355,20 @@ TEST(RecordSize, ASetAddsNothingAndACopyAtMost24Bytes) {
   constexpr int64_t kTenYearsMs = int64_t{10} * 365 * 86'400'000;
   const Commands writes{{"set", "k", "2"}, {"expire", "k", "60"}, {"incr", "k"}};
   for (const Side::Command& write : writes) {
-    std::vector<size_t> bytes;
-    for (const uint32_t level : {1U, 2U}) {
-      Side side(1, level);
-      side({"set", "k", write[0] == "incr" ? "1" : "text"});
-      side.wall_ms += kTenYearsMs;
-      side(write);
-      bytes.push_back(side.RecordBytes());
-    }
-    EXPECT_LE(bytes[1] - bytes[0], write[0] == "set" ? 0U : 24U) << write[0];
-    RecordProperty(write[0], static_cast<int>(bytes[1] - bytes[0]));
+    Side side(1);
+    side({"set", "k", write[0] == "incr" ? "1" : "text"});
+    side.wall_ms += kTenYearsMs;
+    side(write);
+    Object bare = side.Stored();
+    Sibling& version = bare.siblings[0];
+    version.origin = {};
+    if (version.counter) version.counter->has_cuts = false;
+    std::string bytes[2];
+    EncodeObject(bare, &bytes[0]);
+    EncodeObject(side.Stored(), &bytes[1]);
+    const size_t added = bytes[1].size() - bytes[0].size();
+    EXPECT_LE(added, write[0] == "set" ? 0U : 24U) << write[0];
+    RecordProperty(write[0], static_cast<int>(added));
   }
 }
 

@@ -18,8 +18,9 @@ namespace {
 // Three sides with skewed clocks. `Known` is the reference's state of a side, and has a Join.
 template <typename Known>
 struct RemovingSides {
-  RemovingSides(uint64_t seed, uint32_t level)
-      : random(seed), sides{Side(1, level), Side(2, level), Side(3, level)} {
+  RemovingSides(uint64_t seed, bool notes_removals)
+      : random(seed), sides{Side(1), Side(2), Side(3)} {
+    for (Side& side : sides) side.replica()->set_notes_removals(notes_removals);
     for (Side& side : sides) side.wall_ms += static_cast<int64_t>(random.Below(20));
   }
   void Send(size_t from, size_t to) {
@@ -64,8 +65,8 @@ struct KnownBits {
   }
 };
 
-bool CountsAsTheReference(uint64_t seed, uint32_t level) {
-  RemovingSides<KnownBits> all(seed, level);
+bool CountsAsTheReference(uint64_t seed, bool notes_removals) {
+  RemovingSides<KnownBits> all(seed, notes_removals);
   const bool is_hash = seed % 2 == 0;
   int64_t bit = 1;
   const auto write = [&](size_t at, size_t element, bool adds) {
@@ -121,7 +122,7 @@ struct KnownValue {
 };
 
 // A side that knows the latest value may replace it. Any side extends the value that it knows.
-bool ExpiresAsTheReference(uint64_t seed, uint32_t level) {
+bool ExpiresAsTheReference(uint64_t seed, bool notes_removals) {
   const std::array<std::array<Side::Command, 2>, 5> types{{
       {{{"hincrby", "k", "f", "1"}, {"hdel", "k", "f"}}},
       {{{"sadd", "k", "m"}, {"spop", "k"}}},
@@ -130,7 +131,7 @@ bool ExpiresAsTheReference(uint64_t seed, uint32_t level) {
       {{{"xadd", "k", "*", "f", "v"}, {"del", "k"}}},
   }};
   const auto& [write, remove] = types[seed % types.size()];
-  RemovingSides<KnownValue> all(seed, level);
+  RemovingSides<KnownValue> all(seed, notes_removals);
   const auto is_right = [&](size_t at) {
     return all.sides[at]({"expiretime", "k"}) == std::to_string(all.known[at].expires_at);
   };
@@ -157,17 +158,18 @@ bool ExpiresAsTheReference(uint64_t seed, uint32_t level) {
 }
 
 TEST(RemovalRules, ARemovalTakesOffTheIncrementsThatItHasSeen) {
-  for (uint64_t seed = 0; seed < 200; ++seed) ASSERT_TRUE(CountsAsTheReference(seed, 3)) << seed;
+  for (uint64_t seed = 0; seed < 200; ++seed) ASSERT_TRUE(CountsAsTheReference(seed, true)) << seed;
 }
 
 TEST(RemovalRules, AnExpiryBelongsToTheValueThatItHasSeen) {
-  for (uint64_t seed = 0; seed < 200; ++seed) ASSERT_TRUE(ExpiresAsTheReference(seed, 3)) << seed;
+  for (uint64_t seed = 0; seed < 200; ++seed)
+    ASSERT_TRUE(ExpiresAsTheReference(seed, true)) << seed;
 }
 
-TEST(RemovalRules, TheReferenceRefusesLevel2) {
+TEST(RemovalRules, TheReferenceRefusesSidesThatNoteNoRemovals) {
   for (const auto play : {CountsAsTheReference, ExpiresAsTheReference}) {
     int wrong = 0;
-    for (uint64_t seed = 0; seed < 20; ++seed) wrong += play(seed, 2) ? 0 : 1;
+    for (uint64_t seed = 0; seed < 20; ++seed) wrong += play(seed, false) ? 0 : 1;
     EXPECT_GT(wrong, 10);
   }
 }
@@ -262,8 +264,8 @@ TEST_F(RemovedField, TombstonesDoNotPileUp) {
   EXPECT_LT(StoredElements(), 20U);
 }
 
-TEST_F(RemovedField, LeavesNoNewFormAtLevel2) {
-  a_.Rise(2);
+TEST_F(RemovedField, LeavesNoNoteInARingOfOne) {
+  a_.replica()->set_notes_removals(false);
   a_({"del", "k"});
   a_({"hset", "k", "g", "v"});
   EXPECT_EQ(StoredElements(), 1U);

@@ -62,7 +62,7 @@ TEST_F(ReplicaTest, PlainWriteReplacesAllThatIsHeld) {
 TEST_F(ReplicaTest, APlainDeletionOfAPatchEndsItsMissingRoot) {
   Object document;
   const auto put = [&](uint64_t counter, std::string_view name) {
-    Events events{.next = {{9, 1}, counter}, .time = HybridClock::FromWall(kWall), .level = 3};
+    Events events{.next = {{9, 1}, counter}, .time = HybridClock::FromWall(kWall)};
     Collection(ElementKind::kJson, view_, &document, &events).Put(name, "1");
     return events.delta;
   };

@@ -23,18 +23,13 @@ class Side {
   static constexpr int64_t kStartMs = 1'700'000'000'000;
   static constexpr std::string_view kNil = "nil";
 
-  explicit Side(NodeId id, uint32_t level = kHighestLevel) : id_(id), level_(level) { Restart(); }
+  explicit Side(NodeId id) : id_(id) { Restart(); }
 
   // Its next write has a new actor.
   void Restart() {
     const uint64_t bound = replica_ ? replica_->births()->bound() : 0;
     replica_.emplace(id_, &engine_, &clock_, Births(bound, kStartMs), limits, &counters_);
-    Rise(level_);
-  }
-  void Rise(uint32_t level) {
-    level_ = level;
-    replica_->set_keeps_origins(Has(level, Feature::kOrigins));
-    replica_->set_notes_removals(Has(level, Feature::kRemovals));
+    replica_->set_notes_removals(true);
   }
 
   // Runs the commands in one round, and returns the last reply.
@@ -55,7 +50,6 @@ class Side {
       return Events{.next = first,
                     .time = time,
                     .operation = NewOperation(),
-                    .level = level_,
                     .notes_removals = replica_->NotesRemovals(0)};
     });
     ProgramOutcome outcome;
@@ -64,7 +58,7 @@ class Side {
       call.commands.push_back({0, FindProgram(words[0]), {}});
       call.commands[0].words.assign(words.begin(), words.end());
       outcome = {};
-      CHECK(RunCall(call, {.level = level_}, wall_ms, &workspace, &outcome));
+      CHECK(RunCall(call, {}, wall_ms, &workspace, &outcome));
     }
     Store(time, &entry, &taken);
     return TextOf(outcome.reply);
@@ -167,7 +161,6 @@ class Side {
 
   const NodeId id_;
   const KeyRef key_{PositionOf(0, "k", Partitioner::kSlot), 0, "k"};
-  uint32_t level_;
   uint64_t operations_ = 0;
   MemoryEngine engine_;
   HybridClock clock_;

@@ -21,6 +21,7 @@ class LargeValuesTest : public testing::Test, public RingOfThree {
  protected:
   LargeValuesTest() {
     context_.options.large_value_bytes = kLarge / 2;
+    context_.options.chunks_from_bytes = SIZE_MAX;  // as for a string that has siblings
     while (context_.homes.Of(Ref().position.slot) != context_.self()) key_.bytes += "k";
     NewVersion version;
     version.operation = 1;

@@ -16,7 +16,6 @@ class ImportChanges : public testing::Test {
   using Step = ToolNote::Kind;
 
   ImportChanges() {
-    state_.level = LevelOf(Feature::kImports);
     EXPECT_EQ(Note({Step::kBegin, "a", "owner", "a:6379"}), "");
     EXPECT_EQ(Note({.kind = Step::kUse, .name = "a", .owner = "owner", .db = 1}, 1000), "");
   }
@@ -62,11 +61,6 @@ TEST_F(ImportChanges, ARingThatHasLostMembersDoesNotKnowWhoWrote) {
   const std::vector<NodeId> gone = {2, 3};
   EXPECT_FALSE(LacksNoteOfWrite(WithForced(state_, gone, 8, kAuthor)->imports, "", 1));
   EXPECT_FALSE(LacksNoteOfWrite(WithBranch(state_, state_).imports, "", 1));
-}
-
-TEST_F(ImportChanges, ALowerLevelGetsNoNote) {
-  state_ = RingOf(3);
-  EXPECT_EQ(Note({Step::kBackup}), "ERR");
 }
 
 TEST_F(ImportChanges, ACutStateIsRefusedOrHasNoImport) {

@@ -19,7 +19,7 @@ Member MemberInTurn(NodeId id, NodeId zones) { return MemberOf(id, std::to_strin
 ClusterState RingBeforeArcs(NodeId count, NodeId zones = 1, uint32_t partitions = 256) {
   std::vector<Member> members;
   for (NodeId id = 1; id <= count; ++id) members.push_back(MemberInTurn(id, zones));
-  return WithLevel(RingOf({.partitions = partitions}, members), kHighestLevel, kAuthor);
+  return RingOf({.partitions = partitions}, members);
 }
 
 ClusterState SettledInArcs(const ClusterState& state) {
@@ -126,8 +126,7 @@ TEST(PlacementArcs, EachSiteHasItsOwnArcsAndWeight) {
   EXPECT_FALSE(MayJoinSite(state, MemberOf(6), "far", 5));
 }
 
-TEST(PlacementArcs, NeedTheirLevelAndTheirShape) {
-  EXPECT_FALSE(WithSettings(WithLevel(RingOf(3), 2, kAuthor), kToArcs, kAuthor));
+TEST(PlacementArcs, NeedTheirShape) {
   ClusterState state = RingBeforeArcs(4);
   state.settings.placement = PlacementStrategy::kArcs;
   EXPECT_FALSE(DecodeState(Encoded(state)));

@@ -13,8 +13,6 @@ namespace {
 
 class SiteChanges : public testing::Test {
  protected:
-  SiteChanges() { state_.level = kHighestLevel; }
-
   // Returns the refusal. A change must follow from the state before, and survive its encoding.
   std::string Apply(const Result<ClusterState>& next) {
     if (!next) return next.error().message;
@@ -57,11 +55,6 @@ SitesOperation CopiesOfDefaultSite(uint8_t copies) {
   return {.change = SitesOperation::Change::kCopies, .site = "default", .copies = copies};
 }
 
-TEST_F(SiteChanges, CopiesNeedTheirLevel) {
-  state_.level = 2;
-  EXPECT_TRUE(Order(CopiesOfDefaultSite(1)).ends_with("DYN.UPGRADE"));
-}
-
 TEST_F(SiteChanges, CopiesThatChangeDuringASwitchArePlannedAfterIt) {
   const auto end_phase = [this] {
     return Apply(WithNextPhaseOfSite(state_, state_.placement_version, {1, 0}));
@@ -83,12 +76,6 @@ TEST_F(SiteChanges, AMalformedSectionIsRefused) {
                              {1, 2, 0, 7},       {1, 2, 0, 1},  {1, 1, 0},    {1, 0},
                              {1, 4, 0, 4, 0, 4}, {1, 3, 0, 4}};
   for (const std::string& section : bad) EXPECT_FALSE(DecodeState(without + section));
-}
-
-TEST_F(SiteChanges, SitesNeedTheirLevel) {
-  state_.level = 1;
-  EXPECT_EQ(Join(4, "b"), kSitesNeedLevel);
-  EXPECT_EQ(Order({SitesOperation::Change::kRename, "default", "a"}), kSitesNeedLevel);
 }
 
 TEST_F(SiteChanges, ANinthSiteIsRefused) {

@@ -35,7 +35,7 @@ class RingClockTest : public testing::Test {
       if (others[i] == kUnheard) continue;
       clock_.Heard(i + 2, Own(others[i]).wall_ms, told_, asked_us, Own(own_ahead_ms));
     }
-    return clock_.Judge({members, 1, others.size(), 3'000'000, tells_time_}, Own(own_ahead_ms));
+    return clock_.Judge({members, 1, others.size(), 3'000'000}, Own(own_ahead_ms));
   }
   // The difference between the node's corrected time and the true time.
   int64_t ErrorWith(int64_t own_ahead_ms) const {
@@ -44,7 +44,6 @@ class RingClockTest : public testing::Test {
 
   int64_t time_us_ = 1'000'000;
   ToldTime told_;
-  bool tells_time_ = true;
   RingClock clock_;
 };
 
@@ -167,15 +166,11 @@ TEST_F(RingClockTest, AnAbsurdToldTimeIsIgnored) {
   }
 }
 
-TEST_F(RingClockTest, AFounderKeepsItsTimeIfItCanTellIt) {
+TEST_F(RingClockTest, AFounderKeepsItsTime) {
   HearAll(0, {});
   EXPECT_EQ(ErrorWith(kHourMs), kHourMs) << "a ring of one follows its clock";
   HearAll(0, {-kHourMs});
   EXPECT_EQ(ErrorWith(0), 0);
-  tells_time_ = false;
-  HearAll(0, {-kHourMs});
-  EXPECT_EQ(ErrorWith(0), -kHourMs);
-  EXPECT_TRUE(clock_.is_disputed());
 }
 
 TEST_F(RingClockTest, OfTwoClocksTheEarlierCounts) {

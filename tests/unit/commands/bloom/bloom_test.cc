@@ -130,7 +130,6 @@ Object WriteFilter(Object* object, uint64_t node, const Write& write) {
   const Actor home{node + 1, 1};
   Events events{.next = {home, object->context.HighestCounter(home) + 1},
                 .time = object->LatestTime() + 1,
-                .level = kHighestLevel,
                 .notes_removals = true};
   Collection elements(ElementKind::kBloom, kView, object, &events);
   write(&elements);
@@ -169,7 +168,7 @@ TEST(BloomTest, ThreeSidesConvergeAndMissNoItem) {
         BloomFilter filter(elements, static_cast<uint8_t>(at / 2));
         if (!filter.exists()) filter.Create(ChainFor(random.Below(2) == 0 ? 2 : 500));
         const BloomHash hash(own[at].emplace_back(std::to_string(step)));
-        counted += filter.Add({&hash, 1}, {})[0] == BloomFilter::Added::kNew ? 1 : 0;
+        counted += filter.Add({&hash, 1}, UINT64_MAX)[0] == BloomFilter::Added::kNew ? 1 : 0;
       }));
     }
     Object merged;
@@ -210,7 +209,7 @@ TEST(BloomTest, NoOrderOfDeltasClearsABufferedBit) {
         Object delta = WriteFilter(&sides[at], at, [&](Collection* elements) {
           for (uint64_t left = 1 + random.Below(12); left > 0; --left) {
             const std::string item = std::to_string(random.Next());
-            if (BloomFilter(elements).Add(std::array{BloomHash(item)}, {})[0] ==
+            if (BloomFilter(elements).Add(std::array{BloomHash(item)}, UINT64_MAX)[0] ==
                 BloomFilter::Added::kNew)
               added.insert(item);
           }
@@ -247,20 +246,18 @@ size_t CountBuffers(Object object) {
   return count;
 }
 
-// At level 3, single adds go straight into the blocks. The other filter rises to level 4 meanwhile.
+// Single adds go straight into the blocks of the plain filter, which has no room for buffers.
 TEST(BloomTest, BuffersAndBatchesChangeNoReplyAndNoBit) {
-  for (const char* options : {"0.2 500 EXPANSION 3", "0.1 3000 NONSCALING", "1e-40 9000"}) {
+  for (const auto& [options, room] : {std::pair("0.2 500 EXPANSION 3", 8000U), {"0.1 3000 NONSCALING", 8000U}, {"1e-40 9000", 300'000U}}) {
     SCOPED_TRACE(options);
     Random random(1);
     FilterRunner plain;
     FilterRunner buffered;
-    for (FilterRunner* const run : {&plain, &buffered}) {
-      run->settings.level = 3;
+    plain.settings.max_key_bytes = room;
+    for (FilterRunner* const run : {&plain, &buffered})
       ASSERT_EQ(run->Do(fmt::format("bf.reserve k {}", options)), kOk);
-    }
     size_t most_buffers = 0;
     for (int round = 0; round < 80; ++round) {
-      if (round == 5) buffered.settings.level = 4;
       std::string line = "bf.madd k";
       std::string replies;
       const uint64_t count = random.Chance(1, 2) ? 1 : 1 + random.Below(150);
@@ -288,7 +285,8 @@ TEST(BloomTest, ABufferedItemWritesAboutOneElement) {
   for (int batch = 0; batch < 200; ++batch) {
     std::vector<BloomHash> hashes;
     while (hashes.size() < 100) hashes.emplace_back(fmt::format("{} {}", batch, hashes.size()));
-    WriteFilter(&object, 0, [&](Collection* elements) { BloomFilter(elements).Add(hashes, {}); });
+    WriteFilter(&object, 0,
+                [&](Collection* elements) { BloomFilter(elements).Add(hashes, UINT64_MAX); });
   }
   EXPECT_LT(object.context.HighestCounter({1, 1}), 20'000U);
 }
@@ -307,7 +305,7 @@ TEST(BloomTest, ADelBeatsAConcurrentAddAlsoInTheNextFilter) {
   run.AddItems(1);
   Object other = run.ObjectOf("k");
   WriteFilter(&other, 0, [](Collection* elements) {
-    BloomFilter(elements).Add(std::array{BloomHash("late")}, {});
+    BloomFilter(elements).Add(std::array{BloomHash("late")}, UINT64_MAX);
   });
   run.Do("del k");
   run.Do("bf.add k next");

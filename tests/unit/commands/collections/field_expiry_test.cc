@@ -36,8 +36,7 @@ struct FieldHome {
     workspace.set_minter([this](const Workspace::Entry& entry) {
       return Events{.next = {actor, entry.object.context.HighestCounter(actor) + 1},
                     .time = std::max(entry.object.LatestTime() + 1, uint64_t(now_ms) << 16),
-                    .operation = actor.node << 32 | runs << 8,
-                    .level = 1};
+                    .operation = actor.node << 32 | runs << 8};
     });
     ProgramCall call = CallOf(words);
     call.wants_events = true;
@@ -299,7 +298,7 @@ TEST_F(FieldExpiry, DecodingBuildsTheOrderAndChecksTheHeadAgainstIt) {
 TEST(FieldExpiryOfALargeHash, CommandsCostWhatTheyTouch) {
   constexpr int kFields = 30'000;
   FieldHome home;
-  Events events{.next = {home.actor, 1}, .time = 1, .level = 1};
+  Events events{.next = {home.actor, 1}, .time = 1};
   Collection hash(ElementKind::kHash, kView, &home.object, &events);
   for (int i = 1; i <= kFields; ++i) hash.Put(std::to_string(i), "v", kWall + i);
   home.now_ms += kFields / 2;

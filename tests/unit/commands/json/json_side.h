@@ -27,7 +27,6 @@ struct JsonSide {
     return {.next = {actor, counter},
             .time = std::max(clock, current.LatestTime() + 1),
             .operation = node << 32 | counter,
-            .level = kHighestLevel,
             .notes_removals = true};
   }
 

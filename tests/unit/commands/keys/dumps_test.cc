@@ -38,21 +38,16 @@ TEST(DumpsTest, RestoreMakesWhatDumpGave) {
   Expect(Apply({"restore", "k", "5", dump, "ABSTTL"}, {}), kOk, kLeft);
 }
 
-TEST(DumpsTest, ADumpOfALaterVersionNeedsLevel2) {
+TEST(DumpsTest, ADumpOfALaterVersionIsJudgedByItsType) {
   DumpWriter out(kDumpedString);
   out.String("a");
   const std::string dump = out.Finish(kNewestRedisRdb + 1);
   KeyRunner keys({{"k", Holding("old")}});
-  keys.settings.level = 1;
-  EXPECT_NE(keys.Run({"restore", "k", "0", dump, "REPLACE"}).find("DYN.UPGRADE"),
-            std::string::npos);
-  EXPECT_EQ(keys.Run({"get", "k"}), Bulk("old"));
-  keys.settings.level = 2;
   EXPECT_EQ(keys.Run({"restore", "k", "0", dump, "REPLACE"}), kOk);
   EXPECT_EQ(keys.Run({"get", "k"}), Bulk("a"));
 }
 
-TEST(DumpsTest, ADumpOfACompactHashNeedsLevel4AndNoChecksum) {
+TEST(DumpsTest, ADumpOfACompactHashNeedsNoChecksum) {
   DumpWriter out(31);
   out.Raw("\1\1\1f\1v");
   const std::string dump = out.Finish(15);
@@ -61,9 +56,6 @@ TEST(DumpsTest, ADumpOfACompactHashNeedsLevel4AndNoChecksum) {
   };
   for (const std::string& bytes : {dump, without_checksum(dump)}) {
     KeyRunner keys({{"k", {}}});
-    keys.settings.level = 3;
-    EXPECT_NE(keys.Run({"restore", "k", "0", bytes}).find("DYN.UPGRADE"), std::string::npos);
-    keys.settings.level = 4;
     EXPECT_EQ(keys.Run({"restore", "k", "0", bytes}), kOk);
     EXPECT_EQ(keys.Run({"hget", "k", "f"}), Bulk("v"));
   }
@@ -162,13 +154,10 @@ TEST(DumpsTest, RestoreLeavesOutFieldsThatHaveExpired) {
   EXPECT_EQ(keys.Run({"exists", "k"}), Number(0));
 }
 
-TEST(DumpsTest, TheDeadlinesOfFieldsTravelFromLevel1On) {
+TEST(DumpsTest, TheDeadlinesOfFieldsTravel) {
   const std::vector<DumpedElement> fields = {{"a", "1", 0, kWall + 7}, {"b", "2"}};
   const std::string of_valkey = ExpiringHash(RdbFamily::kValkey, kWall, fields);
   KeyRunner keys({{"k", {}}});
-  keys.settings.level = 0;
-  EXPECT_TRUE(keys.Run({"restore", "k", "0", of_valkey}).ends_with("send DYN.UPGRADE\r\n"));
-  keys.settings.level = 1;
   EXPECT_EQ(keys.Run({"restore", "k", "0", of_valkey}), kOk);
   EXPECT_EQ(keys.Run({"hpttl", "k", "FIELDS", "2", "a", "b"}), "*2\r\n:7\r\n:-1\r\n");
   EXPECT_EQ(keys.Run({"dump", "k"}), Bulk(ExpiringHash(RdbFamily::kRedis, kWall + 7, fields)));

@@ -21,11 +21,9 @@ struct LagSite {
   uint64_t node = 1;
   Object object = {};
   Object delta = {};  // of the last command
-  uint32_t level = kHighestLevel;
 
   KeyRunner Keys() const {
     KeyRunner keys({{"s", object}, {"t", {}}}, kView, {node, 1});
-    keys.settings.level = level;
     keys.settings.max_value_bytes = 1 << 20;
     return keys;
   }
@@ -70,8 +68,8 @@ struct LagSite {
 };
 
 // Their group has read the only entry.
-std::vector<LagSite> LagSites(uint64_t count, uint32_t level = kHighestLevel) {
-  LagSite first{.level = level};
+std::vector<LagSite> LagSites(uint64_t count) {
+  LagSite first;
   first.Add(1);
   first.Run({"xgroup|create", "create", "s", "g", "0"});
   first.Read();
@@ -81,8 +79,8 @@ std::vector<LagSite> LagSites(uint64_t count, uint32_t level = kHighestLevel) {
 }
 
 // The group has read 5 entries of this side. 3 of the other side are late, and 1 is ahead.
-LagSite SiteAfterPartition(uint32_t level = kHighestLevel) {
-  auto sites = LagSites(2, level);
+LagSite SiteAfterPartition() {
+  auto sites = LagSites(2);
   sites[0].AddMany(20, 5);
   sites[0].Read();
   sites[1].AddMany(10, 3);
@@ -182,15 +180,13 @@ TEST(StreamLags, HomesThatTakeTurnsShowTheEstimatesOfRedis) {
 }
 
 TEST(StreamLags, EntriesThatATrimHasTakenAreNoLag) {
-  for (const uint32_t level : {0U, 3U, uint32_t{kHighestLevel}}) {
-    LagSite site = LagSites(1, level)[0];
-    site.AddMany(10, 100);
-    site.Run({"xtrim", "s", "MAXLEN", "10"});
-    do {
-      ASSERT_TRUE(site.HasTrueLag()) << level;
-    } while (site.Read("3") > 0);
-    EXPECT_EQ(site.Fact("entries-read"), 101);
-  }
+  LagSite site = LagSites(1)[0];
+  site.AddMany(10, 100);
+  site.Run({"xtrim", "s", "MAXLEN", "10"});
+  do {
+    ASSERT_TRUE(site.HasTrueLag());
+  } while (site.Read("3") > 0);
+  EXPECT_EQ(site.Fact("entries-read"), 101);
 }
 
 TEST(StreamLags, XsetidCountsNoEntryTwice) {
@@ -232,10 +228,6 @@ std::string HeadAfterXadd(LagSite site) {
   site.Add(100);
   Collection elements(ElementKind::kStream, kView, &site.object);
   return std::string(elements.Get(StreamHeadName()).value_or(""));
-}
-
-TEST(StreamLags, OnlyLevelTwoRecordsAFork) {
-  EXPECT_EQ(HeadAfterXadd(SiteAfterPartition(2)), HeadAfterXadd(SiteAfterPartition(1)) + '\1');
 }
 
 TEST(StreamLags, AHeadThatIsCutShortStopsNoCommand) {

@@ -42,8 +42,9 @@ TEST_F(LostControl, BirthsGoOnAboveThoseOfALostStart) {
 }
 
 TEST_F(LostControl, APledgedLevelCountsAsReached) {
-  image_.level = 1;
-  EXPECT_EQ(LevelOfState(DecodeMembershipImage(Recover().value().membership).value().state), 1U);
+  image_.level = kHighestLevel;
+  EXPECT_EQ(LevelOfState(DecodeMembershipImage(Recover().value().membership).value().state),
+            kHighestLevel);
 }
 
 TEST_F(LostControl, ANodeThatHasAskedToJoinIsRefused) {

@@ -30,17 +30,5 @@ TEST(FunctionCatalog, NamesAStoredLibraryThatDoesNotLoadUntilItIsReplaced) {
   EXPECT_EQ(catalog.NotFoundError(), "ERR Function not found");
 }
 
-TEST(FunctionCatalog, LoadsALibraryAgainWhenTheLevelHasRisen) {
-  const std::string text = "#!lua name=a\nserver.register_function('f', function() end)";
-  ScriptEngine engine;
-  FunctionCatalog catalog;
-  engine.set_level(LevelOf(Feature::kValkeyScripts) - 1);
-  catalog.Take({{"a", text}}, {}, &engine);
-  EXPECT_EQ(catalog.LibraryOf("f"), nullptr);
-  engine.set_level(LevelOf(Feature::kValkeyScripts));
-  catalog.Take({{"a", text}}, {}, &engine);
-  EXPECT_NE(catalog.LibraryOf("f"), nullptr);
-}
-
 }  // namespace
 }  // namespace cartwheel

@@ -14,6 +14,12 @@ namespace {
 
 class OpenRecordTest : public LmdbEngineTest {
  protected:
+  // The records stay whole. paged_collections_test.cc is about the others.
+  LmdbOptions Options() {
+    LmdbOptions options = LmdbEngineTest::Options();
+    options.pages_from_bytes = SIZE_MAX;
+    return options;
+  }
   // Stores a hash of about 70 bytes a field, whole.
   void Fill(StorageEngine* engine, const std::string& key, int fields) {
     OpenHash hash(engine, key);

@@ -22,7 +22,6 @@ class Roots : public testing::Test {
     Events events{.next = {actor, copy->context.HighestCounter(actor) + 1},
                   .time = static_cast<uint64_t>(view_.wall_ms) << 16,
                   .operation = static_cast<uint64_t>(view_.wall_ms),
-                  .level = 3,
                   .notes_removals = true};
     Collection elements(ElementKind::kJson, view_, copy, &events);
     program(elements);

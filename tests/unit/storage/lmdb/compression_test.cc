@@ -23,21 +23,16 @@
 namespace cartwheel {
 namespace {
 
-constexpr uint32_t kCompressingLevel = LevelOf(Feature::kCompression);
-
 class CompressionTest : public LmdbEngineTest {
  protected:
-  std::unique_ptr<LmdbEngine> OpenAt(uint32_t level, bool compression = true) {
+  std::unique_ptr<LmdbEngine> OpenStore(bool compression = true) {
     LmdbOptions options = Options();
     options.segment_bytes = 8 << 20;
     options.least_shrink_bytes = 1 << 20;
     options.checkpoint_interval = {};
     options.compression = compression;
     options.rest_time = rest_time_;
-    auto engine = Open(options);
-    engine->AllowPages(true);
-    EXPECT_TRUE(engine->SetLevel(level));
-    return engine;
+    return Open(options);
   }
   std::string Prose(size_t bytes) {
     std::string text;
@@ -66,8 +61,7 @@ class CompressionTest : public LmdbEngineTest {
   // A hash whose fields expire, so that its due time lies in the compressed bytes.
   void StoreHash(LmdbEngine* engine, const std::string& key, int fields) {
     Object object;
-    Events events{
-        .next = {{1, ++version_}, 1}, .time = first_time_ + version_, .level = kCompressingLevel};
+    Events events{.next = {{1, ++version_}, 1}, .time = first_time_ + version_};
     Collection hash(ElementKind::kHash, {}, &object, &events);
     const auto deadline_ms = static_cast<int64_t>(version_) * 1000;
     for (int i = 0; i < fields; ++i) hash.Put(std::to_string(i), Prose(300), deadline_ms);
@@ -123,7 +117,7 @@ class CompressionTest : public LmdbEngineTest {
 
 TEST_F(CompressionTest, EveryFormComesBackAsItWasWrittenAlsoAfterItIsReplaced) {
   for (int round = 0; round < 2; ++round) {
-    auto engine = OpenAt(kCompressingLevel);
+    auto engine = OpenStore();
     for (const size_t bytes : {10, 1000, 3000, 60'000, 100'000}) {
       StoreString(engine.get(), "text" + std::to_string(bytes), Prose(bytes));
       StoreString(engine.get(), "noise" + std::to_string(bytes), Noise(bytes));
@@ -133,27 +127,26 @@ TEST_F(CompressionTest, EveryFormComesBackAsItWasWrittenAlsoAfterItIsReplaced) {
     engine.reset();
     EXPECT_GE(CountCompressed("data"), 4U);
     EXPECT_LE(CountCompressed("data"), 5U);
-    ExpectAll(OpenAt(kCompressingLevel, /*compression=*/false).get());
+    ExpectAll(OpenStore(/*compression=*/false).get());
   }
 }
 
-TEST_F(CompressionTest, NeedsItsLevelAndItsOption) {
-  StoreString(OpenAt(kCompressingLevel - 1).get(), "old level", Prose(1000));
-  StoreString(OpenAt(kCompressingLevel, false).get(), "no option", Prose(1000));
+TEST_F(CompressionTest, NeedsItsOption) {
+  StoreString(OpenStore(false).get(), "no option", Prose(1000));
   EXPECT_EQ(CountCompressed("data"), 0U);
-  auto engine = OpenAt(kCompressingLevel, false);
+  auto engine = OpenStore(false);
   engine->SetCompression(true);
   StoreString(engine.get(), "both", Prose(1000));
   engine.reset();
   EXPECT_EQ(CountCompressed("data"), 1U);
-  ExpectAll(OpenAt(kCompressingLevel).get());
+  ExpectAll(OpenStore().get());
 }
 
 TEST_F(CompressionTest, ATurnMayReadMoreThanTheRecentReadsTake) {
-  auto engine = OpenAt(kCompressingLevel);
+  auto engine = OpenStore();
   for (int i = 0; i < 100; ++i) StoreString(engine.get(), std::to_string(i), Prose(50'000));
   engine.reset();
-  engine = OpenAt(kCompressingLevel);
+  engine = OpenStore();
   std::map<Position, std::string_view> views;
   for (const auto& [position, image] : expected_) views[position] = (*engine->Get(position))->image;
   for (const auto& [position, image] : expected_) ASSERT_TRUE(views[position] == image);
@@ -163,8 +156,8 @@ TEST_F(CompressionTest, ATurnMayReadMoreThanTheRecentReadsTake) {
 }
 
 TEST_F(CompressionTest, APeekExpandsNoLongString) {
-  StoreString(OpenAt(kCompressingLevel).get(), "key", Prose(5000));
-  const auto engine = OpenAt(kCompressingLevel);
+  StoreString(OpenStore().get(), "key", Prose(5000));
+  const auto engine = OpenStore();
   const Found peeked = *engine->Peek(TestPosition("key")).value();
   EXPECT_TRUE(peeked.unread && !peeked.damaged && IsCompressed(peeked.image));
   EXPECT_TRUE(engine->Prepare(TestPosition("key")));
@@ -172,7 +165,7 @@ TEST_F(CompressionTest, APeekExpandsNoLongString) {
 }
 
 TEST_F(CompressionTest, AScanKnowsAStringsSizeAndOutline) {
-  StoreString(OpenAt(kCompressingLevel).get(), "key", Prose(5000));
+  StoreString(OpenStore().get(), "key", Prose(5000));
   int visits = 0;
   const auto visit = [&](const Position& position, ScannedRecord& met) {
     EXPECT_LT(met.stored_image().size(), 2000U);
@@ -180,17 +173,17 @@ TEST_F(CompressionTest, AScanKnowsAStringsSizeAndOutline) {
     EXPECT_EQ(VersionHash(position, *met.Outline()), met.Head()->version_hash);
     return ++visits > 0;
   };
-  EXPECT_TRUE(OpenAt(kCompressingLevel)->Scan({}, kLastPosition, visit));
+  EXPECT_TRUE(OpenStore()->Scan({}, kLastPosition, visit));
   EXPECT_EQ(visits, 1);
 }
 
 TEST_F(CompressionTest, ShrinkingCompressesOldRecordsAndPages) {
-  auto engine = OpenAt(kCompressingLevel - 1);
+  auto engine = OpenStore(false);
   for (int i = 0; i < 8000; ++i) StoreString(engine.get(), std::to_string(i), Prose(1000));
   StoreHash(engine.get(), "paged", 1000);
   engine.reset();
   EXPECT_EQ(CountCompressed("pages"), 0U);
-  engine = OpenAt(kCompressingLevel);
+  engine = OpenStore();
   for (int i = 100; i < 8000; ++i) {
     engine->Drop(TestPosition(std::to_string(i)));
     expected_.erase(TestPosition(std::to_string(i)));
@@ -199,16 +192,16 @@ TEST_F(CompressionTest, ShrinkingCompressesOldRecordsAndPages) {
   engine.reset();
   EXPECT_GE(CountCompressed("data"), 100U);
   EXPECT_GT(CountCompressed("pages"), 50U);
-  ExpectAll(OpenAt(kCompressingLevel).get());
+  ExpectAll(OpenStore().get());
 }
 
 TEST_F(CompressionTest, ADamagedRecordIsReported) {
   for (const bool is_hash : {false, true}) {
-    is_hash ? StoreHash(OpenAt(kCompressingLevel).get(), "key", 10)
-            : StoreString(OpenAt(kCompressingLevel).get(), "key", Prose(1000));
+    is_hash ? StoreHash(OpenStore().get(), "key", 10)
+            : StoreString(OpenStore().get(), "key", Prose(1000));
     ASSERT_EQ(CountCompressed("data"), 1U);
     DamageLastByteOf(FirstValueOf("data"));
-    const auto engine = OpenAt(kCompressingLevel);
+    const auto engine = OpenStore();
     EXPECT_TRUE((*engine->Get(TestPosition("key")))->damaged);
     EXPECT_TRUE(engine->Scan({}, kLastPosition, [](const Position&, ScannedRecord& met) {
       EXPECT_EQ(met.Image().error().code, ErrorCode::kDamaged);
@@ -220,10 +213,10 @@ TEST_F(CompressionTest, ADamagedRecordIsReported) {
 }
 
 TEST_F(CompressionTest, ADamagedPageIsReported) {
-  StoreHash(OpenAt(kCompressingLevel).get(), "paged", 1000);
+  StoreHash(OpenStore().get(), "paged", 1000);
   ASSERT_TRUE(Compressor::IsFrame(FirstValueOf("pages")));
   DamageLastByteOf(FirstValueOf("pages"));
-  const auto engine = OpenAt(kCompressingLevel);
+  const auto engine = OpenStore();
   ASSERT_TRUE((*engine->Peek(TestPosition("paged")))->is_open);
   PageFile* const file = FileOf(*engine->FindOpen(TestPosition("paged")));
   file->CheckSome(0);
@@ -232,19 +225,19 @@ TEST_F(CompressionTest, ADamagedPageIsReported) {
 
 TEST_F(CompressionTest, ACollectionWithItsTimesIsReplacedWithoutAnExpansion) {
   first_time_ = uint64_t{7'000'000} << 16;
-  for (const uint32_t level : {3U, 4U, 4U}) {
-    auto engine = OpenAt(level);
+  for (int round = 0; round < 2; ++round) {
+    auto engine = OpenStore();
     StoreHash(engine.get(), "small", 10);
     engine.reset();
     const std::string stored = FirstValueOf("data");
     ASSERT_TRUE(IsCompressed(stored));
     std::string room;
     const ReplacedRecord record(stored, &room);
-    EXPECT_EQ(room.empty(), level == 4);
+    EXPECT_TRUE(room.empty());
     EXPECT_EQ(record.due(), DueOf(expected_.begin()->second));
     EXPECT_NE(record.due()[DueKind::kFields], kNotDue);
     EXPECT_EQ(record.written_s(), 7000);
-    ExpectAll(OpenAt(level).get());
+    ExpectAll(OpenStore().get());
   }
 }
 
@@ -286,8 +279,8 @@ class ChangingRecordsTest : public CompressionTest {
     first_time_ = static_cast<uint64_t>(now / std::chrono::milliseconds(1)) << 16;
   }
   // Writes so many strings, a small hash and a paged one. Their checkpoint is not that of the stop.
-  void WriteAll(int strings, uint32_t level = kHighestLevel) {
-    const auto engine = OpenAt(level);
+  void WriteAll(int strings) {
+    const auto engine = OpenStore();
     for (int i = 0; i < strings; ++i) StoreString(engine.get(), std::to_string(i), Prose(10'000));
     StoreHash(engine.get(), "small", 3);
     StoreHash(engine.get(), "paged", 200);
@@ -305,11 +298,11 @@ TEST_F(ChangingRecordsTest, StayPlainUntilTheyHaveRested) {
   EXPECT_GT(TreeReader::Open(TreePath()).value()->Count("meta").value(), rows + 20) << "pages";
   rest_time_ = std::chrono::seconds(1);
   std::this_thread::sleep_for(rest_time_);
-  ASSERT_TRUE(OpenAt(kHighestLevel)->Close());  // each start has a checkpoint and its clean-up
+  ASSERT_TRUE(OpenStore()->Close());  // each start has a checkpoint and its clean-up
   EXPECT_EQ(CountCompressed("data"), 11U);
   EXPECT_GE(CountCompressed("pages"), 15U);
   EXPECT_EQ(TreeReader::Open(TreePath()).value()->Count("meta").value(), rows);
-  ExpectAll(OpenAt(kHighestLevel).get());
+  ExpectAll(OpenStore().get());
 }
 
 TEST_F(ChangingRecordsTest, TakeOnlyASmallPartOfTheFile) {
@@ -317,9 +310,7 @@ TEST_F(ChangingRecordsTest, TakeOnlyASmallPartOfTheFile) {
   EXPECT_NEAR(static_cast<double>(CountCompressed("data")), 1000 - (8 << 20) / 10'100.0, 20);
 }
 
-TEST_F(ChangingRecordsTest, NeedTheirLevelAndARecentChange) {
-  for (int round = 0; round < 2; ++round) WriteAll(10, kCompressingLevel);
-  EXPECT_EQ(CountCompressed("data"), 11U);
+TEST_F(ChangingRecordsTest, NeedARecentChange) {
   first_time_ -= uint64_t{3'700'000} << 16;
   for (int round = 0; round < 2; ++round) WriteAll(10);
   EXPECT_EQ(CountCompressed("data"), 11U);

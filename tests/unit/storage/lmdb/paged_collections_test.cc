@@ -28,7 +28,6 @@ class PagedCollectionsTest : public LmdbEngineTest {
     options.pages_from_bytes = options.opens_from_bytes = 500;
     options.checkpoint_interval = {};
     auto engine = Open(std::move(options));
-    engine->AllowPages(true);
     cache_ = engine->page_cache();
     return engine;
   }
@@ -134,8 +133,10 @@ TEST_F(PagedCollectionsTest, AReadLoadsAFewPagesAndAWriteStoresAFew) {
   ExpectModels(engine.get());
 }
 
-TEST_F(PagedCollectionsTest, BelowTheirLevelCollectionsStayWholeAndLaterTheyChangeTheirForm) {
-  Change(Open(Options()).get(), "big", 5000, 1'000'000);
+TEST_F(PagedCollectionsTest, CollectionsThatAreStoredWholeChangeTheirForm) {
+  LmdbOptions without_pages = Options();
+  without_pages.pages_from_bytes = SIZE_MAX;
+  Change(Open(without_pages).get(), "big", 5000, 1'000'000);
   EXPECT_EQ(CountRows(directory_.path(), "pages"), 0U);
   ExpectModels(OpenPaging(Options()).get());
   EXPECT_GT(CountRows(directory_.path(), "pages"), 100U);

@@ -13,8 +13,7 @@ namespace {
 Events EventsOfWriter(uint64_t node, const Object& object, uint64_t later) {
   const Actor actor{node, 7};
   return {.next = {actor, object.context.HighestCounter(actor) + 1},
-          .time = object.LatestTime() + later,
-          .level = 2};
+          .time = object.LatestTime() + later};
 }
 
 void ChangeSomeElement(ElementKind kind, Random* random, Object* object) {

@@ -28,7 +28,6 @@ class InPlaceTest : public LmdbEngineTest {
   void Use(StorageEngine* engine) {
     engine_ = engine;
     lone_ = std::make_unique<LoneReplica>(engine);
-    lone_->replica.AllowPages(true);
   }
   void Close() {
     lone_.reset();

@@ -41,12 +41,12 @@ class RangeCoordinatorTest : public testing::Test, public RingOfThree {
     return {effects_.answers.size(), effects_.outbox.sends.size()};
   }
 
-  void Set(uint32_t db, const std::string& key, Kind kind) {
+  void Set(uint32_t db, const std::string& key, Kind kind, int64_t expires_at_ms = 0) {
     NewVersion version{.operation = ++operation_,
                        .context = {},
                        .plain = true,
                        .kind = kind,
-                       .expires_at_ms = 0,
+                       .expires_at_ms = expires_at_ms,
                        .bytes = {}};
     ASSERT_TRUE(context_.replica.Mint(context_.Locate(db, key), std::move(version), {1, 0}));
   }
@@ -128,13 +128,13 @@ TEST_F(RangeCoordinatorTest, APeerThatListsNoDatabasesMayUseAnyOfThem) {
 
 // With R = 1 this node reads them all by itself, and serves nobody else meanwhile.
 TEST_F(RangeCoordinatorTest, AScanOverManyDeadKeysIsAnsweredPieceByPiece) {
-  for (int i = 0; i < 30'000; ++i) Set(1, std::to_string(i), Kind::kTombstone);
+  for (int i = 0; i < 30'000; ++i) Set(1, std::to_string(i), Kind::kValue, /*expires_at_ms=*/2);
   for (int i = 0; i < 5; ++i) Set(1, "alive" + std::to_string(i), Kind::kValue);
   size_t found = 0;
   int answers = 0;
   uint64_t cursor = 0;
   do {
-    At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, ScanOperation{1, cursor, 10, 1}); });
+    At(3, [&](const NodeStep& step) { ranges_.Start(step, 7, ScanOperation{1, cursor, 10, 1}); });
     ASSERT_EQ(effects_.answers.size(), 1U);
     const auto& page = std::get<ScanAnswer>(effects_.answers[0].result);
     found += page.keys.size();
@@ -148,7 +148,6 @@ TEST_F(RangeCoordinatorTest, AScanOverManyDeadKeysIsAnsweredPieceByPiece) {
 
 // This node has missed a DEL, and the peer's lean page leaves the tombstone out.
 TEST_F(RangeCoordinatorTest, ALeanScanBringsNoDeletedKeyBack) {
-  state_.level = 1;
   Set(1, "deleted", Kind::kValue);
   Set(1, "missed by the peer", Kind::kValue);
   OtherReplica peer;
@@ -161,7 +160,6 @@ TEST_F(RangeCoordinatorTest, ALeanScanBringsNoDeletedKeyBack) {
 
 // Whole pages would carry all tombstones of the database.
 TEST_F(RangeCoordinatorTest, AScanIsLeanAgainBehindAKeyInDoubt) {
-  state_.level = 1;
   for (int i = 0; i < 5000; ++i) Set(1, std::to_string(i), Kind::kTombstone);
   Set(1, "missed by the peer", Kind::kValue);
   OtherReplica peer;
@@ -170,7 +168,6 @@ TEST_F(RangeCoordinatorTest, AScanIsLeanAgainBehindAKeyInDoubt) {
 }
 
 TEST_F(RangeCoordinatorTest, AScanStaysWithWholePagesAmongManyKeysInDoubt) {
-  state_.level = 1;
   for (int i = 0; i < 500; ++i) Set(1, std::to_string(i), Kind::kValue);
   OtherReplica peer;
   EXPECT_EQ(ScanWith(&peer), "lean whole lean whole lean whole lean whole lean whole ");

@@ -286,13 +286,27 @@ TEST_F(ReadBatchesTest, APeerConfirmsOnlyItsOwnVersions) {
   const uint64_t hash = Store("a", "value");
   EXPECT_EQ(AskPeer({{"a", hash}, {"a", hash + 1}, {"a", 0}, {"b", 0}, {"b", hash}}),
             std::string("\1\0\0\1\0", 5));
+  std::vector<std::pair<uint64_t, bool>> others;
+  ForEachSent<SameResponse>([&](NodeId, const SameResponse& response) {
+    for (Reader in(response.others); !in.done();) {
+      const FarVersion version = FarVersion::Read(&in);
+      others.emplace_back(version.offset, !version.object.empty());
+    }
+  });
+  EXPECT_EQ(others, (std::vector<std::pair<uint64_t, bool>>{{1, true}, {2, true}, {4, false}}));
+  EXPECT_TRUE(ReceiversOf<ReadResponse>().empty());
+  EXPECT_EQ(AskPeer({ReadBatches::kMostReads + 1, {"a", hash}}), "no response");
+}
+
+TEST_F(ReadBatchesTest, ALargeVersionThatDiffersComesInAnAnswerOfItsOwn) {
+  Store("large", std::string(ReadBatches::kMostRecordBytes, 'x'));
+  EXPECT_EQ(AskPeer({{"b", 0}, {"large", 1}}), std::string("\1\0", 2));
   std::vector<uint64_t> others;
   ForEachSent<ReadResponse>([&](NodeId, const ReadResponse& r) {
     others.push_back(r.request);
-    EXPECT_EQ(r.slot, context_.Locate(0, Tagged("a")).position.slot);
+    EXPECT_EQ(r.slot, context_.Locate(0, Tagged("large")).position.slot);
   });
-  EXPECT_EQ(others, (std::vector<uint64_t>{7 + 1, 7 + 2, 7 + 4}));
-  EXPECT_EQ(AskPeer({ReadBatches::kMostReads + 1, {"a", hash}}), "no response");
+  EXPECT_EQ(others, std::vector<uint64_t>{7 + 1});
 }
 
 TEST_F(ReadBatchesTest, AVersionThatIsNotStoredHoldsUpOnlyItsOwnRead) {

@@ -1,4 +1,4 @@
-// The form in which a node of level 0 sends a message: without the optional end of its head.
+// A message without the optional end of its head that names a release.
 #pragma once
 
 #include <variant>
@@ -8,7 +8,7 @@
 namespace cartwheel {
 
 template <typename... Messages>
-std::variant<Messages...> AsOfLevel0(std::variant<Messages...> message) {
+std::variant<Messages...> WithoutRelease(std::variant<Messages...> message) {
   std::visit(
       [](auto& m) {
         if constexpr (requires { m.release; }) m.release = Release();
