@@ -171,7 +171,7 @@ class FullDiskTest(unittest.TestCase):
         self.addCleanup(nodes.stop)
         node = nodes.nodes[0]
         disk = self.disk(nodes, "disk", 200, node)
-        samples.unpack(samples.FORMATS / "level0" / "lmdb-stopped.tar.xz", node.directory)
+        samples.unpack(samples.FORMATS / "level4" / "lmdb-stopped.tar.xz", node.directory)
         nodes.start()
         with node.connect() as connection:
             disk.fill()
@@ -181,7 +181,7 @@ class FullDiskTest(unittest.TestCase):
         node.kill()
         node.start()
         nodes.wait_ready()
-        self.assertGreater(node.status("level"), 0)
+        self.assertGreater(node.status("level"), 4)
         with node.connect() as connection:
             self.assertEqual(connection.call("GET", "counter"), b"42")
 

@@ -40,10 +40,9 @@ class Option(unittest.TestCase):
                 self.assertEqual(pairs(client.call("CONFIG", "GET", "io-threads")),
                                  {"io-threads": b"%d" % count})
 
-    def test_no_value_is_refused(self):
+    def test_no_number_is_refused(self):
         self.assertIn("io-threads lowered from 1000 to 128", self.check("1000"))
         self.assertIn("io-threads raised from 0 to 1", self.check("0"))
-        self.assertIn("it is ignored", self.check("many"))
 
     @unittest.skipIf(os.geteuid() == 0 and not os.path.exists("/usr/bin/setpriv"), "root")
     def test_threads_leave_files_for_clients(self):

@@ -4,7 +4,6 @@ import hashlib
 import unittest
 
 from cluster import Cluster, ReplyError
-from upgrades import samples
 
 CACHE = {"engine": "memory", "maxmemory": "16mb", "maxmemory_policy": "allkeys-lru"}
 KEYS = 1000
@@ -86,20 +85,6 @@ class OneNode(WithKeys):
         for number in range(50, 70):
             client.call("EVAL", script(number), 0)
         self.assertEqual(client.call("SCRIPT", "EXISTS", sha(0), sha(49)), [0, 1])
-
-    def test_below_level_4_the_ring_keeps_the_first_scripts(self):
-        ring = Cluster(1, upgrade_delay=0, **CACHE)
-        self.addCleanup(ring.stop)
-        samples.unpack(samples.FORMATS / "level1" / "memory-stopped.tar.xz",
-                       ring.nodes[0].directory)
-        client = self.enterContext(ring.start().nodes[0].connect())
-        self.fill(client)
-        self.flood(client)
-        self.check_keys(client)
-        self.assertEqual(client.call("EVALSHA", sha(SCRIPTS - 1), 0), SCRIPTS - 1 + 8000)
-        client.call("DYN.UPGRADE")
-        self.flood(client)
-        self.assertEqual(client.call("SCRIPT", "EXISTS", sha(0), sha(SCRIPTS // 2)), [1, 0])
 
     def test_a_cache_refuses_to_load_more_scripts_than_a_share_of_it(self):
         client = self.connect(**CACHE)

@@ -174,11 +174,10 @@ class Trial(Cluster):
         for node in nodes:
             assert node.wait_end() == 0, f"{node.address()} has not stopped with status 0"
 
-    def restart_each(self, change: Callable[[Member], Any] = lambda node: None,
-                     asks_first: bool = True) -> None:
+    def restart_each(self, change: Callable[[Member], Any] = lambda node: None) -> None:
         """Restarts the nodes one at a time. `change` runs while a node is stopped."""
         for node in self.nodes:
-            if asks_first and len(self.nodes) > 2:  # a smaller ring can never spare a node
+            if len(self.nodes) > 2:  # a smaller ring can never spare a node
                 self.ctl("wait", "--timeout", PATIENT_SECONDS, at=node)
             self.stop_cleanly(node)
             self.note_stop()

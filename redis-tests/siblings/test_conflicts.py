@@ -248,20 +248,10 @@ class OtherRings(SiblingsTest):
                 self.assertIsInstance(client.ask("DYN.PUT", "k", "", "b"), ReplyError)
                 self.assertEqual(conflicts(client), [])
 
-    def test_an_upgrade_brings_the_new_commands_and_finds_the_stored_conflicts(self):
+    def test_a_converted_node_finds_the_stored_conflicts(self):
         ring = Cluster(1, upgrade_delay=0)
         samples.unpack(samples.FORMATS / "level3" / "lmdb-stopped.tar.xz", ring.nodes[0].directory)
         client = self.connect(self.enterContext(ring).nodes[0])
-        client.call("FUNCTION", "LOAD",
-                    "#!lua name=late\nredis.register_function('late', function() return '' end)")
-        commands = [("DYN.CONFLICTS", 0), ("DYN.PUT", "late:put", "", "v", "IFCURRENT"),
-                    ("DYN.DEL", "late:del", "", "IFCURRENT"),
-                    ("DYN.RESOLVER", "SET", "late:", "late"),
-                    ("EVAL", "return redis.call('DYN.GET', KEYS[1])", 1, "late:get")]
-        for command in commands:
-            self.assert_error(client.ask(*command), "DYN.UPGRADE")
-        client.call("DYN.UPGRADE")
-        call_all(client, commands)
         self.assertGreater(len(set(values_of(client, "siblings"))), 1)
         wait_until(lambda: "siblings" in conflicts(client), "the stored conflict is listed")
         self.assertGreaterEqual(ring.nodes[0].status("keys-in-conflict"), 1)

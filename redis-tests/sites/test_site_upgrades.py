@@ -63,7 +63,7 @@ class RollingRestart(WithTwoSites):
 class ReleasedRing(unittest.TestCase):
     maxDiff = None
 
-    def test_all_its_keys_move_to_a_new_site_once_the_level_has_risen(self):
+    def test_all_its_keys_move_to_a_new_site(self):
         level = samples.FORMATS / "level1"
         answers = json.loads((level / "lmdb-killed.json").read_text(encoding="ascii"))
         ring = Cluster(1)
@@ -71,10 +71,6 @@ class ReleasedRing(unittest.TestCase):
         samples.unpack(level / "lmdb-killed.tar.xz", old.directory)
         with ring, old.connect() as client:
             early = ring.add(site="new")
-            early.await_log("DYN.UPGRADE")
-            early.stop()
-            client.call("DYN.UPGRADE")
-            early.start()
             for _ in range(2):
                 ring.add(site="new")
             ring.wait_ready()

@@ -9,7 +9,6 @@ from strict.load import Load
 from strict.models import AT_THE_HOME
 from strict.rings import (HASTY, PASSING_ERRORS, PLAIN, STRICT, StrictTest, ask, by_role, counting,
                           insist, rows)
-from upgrades import samples
 
 KEYS = range(500)
 VALUES = [b"value %d" % key for key in KEYS]
@@ -234,15 +233,6 @@ class BadInput(OperationTest):
             self.assert_error(ask(first, "DYN.STRICT", *words), "^(ERR|NOQUORUM) .*(node|member)")
         self.await_strict([first], [1])
         self.assert_filled([first])
-
-    def test_a_switch_needs_level_2(self):
-        ring = Cluster(1, engine="memory", upgrade_delay=0)
-        node = ring.nodes[0]
-        samples.unpack(samples.FORMATS / "level1" / "memory-stopped.tar.xz", node.directory)
-        self.enterContext(ring)
-        self.assert_error(ask(node, "DYN.STRICT", 1, "ON"), "DYN.UPGRADE")
-        self.assertEqual(ask(node, "DYN.UPGRADE"), "OK")
-        self.assertEqual(ask(node, "DYN.STRICT", 1, "ON"), "OK")
 
     def test_no_client_can_make_siblings(self):
         for node in self.start(4, strict="0").nodes:

@@ -1,19 +1,16 @@
 #!/usr/bin/python3
-"""An old binary that returns too late harms no directory. No replica hides a loss here.
+"""If the last release returns too late, it harms no directory. No replica hides a loss here.
 
 `make soak` runs this, with the environment of rolling_upgrade.py."""
 
-import itertools
 import resource
 import unittest
 
 from cluster import BINARY, Cluster, Node, wait_until
-from old_releases import LEVEL0, LEVEL1, LEVEL2, LEVEL3, Release, ask, start_in_vain
+from old_releases import LAST, ask, start_in_vain
 
-RELEASES = (LEVEL0, LEVEL1, LEVEL2, LEVEL3)
 ENDS = (Node.stop, Node.kill)
 REPLICA_TIMEOUT_MS = 20_000  # a large write may take this long, and a pledge lasts longer
-TEXT = "Levels below 2 store this plain. " * 50
 
 
 def restart(ring: Cluster, binary: str) -> None:
@@ -32,29 +29,27 @@ def write_early(node: Node) -> None:
 
 
 def write_late(node: Node) -> None:
-    """From level 1 on, the log gets only the changes of the long values."""
+    """The log gets only the changes of the long values."""
     with node.connect() as connection:
         connection.call("RPUSH", "list", "late")
         connection.call("SETRANGE", "string", 0, "late")
-        connection.call("SET", "text", TEXT)
 
 
 class LateReturn(unittest.TestCase):
     def check_writes(self, node: Node) -> None:
         self.assertEqual(ask(node, "LRANGE", "list", "-2", "-1"), [b"49999", b"late"])
         self.assertEqual(ask(node, "GETRANGE", "string", "0", "3"), b"late")
-        self.assertEqual(ask(node, "GET", "text"), TEXT.encode())
 
     @staticmethod
-    def ring_of(old: Release, count: int) -> Cluster:
+    def ring_of(count: int) -> Cluster:
         ring = Cluster(count, replica_timeout=REPLICA_TIMEOUT_MS)
         for node in ring.nodes:
-            node.binary = old.binary
+            node.binary = LAST.binary
         return ring
 
     def test_after_the_rise(self) -> None:
-        for old, end in itertools.product(RELEASES, ENDS):
-            with self.subTest(old.version, end=end.__name__), self.ring_of(old, 1) as ring:
+        for end in ENDS:
+            with self.subTest(end.__name__), self.ring_of(1) as ring:
                 node = ring.nodes[0]
                 restart(ring, BINARY)
                 self.assertEqual(ask(node, "DYN.UPGRADE"), "OK")
@@ -62,7 +57,7 @@ class LateReturn(unittest.TestCase):
                 restart(ring, BINARY)
                 write_late(node)
                 end(node)
-                start_in_vain(node, old)
+                start_in_vain(node, LAST)
                 restart(ring, BINARY)
                 self.check_writes(node)
 
@@ -72,15 +67,13 @@ class LateReturn(unittest.TestCase):
                 node = ring.nodes[0]
                 self.assertEqual(ask(node, "ACL", "SETUSER", "kept"), "OK")
                 end(node)
-                for old in RELEASES:
-                    if old.level > 0:
-                        start_in_vain(node, old)
+                start_in_vain(node, LAST)
                 restart(ring, BINARY)
                 self.assertEqual(ask(node, "ACL", "USERS"), [b"default", b"kept"])
 
     def test_after_only_a_pledge_until_the_ring_has_ended_it(self) -> None:
-        for old, end in itertools.product(RELEASES, ENDS):
-            with self.subTest(old.version, end=end.__name__), self.ring_of(old, 2) as ring:
+        for end in ENDS:
+            with self.subTest(end.__name__), self.ring_of(2) as ring:
                 raiser, failing = ring.nodes
                 write_early(raiser)
                 restart(ring, BINARY)
@@ -91,13 +84,13 @@ class LateReturn(unittest.TestCase):
                 with raiser.connect() as connection:
                     connection.send("DYN.UPGRADE")
                     self.assertEqual(failing.wait_end(), 1)
-                    self.assertEqual(raiser.status("level"), old.level)
+                    self.assertEqual(raiser.status("level"), LAST.level)
                     end(raiser)
-                start_in_vain(raiser, old)
+                start_in_vain(raiser, LAST)
                 restart(ring, BINARY)
-                stays = f"LEVEL {old.level} stays"
+                stays = f"LEVEL {LAST.level} stays"
                 wait_until(lambda: stays in str(ask(raiser, "DYN.HISTORY")), "the pledge ends")
-                restart(ring, old.binary)
+                restart(ring, LAST.binary)
                 self.check_writes(raiser)
 
 

@@ -1,4 +1,5 @@
-"""The binaries of the releases that share a ring with today's. `make soak` builds them."""
+"""The binaries of earlier releases. `make soak` builds them, and names them in CARTWHEEL_LEVEL0 to
+CARTWHEEL_LEVEL4."""
 
 import os
 import pathlib
@@ -15,11 +16,14 @@ class Release(NamedTuple):
     is_kept_out: str  # what it logs if it dials a ring of a higher level
 
 
-LEVEL0 = Release(0, "0.1.0", os.environ["CARTWHEEL_LEVEL0"], "this node is at level 0: upgrade it")
-LEVEL1 = Release(1, "0.2.0", os.environ["CARTWHEEL_LEVEL1"], "levels up to 1: upgrade this node")
-LEVEL2 = Release(2, "0.3.0", os.environ["CARTWHEEL_LEVEL2"], "levels up to 2: upgrade this node")
-LEVEL3 = Release(3, "0.4.0", os.environ["CARTWHEEL_LEVEL3"], "levels up to 3: upgrade this node")
-LEVEL4 = Release(4, "0.5.0", os.environ["CARTWHEEL_LEVEL4"], "levels up to 4: upgrade this node")
+def release_of(level: int) -> Release:
+    is_kept_out = f"levels up to {level}: upgrade this node" if level else "level 4: upgrade it"
+    return Release(level, f"0.{level + 1}.0", os.environ.get(f"CARTWHEEL_LEVEL{level}", ""),
+                   is_kept_out)
+
+
+CONVERTED = [release_of(level) for level in range(4)]  # today's binary converts their directories
+LAST = release_of(4)  # it shares a ring with today's
 
 
 def ask(node: Node, *command: str) -> Any:

@@ -128,6 +128,8 @@ def make(archive: pathlib.Path) -> None:
 def unpacked(archive: pathlib.Path) -> Cluster:
     """The ring of the archive, on new ports. It is not started."""
     ring = new_ring("aaabbb" if archive.parent.name == "level2" else "aaabbbc")
+    for node in ring.nodes:
+        node.options["convert"] = "yes"
     shutil.rmtree(ring.directory)
     samples.unpack(archive, ring.directory)
     return ring

@@ -30,6 +30,22 @@ def await_own_key(*clients):
                                    for client in clients), "the ring has decided on its key")
 
 
+def kill_at(step, node, journal):
+    """Runs the node up to this change of its disk. Returns whether its start came before."""
+    power_loss.forget(journal)
+    node.environment = {"LD_PRELOAD": POWER_LOSS, "POWER_LOSS_DIR": node.directory,
+                        "POWER_LOSS_JOURNAL": journal, "POWER_LOSS_KILL_AT": str(step)}
+    pathlib.Path(node.log_path).write_text("")
+    node.start()
+    cluster.wait_until(lambda: node.process.poll() is not None or "data in" in node.log())
+    has_started = "data in" in node.log()
+    if not has_started:
+        assert node.process.poll() == -signal.SIGKILL, node.log()
+    node.kill()
+    node.environment = {}
+    return has_started
+
+
 class ConversionTest(unittest.TestCase):
     maxDiff = None
 
@@ -82,7 +98,7 @@ class ConversionTest(unittest.TestCase):
             self.assertEqual([node.status("hints-delivered") for node in holders], sample["hints"])
         self.assertEqual(keys_of(absent), sample["keys"])
         for node in ring.nodes:
-            self.assertEqual(node.status("level"), 1)
+            self.assertEqual(node.status("level"), 4)
             self.assertNotIn("may be missing", node.log())
 
         with holders[0].connect() as one, absent.connect() as other:
@@ -172,21 +188,6 @@ class ConversionTest(unittest.TestCase):
         self.assertEqual(keys_of(node), sample["keys"])
         node.await_log("acknowledged writes may be missing")
 
-    def kill_at(self, step, node, journal):
-        """Runs the node up to this change of its disk. Returns whether its start came before."""
-        power_loss.forget(journal)
-        node.environment = {"LD_PRELOAD": POWER_LOSS, "POWER_LOSS_DIR": node.directory,
-                            "POWER_LOSS_JOURNAL": journal, "POWER_LOSS_KILL_AT": str(step)}
-        pathlib.Path(node.log_path).write_text("")
-        node.start()
-        cluster.wait_until(lambda: node.process.poll() is not None or "data in" in node.log())
-        has_started = "data in" in node.log()
-        if not has_started:
-            self.assertEqual(node.process.poll(), -signal.SIGKILL, node.log())
-        node.kill()
-        node.environment = {}
-        return has_started
-
     @unittest.skipUnless(CAN_PRELOAD, "needs the library that kills")
     def test_a_kill_or_a_power_loss_at_any_step_loses_nothing(self):
         ring, _ = self.install("killed")
@@ -197,7 +198,7 @@ class ConversionTest(unittest.TestCase):
             shutil.rmtree(node.directory)
             sample = first_release.install("killed", [node])
             os.remove(os.path.join(node.directory, "store", "reserve"))  # it would fill the journal
-            has_started = self.kill_at(step, node, journal)
+            has_started = kill_at(step, node, journal)
             if loses_power:
                 power_loss.lose(journal, random.Random(step))
             left_new_tree += os.path.exists(os.path.join(node.directory, "store", "tree.mdb.new"))

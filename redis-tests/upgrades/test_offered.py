@@ -1,8 +1,9 @@
-"""This build offers all that the releases offered: options, commands, fields of replies, metrics,
-and the commands of cartwheelctl.
+"""This build offers all that the last release offered: options, commands, fields of replies,
+metrics, and the commands of cartwheelctl.
 
-offered/COMMIT/ has the lists of a release. A line has a subject, a tab, and facts about it. This
-build may have more facts, but must lack none. Never edit a list. For a new release, run:
+offered/COMMIT/ has the lists of that release. A line has a subject, a tab, and facts about it. This
+build may have more facts, but must lack none. Never edit a list. For a new release, delete
+the folder, and run:
 
     CARTWHEEL=its/binary PYTHONPATH=redis-tests python3 test_offered.py --write COMMIT"""
 
@@ -191,8 +192,8 @@ def write_lists(commit):
 class Offered(unittest.TestCase):
     maxDiff = None
 
-    def test_nothing_that_a_release_offered_is_gone(self):
-        self.assertGreaterEqual(len(glob.glob("*/", root_dir=LISTS)), 6)
+    def test_nothing_that_the_last_release_offered_is_gone(self):
+        self.assertEqual(len(glob.glob("*/", root_dir=LISTS)), 1)
         gone = []
         lists = offered()
         for path in glob.glob("*/*", root_dir=LISTS):

@@ -187,7 +187,7 @@ class ReleasedDirectories(unittest.TestCase):
         for level in LEVELS:
             with self.subTest(level.name), self.opened(level, "lmdb", "killed") as (ring, answers):
                 node = ring.nodes[0]
-                self.assertEqual(f"level{node.status('level')}", level.name)
+                self.assertEqual(node.status("level"), max(4, int(level.name[len("level"):])))
                 with node.connect() as connection:
                     self.assertEqual(connection.call("DYN.UPGRADE"), "OK")
                     highest = pairs(connection.call("DYN.NODES")[0])["highest-level"]
@@ -204,16 +204,10 @@ class ReleasedDirectories(unittest.TestCase):
     def test_a_killed_lmdb_node_replays_its_log_and_has_every_key(self):
         self.check_lmdb("killed")
 
-    def test_the_tree_has_a_layout_that_level_0_refuses_as_soon_as_the_level_is_higher(self):
-        for level in LEVELS:
-            with self.subTest(level.name), self.opened(level, "lmdb", "killed") as (ring, _):
-                node = ring.nodes[0]
-                if node.status("level") == 0:
-                    self.assertEqual(highest_layout(node), 2)
-                    with node.connect() as connection:
-                        connection.call("DYN.UPGRADE")
-                node.kill()
-                self.assertGreater(highest_layout(node), 2)
+    def test_the_tree_gets_a_layout_that_level_0_refuses(self):
+        with self.opened(LEVELS[0], "lmdb", "killed") as (ring, _):
+            ring.nodes[0].kill()
+            self.assertEqual(highest_layout(ring.nodes[0]), 4)
 
     def test_a_stopped_memory_node_keeps_its_identity_and_its_ring(self):
         self.check_memory("stopped")

@@ -194,11 +194,6 @@ std::string ConfigReader::ApplyOption(const OptionRow& row, std::string_view spe
                                       Words words) {
   std::vector<Address> seeds = row.name == "seeds" ? options_.seeds : std::vector<Address>();
   const Result<void> set = SetOption(&options_, row, spelling, words);
-  if (!set && row.name == "io-threads") {
-    // Earlier releases start with any value of it.
-    Warn(WithoutControls(set.error().message) + "; it is ignored");
-    return {};
-  }
   if (!set) return set.error().message;
   if (row.name == "seeds") AddSeeds(std::move(seeds));
   if (ListLines::TakesList(row.name))
