@@ -248,7 +248,9 @@ size_t CountBuffers(Object object) {
 
 // Single adds go straight into the blocks of the plain filter, which has no room for buffers.
 TEST(BloomTest, BuffersAndBatchesChangeNoReplyAndNoBit) {
-  for (const auto& [options, room] : {std::pair("0.2 500 EXPANSION 3", 8000U), {"0.1 3000 NONSCALING", 8000U}, {"1e-40 9000", 300'000U}}) {
+  for (const auto& [options, room] : {std::pair("0.2 500 EXPANSION 3", 8000U),
+                                      {"0.1 3000 NONSCALING", 8000U},
+                                      {"1e-40 9000", 300'000U}}) {
     SCOPED_TRACE(options);
     Random random(1);
     FilterRunner plain;
