@@ -323,7 +323,11 @@ void Collection::SetDeadline(std::string_view name, int64_t deadline_ms) {
   entry.counter = CounterOf(shown);
   entry.deadline_ms = deadline_ms;
   entry.written = std::min(shown.OwnOrigin().time, events_->time);
-  if (std::ranges::any_of(old.entries, HasCounter)) Succeed(old, {}, &entry);
+  // Succeed would drop a counter without parts, and the base with it.
+  const auto has_parts = [](const Entry& one) {
+    return one.counter && !one.counter->parts.empty();
+  };
+  if (std::ranges::any_of(old.entries, has_parts)) Succeed(old, {}, &entry);
   Work(entry.value.size());
   Write(located, std::move(entry));
 }
