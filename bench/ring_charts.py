@@ -1,12 +1,10 @@
 #!/usr/bin/python3
-"""Draws the output of bench/ring_lab, and puts its tables into docs/internals/ring-lab.md.
+"""Draws the output of bench/ring_lab for docs/internals/ring-lab.md.
 
     build/bench/ring_lab --rings 20 > lab.txt
     bench/ring_charts.py lab.txt docs/internals
 
-Writes ring-load.svg, ring-movement.svg and ring-gossip.svg. In ring-lab.md, a line `<!-- table:
-TITLE -->` marks the code block after it. That block gets the first table whose title begins with
-TITLE. The rest of the document is written by hand.
+Writes ring-load.svg, ring-movement.svg and ring-gossip.svg.
 """
 
 import pathlib
@@ -23,7 +21,6 @@ DASHES = ["", "7 4", "2 3", "9 3 2 3", "4 2"]
 class Table:
     def __init__(self, title, lines):
         self.title = title
-        self.lines = lines
         self.columns = lines[0].split()
         self.rows = [line.split() for line in lines[1:]]
 
@@ -187,16 +184,6 @@ def draw_gossip(tables, path):
     drawing.write(path)
 
 
-def fill_in(tables, path):
-    def block(match):
-        table = find(tables, match.group(1))
-        return f"<!-- table: {match.group(1)} -->\n```text\n" + "\n".join(table.lines) + "\n```\n"
-
-    text = path.read_text(encoding="utf-8")
-    text = re.sub(r"^<!-- table: (.*?) -->\n```text\n(?:.*\n)*?```\n", block, text, flags=re.M)
-    path.write_text(text, encoding="utf-8")
-
-
 def main():
     if len(sys.argv) != 3:
         sys.exit(__doc__)
@@ -205,7 +192,6 @@ def main():
     draw_load(tables, docs / "ring-load.svg")
     draw_movement(tables, docs / "ring-movement.svg")
     draw_gossip(tables, docs / "ring-gossip.svg")
-    fill_in(tables, docs / "ring-lab.md")
 
 
 if __name__ == "__main__":
