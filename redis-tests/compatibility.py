@@ -14,6 +14,8 @@ import argparse
 import os
 import subprocess
 import sys
+import textwrap
+from collections.abc import Iterable
 
 import chart_files
 import document
@@ -28,6 +30,7 @@ OPTIONS = os.path.join(ROOT, "docs", "reference", "options.md")
 METRICS = os.path.join(ROOT, "docs", "reference", "metrics.md")
 BEGIN = "<!-- The table of `make compatibility` -->"
 END = "<!-- end of that table -->"
+COLUMNS = 120
 
 # Redis's groups in our order, with their titles.
 GROUPS = {
@@ -96,11 +99,27 @@ def shown(name):
     return "`%s`" % name.replace("|", " ").upper()
 
 
-def row(redis, ours, name):
-    if name not in ours.names:
-        return "| %s | no | %s |" % (shown(name), reason(redis, name))
-    difference = ours.text(name, "cartwheel_difference").replace("|", "\\|")
-    return "| %s | %s | %s |" % (shown(name), "differs" if difference else "yes", difference)
+def paragraph(lead: str, names: list[str]) -> list[str]:
+    """No line ends within the name of a subcommand."""
+    listed = ", ".join(shown(name).replace(" ", "\0") for name in names)
+    lines = textwrap.wrap(f"{lead} {listed}.", COLUMNS, break_on_hyphens=False)
+    return [line.replace("\0", " ") for line in lines] + [""] if names else []
+
+
+def rows(heading: str, texts: dict[str, str]) -> list[str]:
+    """Commands with the same text share a row."""
+    by_text: dict[str, list[str]] = {}
+    for name, text in texts.items():
+        by_text.setdefault(text.replace("|", "\\|"), []).append(shown(name))
+    lines = ["| %s | %s |" % (", ".join(names), text) for text, names in by_text.items()]
+    return ["| commands | %s |" % heading, "|---|---|", *lines, ""] if lines else []
+
+
+def section(title: str, lead: str, ours: Server, names: Iterable[str]) -> list[str]:
+    differences = {name: ours.text(name, "cartwheel_difference") for name in sorted(names)}
+    plain = [name for name, text in differences.items() if not text]
+    others = {name: text for name, text in differences.items() if text}
+    return ["### " + title, "", *paragraph(lead, plain), *rows("how they differ", others)]
 
 
 def absent_container(ours, name):
@@ -110,15 +129,16 @@ def absent_container(ours, name):
 def table(redis, ours):
     lines = []
     for group, title in GROUPS.items():
-        names = sorted(name for name in redis.commands if redis.text(name, "group") == group
-                       and not absent_container(ours, name))
-        lines += ["### " + title, "", "| command | works | how it differs, or why not |",
-                  "|---|---|---|", *(row(redis, ours, name) for name in names), ""]
-    lines += ["### Not in Redis 7.0", "", "| command | what it does | how it differs |",
-              "|---|---|---|"]
-    lines += ["| %s | %s | %s |" % (shown(name), *(ours.text(name, field).replace("|", "\\|")
-                                                   for field in ("summary", "cartwheel_difference")))
-              for name in sorted(ours.names - set(redis.commands))]
+        names = [name for name in redis.commands if redis.text(name, "group") == group
+                 and name in ours.names]
+        lines += section(title, "As in Redis:", ours, names) if names else []
+    added = ours.names - set(redis.commands)
+    own = {name for name in added if name.startswith("dyn.")}
+    lines += section("Of later servers, modules and Sentinel", "As there:", ours, added - own)
+    lines += section("Cartwheel's own", "[dyn-commands.md](dyn-commands.md) describes", ours, own)
+    missing = {name: reason(redis, name) for name in sorted(redis.commands)
+               if name not in ours.names and not absent_container(ours, name)}
+    lines += ["### Missing", "", *rows("why", missing)]
     works = [name for name in redis.commands if name in ours.names]
     differ = [name for name in works if ours.text(name, "cartwheel_difference")]
     count = ("Of %d commands and subcommands %d are there, %d of them with a difference." %

@@ -40,8 +40,9 @@ def missing_commands(root):
     """Both ways: rows that the document lacks, and names in its table that have no row."""
     page = "docs/reference/commands.md"
     known = set(commands(root))
-    rows = re.findall(r"^\| `([A-Z._]+)` \| (\w+)", read(root / page), re.M)
-    listed = {name.lower() for name, works in rows if works != "no"}
+    present = read(root / page).partition("\n### ")[2].partition("\n### Missing")[0]
+    without_notes = re.sub(r"^(\|.*?) \| .*", r"\1", present, flags=re.M)
+    listed = {name.lower() for name in re.findall(r"`([A-Z._]+)`", without_notes)}
     for name in sorted(known - listed):
         yield f"{page} does not name {name.upper()}"
     for name in sorted(listed - known):
