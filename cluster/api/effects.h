@@ -85,7 +85,7 @@ struct MemoryWanted {
   size_t bytes = 0;                  // of a value that the step makes
 };
 
-// Keys that have changed anywhere in the ring, in any database (Node::SetFollowing). The driver
+// Keys that have changed anywhere in the ring, in any database (Following). The driver
 // takes them before the answers.
 struct ChangedKeys {
   std::vector<std::string> keys;

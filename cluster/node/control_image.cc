@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/coding.h"
+#include "cluster/membership/membership_image.h"
+#include "cluster/ring/cluster_state.h"
 
 namespace cartwheel {
 namespace {
@@ -53,6 +55,22 @@ Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& r
   if (!in.ok() || level < kOldestLevel)
     return Error(ErrorCode::kCorrupt, "the node's control image is damaged");
   return image;
+}
+
+Result<void> CheckControl(std::string_view bytes) {
+  const Result<ControlImage> image = DecodeControlImage(bytes, kThisRelease);
+  if (!image) return tl::unexpected(image.error());
+  return DecodeMembershipImage(image->membership).map([](const MembershipImage&) {});
+}
+
+std::string StoredHost(std::string_view bytes, NodeId id) {
+  const Result<ClusterState> state =
+      DecodeControlImage(bytes, kThisRelease)
+          .and_then(
+              [](const ControlImage& image) { return DecodeMembershipImage(image.membership); })
+          .and_then([](const MembershipImage& image) { return DecodeState(image.state); });
+  const Member* const member = state ? state->Find(id) : nullptr;
+  return member != nullptr ? member->host : "";
 }
 
 }  // namespace cartwheel

@@ -13,6 +13,7 @@
 
 #include "base/status.h"
 #include "cluster/api/release.h"
+#include "cluster/api/types.h"
 
 namespace cartwheel {
 
@@ -29,5 +30,9 @@ struct ControlImage {
 std::string EncodeControlImage(const ControlImage& image);
 // No bytes are the image of a first start. If `reader` is too old, the error names both versions.
 Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& reader);
+// Checks that this release can start from the image. Call it before anything writes to the disk.
+Result<void> CheckControl(std::string_view bytes);
+// The host of that member in the image. Empty if it has none.
+std::string StoredHost(std::string_view bytes, NodeId id);
 
 }  // namespace cartwheel

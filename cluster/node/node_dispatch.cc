@@ -51,7 +51,7 @@ constexpr bool kRestsOnCopy =
 
 }  // namespace
 
-void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
+void NodeParts::Dispatch(const NodeStep& step, ClientOp&& op) {
   if ((sites.is_in_use() || op.sites > 1) && Serves() && sites.Take(step, &op)) return;
   if (strict.is_in_use() && Serves() && strict.Take(step, &op)) return;
   if (auto* join = std::get_if<JoinOperation>(&op.operation)) {
@@ -124,7 +124,7 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
       op.operation);
 }
 
-void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
+void NodeParts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
   ++context.counters.messages_received;
   context.liveness.Heard(frame.from, step.now.mono_us);
   if (sites.is_in_use()) sites.OnHeard(frame.from);
@@ -151,17 +151,17 @@ void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
   if (context.waits.HasWork()) ResumeParked(step);
 }
 
-void Node::Parts::DispatchAgain(const NodeStep& step, NodeId from) {
+void NodeParts::DispatchAgain(const NodeStep& step, NodeId from) {
   const bool may = from == context.self() ||
                    MaySay(membership.StandingOf(from, step.now.mono_us), FrameType(step.fields));
   DispatchData(step, from, may);
 }
 
-void Node::Parts::ResumeParked(const NodeStep& step) {
-  context.waits.Resume(step, std::bind_front(&Parts::DispatchAgain, this));
+void NodeParts::ResumeParked(const NodeStep& step) {
+  context.waits.Resume(step, std::bind_front(&NodeParts::DispatchAgain, this));
 }
 
-void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
+void NodeParts::DispatchData(const NodeStep& step, NodeId from, bool may) {
   const bool is_new = step.waited == Waited::kNot;
   const Decoding decoding = DecodeData(step.fields, [&](auto& message) {
     using Message = std::decay_t<decltype(message)>;
@@ -206,14 +206,14 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
   if (decoding == Decoding::kUnknownType) OnUnknown(step, from, may);
 }
 
-void Node::Parts::OnUnknown(const NodeStep& step, NodeId from, bool may) {
+void NodeParts::OnUnknown(const NodeStep& step, NodeId from, bool may) {
   ++context.counters.messages_unknown;
   if (!may || step.fields.empty() || step.fields[0].empty()) return;
   const Unsupported answer{step.fields[0].substr(0, Unsupported::kMostHeadBytes)};
   ControlStep{step.now, step.effects}.Say(from, true, answer);
 }
 
-void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
+void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
   NoteData();
   membership.Tick(step.now, step.effects);
   AdoptState(step);  // the node may just have founded its ring, which the parts below read
@@ -230,8 +230,8 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   backup_source.Tick(step);
   context.long_turns.Tick(step);
   context.offers.Tick(step);
-  context.pulls.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
-  pacer.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
+  context.pulls.Tick(step, std::bind_front(&NodeParts::DispatchAgain, this));
+  pacer.Tick(step, std::bind_front(&NodeParts::DispatchAgain, this));
   strict.Tick(step);
   if (sites.is_in_use()) sites.Tick(step);
   AdoptState(step);  // a ring of one decides a switch at once
@@ -270,7 +270,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   if (step.now.mono_us >= prober.NextDeadline()) Probe(step);
 }
 
-void Node::Parts::Dispatch(const NodeStep& step, const Ending&) {
+void NodeParts::Dispatch(const NodeStep& step, const Ending&) {
   coordinator.waiting_clients().EndAll();
   context.slicer.End();
   context.leases.GiveBack(step);
@@ -279,13 +279,13 @@ void Node::Parts::Dispatch(const NodeStep& step, const Ending&) {
   duty.Leave(step);
 }
 
-void Node::Parts::Dispatch(const NodeStep& step, const MemoryReady& ready) {
+void NodeParts::Dispatch(const NodeStep& step, const MemoryReady& ready) {
   context.waits.OnMemoryReady(ready.id);
   ResumeParked(step);
   if (membership.ready()) coordinator.OnMemoryReady(step, ready.id);
 }
 
-void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
+void NodeParts::Dispatch(const NodeStep& step, const LinkUp& link) {
   context.liveness.NoteLink(link.peer, step.now.mono_us);
   if (!IsFar(link.peer)) coordinator.ForgetCompared();
   if (membership.ready() && context.ring_clock.may_be_ahead()) {
@@ -293,7 +293,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
   }
 }
 
-void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
+void NodeParts::Dispatch(const NodeStep& step, const LinkLost& link) {
   const bool is_far = IsFar(link.peer);
   if (context.liveness.IsAlive(link.peer) && !is_far) backup_source.OnHomesInDoubt();
   context.liveness.Suspect(link.peer);
@@ -318,7 +318,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
 // If a tick is over kPauseUs late, the node did not run. Its process was stopped, its machine
 // moved, or a step was very long. The node forgives its peers' silence, and operations in flight
 // keep their remaining time.
-void Node::Parts::NoticePause(const NodeStep& step) {
+void NodeParts::NoticePause(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
   const int64_t gap = now_us - std::exchange(last_step_us, now_us);
   if (gap <= kPauseUs || !Serves()) return;
@@ -340,7 +340,7 @@ void Node::Parts::NoticePause(const NodeStep& step) {
       {LogLevel::kWarning, fmt::format("this node stood still for {} ms", gap / 1000)});
 }
 
-void Node::Parts::Probe(const NodeStep& step) {
+void NodeParts::Probe(const NodeStep& step) {
   prober.Probe(step);
   context.links.Expire(step.now.mono_us);
   context.segments.Expire(step);

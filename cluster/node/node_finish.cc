@@ -24,7 +24,7 @@ bool HasComparedAll(const NodeContext& context) {
 }  // namespace
 
 // Returns the state as this node's site sees it.
-const ClusterState& Node::Parts::AdoptView() {
+const ClusterState& NodeParts::AdoptView() {
   const ClusterState& whole = membership.state();
   context.with_sites = nullptr;
   if (const Member* const self = whole.Find(context.self())) context.site = self->site;
@@ -43,7 +43,7 @@ const ClusterState& Node::Parts::AdoptView() {
   return view;
 }
 
-void Node::Parts::AdoptState(const NodeStep& step) {
+void NodeParts::AdoptState(const NodeStep& step) {
   if (!membership.ready() && !OnlyCoordinates()) return;
   const ClusterState& whole = membership.state();
   if (whole.ring_id == adopted_ring && whole.epoch == adopted_epoch) return;
@@ -82,16 +82,16 @@ void Node::Parts::AdoptState(const NodeStep& step) {
     Dispatch(step, std::move(op));
     AdoptState(step);
   }
-  early.Resume(step, std::bind_front(&Parts::DispatchAgain, this));
+  early.Resume(step, std::bind_front(&NodeParts::DispatchAgain, this));
 }
 
-void Node::Parts::MoveCache(const NodeStep& step, const Ring* before) {
+void NodeParts::MoveCache(const NodeStep& step, const Ring* before) {
   const std::vector<uint32_t> missed = MissedPartitions(before, context, context.self());
   cache.OnPlacementChanged(step.now, missed);
   refill.OnPlacementChanged(step.now, missed);
 }
 
-void Node::Parts::MovePlacement(const NodeStep& step, uint64_t before) {
+void NodeParts::MovePlacement(const NodeStep& step, uint64_t before) {
   // Earlier comparisons covered the old placement, so they no longer count.
   if (context.catch_up.may_have_lost()) context.catch_up.Lose();
   coordinator.ForgetCompared();
@@ -106,7 +106,7 @@ void Node::Parts::MovePlacement(const NodeStep& step, uint64_t before) {
 
 // Clears may_have_lost once the node has compared all its slots. The flag must survive further
 // restarts until then, so it is in the control image.
-void Node::Parts::NoticeComplete(const NodeStep& step) {
+void NodeParts::NoticeComplete(const NodeStep& step) {
   if (!context.catch_up.TakeNews() || !context.catch_up.may_have_lost()) return;
   if (!HasComparedAll(context)) return;
   context.catch_up.SetComplete();
@@ -117,14 +117,14 @@ void Node::Parts::NoticeComplete(const NodeStep& step) {
                                "again, and its answers count"});
 }
 
-void Node::Parts::NoteLost(const NodeStep& step) {
+void NodeParts::NoteLost(const NodeStep& step) {
   context.catch_up.Lose();
   context.leases.Forget(step.now);
   control_dirty = true;
   anti_entropy.CompareAll(step);
 }
 
-void Node::Parts::PassOnChanges(const NodeStep& step) {
+void NodeParts::PassOnChanges(const NodeStep& step) {
   for (KeyChange& change : context.replica.TakeChanges()) {
     reporter.Note(step, change);
     follower.Note(step, context.self(), std::move(change));
@@ -132,7 +132,7 @@ void Node::Parts::PassOnChanges(const NodeStep& step) {
   context.replica.set_notes_changes(reporter.has_followers() || follower.active());
 }
 
-void Node::Parts::Finish(const NodeStep& step) {
+void NodeParts::Finish(const NodeStep& step) {
   if (context.replica.HasNews()) {
     context.replica.MendLostPages();
     strict.OnDamage(step);

@@ -1,4 +1,4 @@
-// Node::Parts holds the parts of one node, and routes each input and message to its part. Only
+// NodeParts holds the parts of one node, and routes each input and message to its part. Only
 // node*.cc include it. node.cc has the interface and the control image, node_dispatch.cc the
 // inputs, and node_finish.cc the end of every step.
 #pragma once
@@ -50,9 +50,9 @@
 
 namespace cartwheel {
 
-struct Node::Parts {
+struct NodeParts {
   // `returns`: the node was started before.
-  Parts(NodeOptions options, StorageEngine* engine, Births births, bool returns)
+  NodeParts(NodeOptions options, StorageEngine* engine, Births births, bool returns)
       : context(std::move(options), engine, births),
         membership(context.options, &context.random, &context.clock),
         service(&context),
@@ -169,10 +169,11 @@ struct Node::Parts {
     context.offers.OnRequest(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const PartsResponse& m) {
-    context.pulls.OnResponse(step, from, m, std::bind_front(&Parts::DispatchAgain, this));
+    context.pulls.OnResponse(step, from, m, std::bind_front(&NodeParts::DispatchAgain, this));
   }
   void On(const NodeStep& step, NodeId from, const FrameSegment& m) {
-    context.segment_receiver.OnSegment(step, from, m, std::bind_front(&Parts::DispatchAgain, this));
+    context.segment_receiver.OnSegment(step, from, m,
+                                       std::bind_front(&NodeParts::DispatchAgain, this));
   }
   void On(const NodeStep& step, NodeId from, const SegmentHeard& m) {
     context.segments.OnHeard(step, from, m);

@@ -106,7 +106,7 @@ struct NodeContext : KnownRing, HigherParts {
   // notify-keyspace-events, as it holds on this node. RingSubscriptions sets it.
   uint32_t event_flags = 0;
   OtherSites* other_sites = nullptr;
-  std::function<int64_t()> unsent_since_us;  // Node::SetUnsentSince
+  std::function<int64_t()> unsent_since_us;  // UnsentSince
 
   // The answers that could leave in turns before this time have left the process.
   int64_t SentBeforeUs(const Now& now) const {

@@ -15,7 +15,7 @@
 namespace cartwheel::legacy {
 namespace {
 
-// The image has passed Node::CheckControl.
+// The image has passed CheckControl.
 MembershipImage MembershipIn(std::string_view control) {
   return *DecodeMembershipImage(DecodeControlImage(control, kThisRelease)->membership);
 }
@@ -47,7 +47,7 @@ Result<Conversion> Conversion::Plan(ConversionOptions options, std::string_view 
     conversion.old_level_ = raised->ring_level;
     if (raised->image != control) control = conversion.control_.emplace(std::move(raised->image));
   }
-  if (auto known = Node::CheckControl(control); !known) return tl::unexpected(known.error());
+  if (auto known = CheckControl(control); !known) return tl::unexpected(known.error());
   const MembershipImage membership = MembershipIn(control);
   if (conversion.old_level_ && !options.ring_has_stopped && MayHavePeers(membership, options.node))
     return NeedsStoppedRing(*conversion.old_level_);

@@ -27,23 +27,23 @@ constexpr int64_t kBusPortOffset = 10000;
 bool IsPort(int64_t number) { return number > 0 && number <= 65535; }
 
 auto AliveAt(const Node& node) {
-  return [&node](NodeId id) { return node.IsAlive(id); };
+  return [&node](NodeId id) { return node.cluster().IsAlive(id); };
 }
 
 // With fewer than W live members no write can succeed, so the state is "fail". Some clients then
 // refuse to connect. With fewer than R, no read can succeed.
 void ClusterInfo(Call& call) {
   const Node& node = *call.server().node;
-  const ClusterState& state = node.state();
-  const bool ready = node.serves();
+  const ClusterState& state = node.cluster().state();
+  const bool ready = node.cluster().serves();
   const auto alive = AliveAt(node);
   const auto live = std::count_if(state.members.begin(), state.members.end(),
                                   [&](const Member& member) { return alive(member.id); });
-  const bool writes = ready && live >= node.ring().w();
-  const bool reads = ready && live >= node.ring().r();
+  const bool writes = ready && live >= node.cluster().ring().w();
+  const bool reads = ready && live >= node.cluster().ring().r();
   const uint32_t slots = ready ? kSlotCount : 0;
-  const uint32_t failed = writes && reads ? SlotsOutOfReach(node.ring(), alive) : slots;
-  const size_t size = ready ? FirstReplicaRuns(node.ring()).size() : 0;
+  const uint32_t failed = writes && reads ? SlotsOutOfReach(node.cluster().ring(), alive) : slots;
+  const size_t size = ready ? FirstReplicaRuns(node.cluster().ring()).size() : 0;
   call.Reply().Verbatim("txt",
                         fmt::format("cluster_state:{}\r\n"
                                     "cluster_slots_assigned:{}\r\n"
@@ -66,8 +66,8 @@ void ClusterMyId(Call& call) { call.Reply().Bulk(FormatNodeId(call.server().node
 
 // Clients look for the line with "myself". So a node that has left its ring lists itself, too.
 std::vector<Member> ShownMembers(const Server& server) {
-  std::vector<Member> members = server.node->state().members;
-  if (server.node->ready()) return members;
+  std::vector<Member> members = server.node->cluster().state().members;
+  if (server.node->cluster().ready()) return members;
   Member& self = members.emplace_back();
   self.id = server.node->id();
   self.host = server.options.announce_host;
@@ -81,14 +81,14 @@ void ClusterNodes(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
   const Node& node = *call.server().node;
-  const auto runs = FirstReplicaRuns(node.ring(), AliveAt(node));
+  const auto runs = FirstReplicaRuns(node.cluster().ring(), AliveAt(node));
   std::string text;
   for (const Member& member : ShownMembers(call.server())) {
-    const bool alive = node.IsAlive(member.id);
+    const bool alive = node.cluster().IsAlive(member.id);
     text += fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}", FormatNodeId(member.id), member.host,
                         call.server().PortFor(call.session(), member), member.bus_port,
                         member.id == node.id() ? "myself," : "", alive ? "" : ",fail",
-                        node.state().epoch, alive ? "connected" : "disconnected");
+                        node.cluster().state().epoch, alive ? "connected" : "disconnected");
     const auto found = runs.find(member.id);
     if (found != runs.end()) {
       for (const SlotRun& run : found->second) {
@@ -105,9 +105,10 @@ void ClusterNodes(Call& call) {
 // node lists only its own keys, no node may appear as a replica.
 std::vector<SlotRun> ShownRuns(const Server& server) {
   const Node& node = *server.node;
-  if (server.options.mode != RedisMode::kCluster) return ReplicaRuns(node.ring(), AliveAt(node));
+  if (server.options.mode != RedisMode::kCluster)
+    return ReplicaRuns(node.cluster().ring(), AliveAt(node));
   std::vector<SlotRun> shown;
-  for (const auto& [master, runs] : FirstReplicaRuns(node.ring(), AliveAt(node))) {
+  for (const auto& [master, runs] : FirstReplicaRuns(node.cluster().ring(), AliveAt(node))) {
     for (const SlotRun& run : runs) shown.push_back({run.first, run.last, {master}});
   }
   Sort(&shown, {}, &SlotRun::first);
@@ -126,7 +127,7 @@ void ClusterSlots(Call& call) {
     reply.Integer(run.first);
     reply.Integer(run.last);
     for (const NodeId id : run.nodes) {
-      const Member* member = node.state().Find(id);
+      const Member* member = node.cluster().state().Find(id);
       reply.Array(4);
       reply.Bulk(member != nullptr ? std::string_view(member->host) : "");
       reply.Integer(member != nullptr ? call.server().PortFor(call.session(), *member) : 0);
@@ -175,12 +176,12 @@ void ClusterShards(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
   const Node& node = *call.server().node;
-  const auto runs = FirstReplicaRuns(node.ring(), AliveAt(node));
+  const auto runs = FirstReplicaRuns(node.cluster().ring(), AliveAt(node));
   ReplyWriter reply = call.Reply();
-  reply.Array(node.state().members.size());
-  for (const Member& member : node.state().members) {
+  reply.Array(node.cluster().state().members.size());
+  for (const Member& member : node.cluster().state().members) {
     const auto found = runs.find(member.id);
-    WriteShard(call, &reply, member, node.IsAlive(member.id),
+    WriteShard(call, &reply, member, node.cluster().IsAlive(member.id),
                found != runs.end() ? found->second : std::vector<SlotRun>{});
   }
 }
@@ -189,7 +190,7 @@ void ClusterShards(Call& call) {
 void ClusterReplicas(Call& call) {
   if (!RingKnown(call)) return;
   const NodeId id = ParseNodeId(call.arg(2));
-  if (id == 0 || call.server().node->state().Find(id) == nullptr) {
+  if (id == 0 || call.server().node->cluster().state().Find(id) == nullptr) {
     return call.Error("ERR Unknown node " + std::string(call.arg(2).substr(0, 128)));
   }
   call.Reply().Array(0);
@@ -197,7 +198,8 @@ void ClusterReplicas(Call& call) {
 
 void ClusterKeySlot(Call& call) {
   if (!RingKnown(call)) return;
-  call.Reply().Integer(call.server().node->state().settings.keys.SlotOf(call.db(), call.arg(2)));
+  call.Reply().Integer(
+      call.server().node->cluster().state().settings.keys.SlotOf(call.db(), call.arg(2)));
 }
 
 // Counts only the copies on this node.
@@ -310,7 +312,7 @@ void ClusterForget(Call& call) {
   if (!RingKnown(call)) return;
   const Node& node = *call.server().node;
   const NodeId id = ParseNodeId(call.arg(2));
-  if (id == 0 || node.state().Find(id) == nullptr) {
+  if (id == 0 || node.cluster().state().Find(id) == nullptr) {
     return call.Error("ERR Unknown node " + std::string(Shown(call.arg(2))));
   }
   if (id == node.id()) return call.Error("ERR I tried hard but I can't forget myself...");

@@ -157,10 +157,11 @@ void ConfigSet(Call& call) {
         SetFailure("requirepass", "the ring has its own user 'default': use ACL SETUSER"));
   }
   Node& node = *call.server().node;
-  if (!node.state().strict.empty() && changed.maxmemory_policy.evicts != Evicts::kNothing) {
+  if (!node.cluster().state().strict.empty() &&
+      changed.maxmemory_policy.evicts != Evicts::kNothing) {
     return call.Error(SetFailure("maxmemory-policy", kStrictForbidsEviction));
   }
-  if (node.whole_state().has_several_sites() &&
+  if (node.cluster().whole_state().has_several_sites() &&
       changed.maxmemory_policy.evicts != Evicts::kNothing) {
     return call.Error(SetFailure("maxmemory-policy", kSitesForbidEviction));
   }
@@ -169,7 +170,7 @@ void ConfigSet(Call& call) {
   const auto set = call.server().change_options(std::move(changed), &last);
   if (!set) return call.Error(SetFailure(last, set.error().message));
   if (!shares_events) return call.Reply().Ok();
-  node.audience()->ShareEventFlags(call.now().wall_ms);
+  node.services().audience->ShareEventFlags(call.now().wall_ms);
   call.owner().HoldUpBehind(&call);
   call.Start(AudienceOperation{}, [](Call& known, Answer&) { known.Reply().Ok(); });
 }

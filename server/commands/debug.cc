@@ -46,18 +46,18 @@ void DebugSleep(Call& call) {
 }
 
 void DebugSetActiveExpire(Call& call) {
-  call.server().node->SetActiveExpire(ReadNumber(call.arg(2)) != 0);
+  call.server().node->Tell(ActiveExpiry{ReadNumber(call.arg(2)) != 0});
   call.Reply().Ok();
 }
 
 void ReplyObject(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
-  const View view = call.server().node->ViewOf(call.db(), call.now());
+  const View view = call.server().node->keys().ViewOf(call.db(), call.now());
   const Sibling* const newest = read->object.Newest(view);
   if (newest == nullptr) return call.Error("ERR no such key");
   call.Reply().Simple(fmt::format("Value at:slot {} refcount:1 serializedlength:{} siblings:{}",
-                                  call.server().node->SlotOf({call.db(), call.scratch}),
+                                  call.server().node->keys().SlotOf({call.db(), call.scratch}),
                                   newest->size(), read->object.siblings.size()));
 }
 

@@ -31,7 +31,7 @@ struct ResolvedKeys : CallState {
 
 [[gnu::noinline]] void KeepKeysForResolvers(Call& call) {
   const auto keys = call.args().subspan(1);
-  const Resolvers& resolvers = call.server().node->state().resolvers;
+  const Resolvers& resolvers = call.server().node->cluster().state().resolvers;
   const auto has_one = [&](std::string_view key) {
     return FindResolver(resolvers, {call.db(), key});
   };
@@ -42,7 +42,7 @@ struct ResolvedKeys : CallState {
 }
 
 void PrepareResolvers(Call& call) {
-  if (!call.server().node->state().resolvers.empty()) KeepKeysForResolvers(call);
+  if (!call.server().node->cluster().state().resolvers.empty()) KeepKeysForResolvers(call);
 }
 
 // Chunks may be many, or cold, and a resolver may take long.
@@ -79,7 +79,7 @@ void Get(Call& call) {
 void StartSet(Call& call, size_t value, int64_t expires_at_ms) {
   if (call.place().at_home || IsInStrictDatabase(call)) return RunPlainWriteAtHome(call);
   if (expires_at_ms != 0 && call.imports()) {  // as Execution::KeptExpiry does
-    const View view = call.server().node->ViewOf(call.db(), call.now());
+    const View view = call.server().node->keys().ViewOf(call.db(), call.now());
     expires_at_ms = std::max(expires_at_ms, view.wall_ms + 1);
   }
   call.Start(PutOperation{call.KeyAt(1), std::nullopt, Kind::kValue, call.ValueAt(value),
@@ -101,11 +101,12 @@ bool IsOneMoment(Call& call) {
   if (IsInStrictDatabase(call)) return true;
   const KeyRange& keys = call.command().keys[0];
   const Node& node = *call.server().node;
-  if (call.arg_count() <= 1 + static_cast<size_t>(keys.step) || !node.serves()) return false;
-  const uint16_t slot = node.SlotOf(KeyName(call.db(), call.arg(1)));
+  if (call.arg_count() <= 1 + static_cast<size_t>(keys.step) || !node.cluster().serves())
+    return false;
+  const uint16_t slot = node.keys().SlotOf(KeyName(call.db(), call.arg(1)));
   bool shared = true;
   ForEachKey(keys, call.args(), [&](size_t index) {
-    shared = shared && node.SlotOf(KeyName(call.db(), call.arg(index))) == slot;
+    shared = shared && node.keys().SlotOf(KeyName(call.db(), call.arg(index))) == slot;
   });
   return shared;
 }

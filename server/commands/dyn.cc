@@ -24,7 +24,7 @@
 namespace cartwheel {
 namespace {
 
-const SiblingHost& SiblingsOf(const Call& call) { return *call.server().node->siblings(); }
+const SiblingHost& SiblingsOf(const Call& call) { return *call.server().node->services().siblings; }
 
 // For the key in the call's scratch.
 std::string TokenOf(const Call& call, const CausalContext& context) {
@@ -64,7 +64,7 @@ void ReplySiblingValues(Call& call, Answer& answer) {
   const ReadAnswer* read = ExpectString(call, answer);
   if (read == nullptr) return;
   NewestOf(call, *read);  // counts the hit
-  const View view = call.server().node->ViewOf(call.db(), call.now());
+  const View view = call.server().node->keys().ViewOf(call.db(), call.now());
   const auto& siblings = read->object.siblings;
   const auto live = [&view](const Sibling& sibling) { return sibling.LiveAt(view); };
   ReplyWriter reply = call.Reply();
@@ -134,7 +134,7 @@ struct ElementState : CallState {
 void ReplyElement(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
-  const View view = call.server().node->ViewOf(call.db(), call.now());
+  const View view = call.server().node->keys().ViewOf(call.db(), call.now());
   std::vector<Sibling> versions;
   const auto find = [&] { versions = VersionsOf(read->object, call.StateAs<ElementState>().name); };
   if (!RunInterruptible(find)) return call.Error(kLostPageError);
@@ -147,7 +147,7 @@ void ReplySiblings(Call& call, Answer& answer) {
   const ReadAnswer* read = ExpectString(call, answer);
   if (read == nullptr) return;
   NewestOf(call, *read);
-  const View view = call.server().node->ViewOf(call.db(), call.now());
+  const View view = call.server().node->keys().ViewOf(call.db(), call.now());
   ReplyWriter reply = call.Reply();
   reply.Array(read->object.siblings.size());
   for (const Sibling* const one : InShownOrder(read->object)) WriteSibling(&reply, *one, view);
@@ -187,8 +187,8 @@ void WriteReplica(ReplyWriter* reply, const ReplicaAnswer& replica, const std::s
 void ReplyExplanation(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
-  const Ring& ring = call.server().node->ring();
-  const Position position = call.server().node->Place({call.db(), call.scratch});
+  const Ring& ring = call.server().node->cluster().ring();
+  const Position position = call.server().node->keys().Place({call.db(), call.scratch});
   const auto replicas = ring.Replicas(position.slot);
   ReplyWriter reply = call.Reply();
   reply.Map(4);
@@ -251,7 +251,7 @@ void StartPut(Call& call, Kind kind) {
 
 void ReplyQuorum(Call& call) {
   const Session& session = call.session();
-  const Ring& ring = call.server().node->ring();
+  const Ring& ring = call.server().node->cluster().ring();
   ReplyWriter reply = call.Reply();
   // A client that knows nothing of sites gets the two fields that it expects.
   reply.Map(session.sites != 0 ? 3 : 2);

@@ -52,7 +52,7 @@ void ReadLibraries(Call& call) {
     if (found == nullptr) return;
     auto& state = read.StateAs<FunctionState>();
     state.version =
-        LiveVersion(found->object, read.server().node->ViewOf(kLibrariesDb, read.now()));
+        LiveVersion(found->object, read.server().node->keys().ViewOf(kLibrariesDb, read.now()));
     Texts libraries = state.needs_all ? FoundLibraries(read, found) : Texts();
     if (!state.needs_all) {
       TakeFoundLibraries(read, found);
@@ -78,7 +78,7 @@ void WithCatalog(Call& call, void (*then)(Call& call, Texts& none)) {
 
 // Whether other nodes may call functions in a strict database.
 bool HasStrictPeers(const Call& call) {
-  const ClusterState& state = call.server().node->whole_state();
+  const ClusterState& state = call.server().node->cluster().whole_state();
   return !state.strict.empty() && state.members.size() > 1;
 }
 
@@ -98,7 +98,8 @@ void ReplyAfterLeases(Call& call, int64_t stored_us) {
 // Each site reads its own replicas of the libraries.
 void AskForAllSites(Call& call) {
   if (!HasStrictPeers(call)) return;
-  const auto sites = std::ranges::count_if(call.server().node->whole_state().sites, &Site::votes);
+  const auto sites =
+      std::ranges::count_if(call.server().node->cluster().whole_state().sites, &Site::votes);
   call.set_sites(std::max(static_cast<uint8_t>(sites), call.session().sites));
 }
 

@@ -66,18 +66,19 @@ void WriteVitals(ReplyWriter* reply, const Vitals& vitals, const TogetherSet& to
 }
 
 void WriteAllVitals(ReplyWriter* reply, const Node& node, int64_t wall_ms) {
-  if (!node.ready()) return reply->Map(0);
-  reply->Map(node.whole_state().members.size());
-  for (const Member& member : node.whole_state().members) {
+  if (!node.cluster().ready()) return reply->Map(0);
+  reply->Map(node.cluster().whole_state().members.size());
+  for (const Member& member : node.cluster().whole_state().members) {
     reply->Bulk(FormatNodeId(member.id));
-    WriteVitals(reply, node.VitalsOf(member.id), node.state().settings.keys.together, wall_ms);
+    WriteVitals(reply, node.status().VitalsOf(member.id),
+                node.cluster().state().settings.keys.together, wall_ms);
   }
 }
 
 void WriteSilentImports(ReplyWriter* reply, const Server& server) {
   std::vector<std::string_view> sources;
-  for (const Import& import : server.node->state().imports) {
-    if (server.node->tools()->IsSilent(import, server.now.wall_ms))
+  for (const Import& import : server.node->cluster().state().imports) {
+    if (server.node->services().tools->IsSilent(import, server.now.wall_ms))
       sources.push_back(import.source);
   }
   reply->Array(sources.size());
@@ -106,7 +107,8 @@ void DynHealthCommand(Call& call) {
   reply.Bulk("not-safe-to-stop");
   reply.Bulk(health.why_not_safe);
   NamedNumber(&reply, "never-safe-to-stop", health.is_never_safe ? 1 : 0);
-  NamedNumber(&reply, "partitions", node.ready() ? node.ring().partition_count() : 0);
+  NamedNumber(&reply, "partitions",
+              node.cluster().ready() ? node.cluster().ring().partition_count() : 0);
   NamedNumber(&reply, "partitions-short", health.partitions_short);
   NamedNumber(&reply, "partitions-below-quorum", health.partitions_below_quorum);
   reply.Bulk("silent-imports");

@@ -45,7 +45,7 @@ ProgramOperation OnNotes(Call& call, const Key& key, std::string_view name,
 
 // Replies with the error if there is no such import.
 const Import* ImportNamed(Call& call, std::string_view owner) {
-  const auto import = OwnedImport(call.server().node->state(), call.arg(2), owner);
+  const auto import = OwnedImport(call.server().node->cluster().state(), call.arg(2), owner);
   if (!import) call.Error(import.error().message);
   return import.value_or(nullptr);
 }
@@ -62,7 +62,7 @@ void WriteImportedDbs(const Import& import, std::string_view field,
 }
 
 void WriteImport(Call& call, const Import& import) {
-  const ToolWatch& watch = *call.server().node->tools();
+  const ToolWatch& watch = *call.server().node->services().tools;
   const int64_t now_ms = call.now().wall_ms;
   const std::string_view state = watch.IsSilent(import, now_ms) ? "silent" : "following";
   ReplyWriter reply = call.Reply();
@@ -82,7 +82,7 @@ void WriteImport(Call& call, const Import& import) {
 }
 
 void ListImports(Call& call) {
-  const std::vector<Import>& imports = call.server().node->state().imports;
+  const std::vector<Import>& imports = call.server().node->cluster().state().imports;
   call.Reply().Array(imports.size());
   for (const Import& import : imports) WriteImport(call, import);
 }
@@ -129,8 +129,8 @@ void WriteAsImport(Call& call) {
 void DoubtIfAnyIsAway(Call& call, Answer& answer) {
   if (!IsNoted(call, answer)) return;
   const Node& node = *call.server().node;
-  const auto is_alive = [&](const Member& member) { return node.IsAlive(member.id); };
-  if (std::ranges::all_of(node.whole_state().members, is_alive)) return call.Reply().Ok();
+  const auto is_alive = [&](const Member& member) { return node.cluster().IsAlive(member.id); };
+  if (std::ranges::all_of(node.cluster().whole_state().members, is_alive)) return call.Reply().Ok();
   ToolNote note = std::move(call.StateAs<ImportState>().note);
   note.kind = ToolNote::Kind::kDoubt;
   call.Start(std::move(note), ReplyNoted);
@@ -139,7 +139,8 @@ void DoubtIfAnyIsAway(Call& call, Answer& answer) {
 void UseForImport(Call& call) {
   auto note = NoteOfDb(call, ToolNote::Kind::kUse);
   if (!note) return;
-  const Import* const import = FindImport(call.server().node->state().imports, note->name);
+  const Import* const import =
+      FindImport(call.server().node->cluster().state().imports, note->name);
   if (import != nullptr && import->databases.contains(note->db)) {
     return call.Start(*std::move(note), ReplyNoted);
   }
@@ -152,7 +153,7 @@ void UseForImport(Call& call) {
 void HearImport(Call& call) {
   const Import* const import = ImportNamed(call, call.arg(3));
   if (import == nullptr) return;
-  call.server().node->tools()->Hear(*import, call.now().wall_ms);
+  call.server().node->services().tools->Hear(*import, call.now().wall_ms);
   WriteImport(call, *import);
 }
 
@@ -221,7 +222,7 @@ constexpr ImportVerb kImportVerbs[] = {
 
 void DynImportCommand(Call& call) {
   const Node& node = *call.server().node;
-  if (!node.ready()) return call.Error(WaitsForRing(node));
+  if (!node.cluster().ready()) return call.Error(WaitsForRing(node));
   if (call.arg_count() == 1) return ListImports(call);
   const auto* const verb = std::ranges::find_if(kImportVerbs, [&](const ImportVerb& one) {
     return EqualsIgnoreCase(call.arg(1), one.name) && call.arg_count() >= one.least_words &&

@@ -14,7 +14,7 @@ namespace cartwheel {
 namespace {
 
 void ListLayouts(Call& call) {
-  const TogetherSet& together = call.server().node->state().settings.keys.together;
+  const TogetherSet& together = call.server().node->cluster().state().settings.keys.together;
   const auto databases = static_cast<uint32_t>(call.server().options.databases);
   ReplyWriter reply = call.Reply();
   reply.Array(databases);

@@ -78,8 +78,8 @@ void DynRemoveCommand(Call& call) {
 
 // Shows N, R and W as set, and as in force. They differ if the ring has fewer than N nodes.
 void ReplySettings(Call& call) {
-  const ClusterSettings& settings = call.server().node->state().settings;
-  const Ring& ring = call.server().node->ring();
+  const ClusterSettings& settings = call.server().node->cluster().state().settings;
+  const Ring& ring = call.server().node->cluster().ring();
   const std::pair<std::string_view, uint8_t> numbers[] = {
       {"n", settings.n},        {"r", settings.r},        {"w", settings.w},
       {"n-in-force", ring.n()}, {"r-in-force", ring.r()}, {"w-in-force", ring.w()},
@@ -93,7 +93,7 @@ void ReplySettings(Call& call) {
   reply.Bulk("placement");
   reply.Bulk(PlacementName(settings.placement));
   reply.Bulk("read-lease");
-  reply.Integer(call.server().node->state().read_lease_ms.value_or(0));
+  reply.Integer(call.server().node->cluster().state().read_lease_ms.value_or(0));
 }
 
 // DYN.SETTINGS [N n] [R r] [W w] [PLACEMENT equal | arcs] [READ-LEASE ms | OFF]
@@ -127,7 +127,7 @@ void DynSettingsCommand(Call& call) {
     }
     *setting = static_cast<uint8_t>(*number);
   }
-  const uint8_t n = wanted.n != 0 ? wanted.n : call.server().node->state().settings.n;
+  const uint8_t n = wanted.n != 0 ? wanted.n : call.server().node->cluster().state().settings.n;
   for (const auto& [word, value] : {std::pair('R', wanted.r), std::pair('W', wanted.w)}) {
     if (value > n) return call.Error(fmt::format("ERR {} must be between 1 and N={}", word, n));
   }
@@ -166,7 +166,7 @@ void ReplyPlan(Call& call, const Result<Plan>& plan) {
 // DYN.PLAN JOIN weight zone | LEAVE id | REMOVE id | PLACEMENT equal | PLACEMENT arcs
 void DynPlanCommand(Call& call) {
   if (!RingKnown(call)) return;
-  const ClusterState& state = call.server().node->state();
+  const ClusterState& state = call.server().node->cluster().state();
   if (EqualsIgnoreCase(call.arg(1), "JOIN") && call.arg_count() == 4) {
     // Parse the arguments as the joining node would parse its options.
     Options joiner;

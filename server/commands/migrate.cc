@@ -98,7 +98,7 @@ Result<void> ReadMigrateWords(const Call& call, Migration* migration) {
 
 void AddRestore(Call& call, const Key& key, Object object) {
   auto& migration = call.StateAs<Migration>();
-  const View view = call.server().node->ViewOf(key.db, call.now());
+  const View view = call.server().node->keys().ViewOf(key.db, call.now());
   const uint64_t version = LiveVersion(object, view);
   if (version == 0) return;
   Workspace workspace;

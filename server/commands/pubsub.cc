@@ -82,7 +82,8 @@ void Subscribe(Call& call, Subscription kind) {
     server.pubsub.Subscribe(&call.session(), kind, name);
     WriteChange(call, &name, kind);
   }
-  const bool may_be_skipped = server.node != nullptr && server.node->audience()->MayBeSkipped();
+  const bool may_be_skipped =
+      server.node != nullptr && server.node->services().audience->MayBeSkipped();
   if (!server.options.IsStandalone() && !may_be_skipped) return SendChanges(call);
   // Once a node has confirmed a subscription, no peer's message skips it. If the node is
   // standalone, all live nodes also count it, and those of its site send their events.

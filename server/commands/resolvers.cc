@@ -22,7 +22,7 @@ struct ResolverState : CallState {
 
 bool MayHaveConflicts(Call& call) {
   if (!RingKnown(call)) return false;
-  const SiblingHost& host = *call.server().node->siblings();
+  const SiblingHost& host = *call.server().node->services().siblings;
   if (host.is_cache()) {
     call.Error("ERR this ring evicts keys, so they have no siblings to resolve");
   } else if (host.IsStrict(call.db())) {
@@ -46,7 +46,7 @@ void ReplyResolverSet(Call& call, Answer& answer) {
 void SetResolver(Call& call, ResolverChange&& change, ConflictResolver&& resolver) {
   if (auto fits = CheckBounds({{{change.db, change.prefix}, resolver}}); !fits)
     return call.Error(fits.error().message);
-  const std::unique_ptr<ScriptEngine> engine = call.server().node->scripts()->MakePure();
+  const std::unique_ptr<ScriptEngine> engine = call.server().node->services().scripts->MakePure();
   const auto library = engine->LoadLibrary(resolver.library);
   if (!library) return call.Error(library.error().message);
   const FunctionLibrary::Function* const function = (*library)->Find(resolver.function);
@@ -89,7 +89,7 @@ void ResolverRestore(Call& call) {
 void ResolverDelete(Call& call) {
   if (!RingKnown(call)) return;
   ResolverChange change{.db = call.db(), .prefix = call.CopyOf(2)};
-  if (!call.server().node->state().resolvers.contains({change.db, change.prefix}))
+  if (!call.server().node->cluster().state().resolvers.contains({change.db, change.prefix}))
     return call.Reply().Integer(0);
   call.Start(std::move(change), [](Call& asked, Answer& answer) {
     if (!std::holds_alternative<Done>(answer.result)) return ReplyResolverSet(asked, answer);
@@ -99,7 +99,7 @@ void ResolverDelete(Call& call) {
 
 void ResolverList(Call& call) {
   if (!RingKnown(call)) return;
-  const Resolvers& resolvers = call.server().node->state().resolvers;
+  const Resolvers& resolvers = call.server().node->cluster().state().resolvers;
   ReplyWriter reply = call.Reply();
   reply.Array(resolvers.size());
   for (const auto& [place, resolver] : resolvers) {

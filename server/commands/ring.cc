@@ -36,7 +36,7 @@ int64_t TokensOf(const Member& member, const ClusterSettings& settings, int64_t 
 
 void WriteMember(ReplyWriter* reply, const Member& member, const Server& server) {
   const Node& node = *server.node;
-  const ClusterState& whole = node.whole_state();
+  const ClusterState& whole = node.cluster().whole_state();
   const Site* const site = SiteNumbered(whole, member.site);
   const Placement& placement = site == nullptr ? whole.reading() : site->reading();
   int64_t owned = 0;
@@ -58,21 +58,21 @@ void WriteMember(ReplyWriter* reply, const Member& member, const Server& server)
   reply->Bulk("weight");
   reply->Double(member.weight_thousandths / 1000.0);
   reply->Bulk("tokens");
-  reply->Integer(TokensOf(member, node.state().settings, owned));
+  reply->Integer(TokensOf(member, node.cluster().state().settings, owned));
   reply->Bulk("status");
   reply->Bulk(NameOf(member.status));
   reply->Bulk("alive");
-  reply->Integer(node.IsAlive(member.id) ? 1 : 0);
+  reply->Integer(node.cluster().IsAlive(member.id) ? 1 : 0);
   reply->Bulk("clock-skew");
-  reply->Integer(node.ClockSkewMs(member.id));
+  reply->Integer(node.cluster().ClockSkewMs(member.id));
   reply->Bulk("owns");
   reply->Double(share);
   // A member that has not spoken since this node's start supports at least the ring's level.
-  const std::optional<Release> release = node.ReleaseOf(member.id);
+  const std::optional<Release> release = node.cluster().ReleaseOf(member.id);
   reply->Bulk("version");
   reply->Bulk(release ? VersionText(*release) : "unknown");
   reply->Bulk("highest-level");
-  reply->Integer(release ? release->highest_level : node.state().level);
+  reply->Integer(release ? release->highest_level : node.cluster().state().level);
   reply->Bulk("tls-port");
   reply->Integer(server.TlsPortOf(member.id));
   reply->Bulk("site");
@@ -85,19 +85,19 @@ void DynPreflistCommand(Call& call) {
   if (call.arg_count() > 2 && !all) return call.Error("ERR syntax error");
   if (!RingKnown(call)) return;
   const Node& node = *call.server().node;
-  const uint16_t slot = node.state().settings.keys.SlotOf(call.db(), call.arg(1));
-  const auto replicas = node.ring().Replicas(slot);
-  const std::vector<NodeId> ids =
-      all ? node.ring().Walk(slot) : std::vector<NodeId>(replicas.begin(), replicas.end());
+  const uint16_t slot = node.cluster().state().settings.keys.SlotOf(call.db(), call.arg(1));
+  const auto replicas = node.cluster().ring().Replicas(slot);
+  const std::vector<NodeId> ids = all ? node.cluster().ring().Walk(slot)
+                                      : std::vector<NodeId>(replicas.begin(), replicas.end());
   ReplyWriter reply = call.Reply();
   reply.Array(ids.size());
   for (const NodeId id : ids) {
-    const Member* member = node.state().Find(id);
+    const Member* member = node.cluster().state().Find(id);
     reply.Array(4);
     reply.Bulk(FormatNodeId(id));
     reply.Bulk(member != nullptr ? std::string_view(member->host) : "");
     reply.Integer(member != nullptr ? member->port : 0);
-    reply.Integer(node.IsAlive(id) ? 1 : 0);
+    reply.Integer(node.cluster().IsAlive(id) ? 1 : 0);
   }
 }
 
@@ -105,14 +105,14 @@ void DynNodesCommand(Call& call) {
   if (!RingKnown(call)) return;
   const Node& node = *call.server().node;
   ReplyWriter reply = call.Reply();
-  reply.Array(node.whole_state().members.size());
-  for (const Member& member : node.whole_state().members)
+  reply.Array(node.cluster().whole_state().members.size());
+  for (const Member& member : node.cluster().whole_state().members)
     WriteMember(&reply, member, call.server());
 }
 
 void DynRingCommand(Call& call) {
   if (!RingKnown(call)) return;
-  const auto runs = ReplicaRuns(call.server().node->ring());
+  const auto runs = ReplicaRuns(call.server().node->cluster().ring());
   ReplyWriter reply = call.Reply();
   reply.Array(runs.size());
   for (const SlotRun& run : runs) {
@@ -127,7 +127,7 @@ void DynRingCommand(Call& call) {
 void DynStatusCommand(Call& call) {
   const auto counters = CountersOf(call.server());
   std::string waiting_for;
-  for (const NodeId node : call.server().node->WaitsFor()) {
+  for (const NodeId node : call.server().node->cluster().WaitsFor()) {
     waiting_for += (waiting_for.empty() ? "" : " ") + FormatNodeId(node);
   }
   ReplyWriter reply = call.Reply();
@@ -148,7 +148,7 @@ void DynRepairCommand(Call& call) {
 }
 
 void DynHistoryCommand(Call& call) {
-  const auto& history = call.server().node->state().history;
+  const auto& history = call.server().node->cluster().state().history;
   ReplyWriter reply = call.Reply();
   reply.Array(history.size());
   for (const Change& change : history) {

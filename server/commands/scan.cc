@@ -110,7 +110,7 @@ void ReplyScanPage(Call& call) {
   // The next page has the keys from the round cursor on.
   const uint64_t end = RoundCursor(state.page.cursor);
   while (end != state.page.cursor && !state.found.empty() &&
-         ToCursor(call.server().node->Place({call.db(), state.found.back()})) >= end)
+         ToCursor(call.server().node->keys().Place({call.db(), state.found.back()})) >= end)
     state.found.pop_back();
   ReplyWriter reply = call.Reply();
   reply.Array(2);
@@ -157,10 +157,10 @@ void GoOnWithKeys(Call& call) {
 
 bool ListsAtHome(const Call& call) {
   const Server& server = call.server();
-  if (!server.node->serves() || !IsInStrictDatabase(call)) return false;
+  if (!server.node->cluster().serves() || !IsInStrictDatabase(call)) return false;
   // In cluster mode, only one node lists a slot.
   return call.session().lists_ring || server.options.mode != RedisMode::kCluster ||
-         server.node->IsFirstLiveReplica({call.db(), ""});
+         server.node->keys().IsFirstLiveReplica({call.db(), ""});
 }
 
 void KeysCommand(Call& call) {
@@ -210,7 +210,7 @@ void TakeRandomPage(Call& call, Answer& answer) {
 // A random place on the ring, or in the one slot where all keys of the database lie.
 uint64_t RandomCursor(const Call& call) {
   Server& server = call.server();
-  const auto slot = server.node->state().settings.keys.SlotOfAll(call.db());
+  const auto slot = server.node->cluster().state().settings.keys.SlotOfAll(call.db());
   if (!slot) return server.random.Below(kCursorEnd);
   return CursorOfSlot(*slot) + server.random.Below(uint64_t{1} << kCursorHashBits);
 }

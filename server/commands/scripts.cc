@@ -309,7 +309,7 @@ void ScriptFlush(Call& call) {
       call.arg_count() == 2 || (call.arg_count() == 3 && (EqualsIgnoreCase(call.arg(2), "SYNC") ||
                                                           EqualsIgnoreCase(call.arg(2), "ASYNC")));
   if (!known) return call.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-  const bool has_sites = call.server().node->whole_state().has_several_sites();
+  const bool has_sites = call.server().node->cluster().whole_state().has_several_sites();
   call.Start(FlushOperation{kScriptsDb}, has_sites ? ReplyDecided : ReplyDone);
 }
 

@@ -49,7 +49,7 @@ void WriteMaster(Call& call) {
   WriteInstance(call, named, server.PortFor(call.session(), named), options.sentinel_name,
                 master != nullptr ? "master" : "s_down,master",
                 {{"down-after-milliseconds", options.node_timeout_ms},
-                 {"config-epoch", static_cast<int64_t>(server.node->state().epoch)},
+                 {"config-epoch", static_cast<int64_t>(server.node->cluster().state().epoch)},
                  {"num-slaves", 0},
                  {"num-other-sentinels", std::ssize(OtherSentinels(server, call.session()))},
                  {"quorum", 1}});
@@ -87,7 +87,8 @@ void SentinelSentinels(Call& call) {
   call.Reply().Array(others.size());
   for (const auto& [member, port] : others) {
     WriteInstance(call, *member, port, FormatNodeId(member->id),
-                  node.IsAlive(member->id) ? "sentinel" : "s_down,sentinel,disconnected", {});
+                  node.cluster().IsAlive(member->id) ? "sentinel" : "s_down,sentinel,disconnected",
+                  {});
   }
 }
 

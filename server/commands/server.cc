@@ -33,7 +33,7 @@ void ReplyCount(Call& call, Answer& answer) {
 void ReplyFlushed(Call& call, Answer& answer) {
   ++call.server().save.flushes;
   // A site that is cut off takes all other writes, so the error must say why a flush differs.
-  const bool has_sites = call.server().node->whole_state().has_several_sites();
+  const bool has_sites = call.server().node->cluster().whole_state().has_several_sites();
   has_sites ? ReplyDecided(call, answer) : ReplyDone(call, answer);
 }
 
@@ -44,7 +44,7 @@ void ReplyAllFlushed(Call& call) {
 // The home of a strict database answers a call only when it has done the flushes that this node
 // knows of.
 void AwaitStrictHomes(Call& call, Answer& answer) {
-  const StrictTable strict = call.server().node->state().strict;
+  const StrictTable strict = call.server().node->cluster().state().strict;
   if (strict.empty() || !std::holds_alternative<Done>(answer.result))
     return ReplyFlushed(call, answer);
   ++call.server().save.flushes;
@@ -62,9 +62,10 @@ void EndFlush(Call& call, Answer& answer) {
 }
 
 bool KnowsFlushedIndex(const Call& call) {
-  return std::ranges::any_of(call.server().node->Indexes(), [&](const LocalIndexStatus& index) {
-    return call.command().name == "flushall" || index.db == call.db();
-  });
+  return std::ranges::any_of(call.server().node->status().Indexes(),
+                             [&](const LocalIndexStatus& index) {
+                               return call.command().name == "flushall" || index.db == call.db();
+                             });
 }
 
 void EndFlushOfIndexes(Call& call, Answer& answer) {
@@ -139,10 +140,11 @@ void InfoCommand(Call& call) {
   if (call.session().sentinel) {
     return call.Reply().Verbatim("txt", SentinelInfo(server, call.session(), sections));
   }
-  if (!server.node->serves()) return call.Reply().Verbatim("txt", InfoText(server, sections));
+  if (!server.node->cluster().serves())
+    return call.Reply().Verbatim("txt", InfoText(server, sections));
   if (!BeginInfoText(server, sections, &call.scratch)) return ReplyInfo(call);
   const bool may_repeat = !call.session().unsynced.TakeHasWritten() && sections.empty() &&
-                          server.node->state().members.size() > 1;
+                          server.node->cluster().state().members.size() > 1;
   if (const std::string* const lines =
           may_repeat ? RecentKeyspaceOf(call).TryRepeat(server.now.mono_us) : nullptr) {
     call.scratch += *lines;

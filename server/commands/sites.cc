@@ -28,7 +28,8 @@ void SetHomeSite(Call& call, bool forces) {
   if (!number) return call.Error("ERR value is not an integer or out of range");
   const Server& server = call.server();
   const auto db = static_cast<uint32_t>(*number);
-  const bool exists = db < server.options.databases || server.node->state().home_sites.contains(db);
+  const bool exists =
+      db < server.options.databases || server.node->cluster().state().home_sites.contains(db);
   if (db != *number || !exists) return call.Error("ERR DB index is out of range");
   const std::string_view site = EqualsIgnoreCase(call.arg(3), kAnySite) ? kAnySite : call.arg(3);
   call.Start(SitesOperation{SiteChange::kHome, std::string(site), {}, db, forces}, ReplyDecided);
@@ -80,7 +81,7 @@ constexpr CommandRow kSiteCommands[] = {
 }  // namespace
 
 void WriteSiteRows(ReplyWriter* reply, const Server& server) {
-  const std::vector<SiteReport> rows = server.node->SiteReports(server.now);
+  const std::vector<SiteReport> rows = server.node->status().SiteReports(server.now);
   reply->Array(rows.size());
   for (const SiteReport& row : rows) {
     reply->Map(10);
@@ -102,7 +103,7 @@ void WriteSiteRows(ReplyWriter* reply, const Server& server) {
     reply->Array(row.databases.size());
     for (const uint32_t db : row.databases) reply->Integer(db);
     reply->Bulk("copies");
-    reply->Integer(CopiesOfSite(server.node->whole_state(), row.name));
+    reply->Integer(CopiesOfSite(server.node->cluster().whole_state(), row.name));
     reply->Bulk("behind-ms");
     reply->Integer(row.behind_ms);
   }

@@ -40,7 +40,8 @@ bool IsCounted(const Call& call, const SlotColumn& column) {
 std::vector<SlotRow> SlotRows(const Call& call, int64_t first, int64_t last) {
   const Server& server = call.server();
   const Node& node = *server.node;
-  auto runs = FirstReplicaRuns(node.ring(), [&node](NodeId id) { return node.IsAlive(id); });
+  auto runs = FirstReplicaRuns(node.cluster().ring(),
+                               [&node](NodeId id) { return node.cluster().IsAlive(id); });
   std::vector<bool> is_own(kSlotCount);
   for (const SlotRun& run : runs[node.id()])
     std::fill(is_own.begin() + run.first, is_own.begin() + run.last + 1, true);

@@ -34,7 +34,8 @@ void ChangeStrict(Call& call) {
   const Server& server = call.server();
   const auto db = static_cast<uint32_t>(*number);
   // An operator may have lowered `databases` since the database became strict.
-  const bool exists = db < server.options.databases || server.node->state().strict.contains(db);
+  const bool exists =
+      db < server.options.databases || server.node->cluster().state().strict.contains(db);
   if (db != *number || !exists) return call.Error("ERR DB index is out of range");
   call.Start(StrictOperation{db, on, forces, home}, ReplyDecided);
 }
@@ -56,8 +57,8 @@ constexpr CommandRow kStrictCommands[] = {
 }  // namespace
 
 void WriteStrictRows(ReplyWriter* reply, const Node& node) {
-  if (!node.ready()) return reply->Array(0);
-  const std::vector<StrictStatus> rows = node.StrictDatabases();
+  if (!node.cluster().ready()) return reply->Array(0);
+  const std::vector<StrictStatus> rows = node.status().StrictDatabases();
   reply->Array(rows.size());
   for (const StrictStatus& row : rows) {
     reply->Map(5);

@@ -105,7 +105,7 @@ std::string ConflictOfModes(const TrackingState& state, const TrackingRequest& r
 void EnableWhenFollowing(Call& call) {
   Server& server = call.server();
   const auto& request = call.StateAs<TrackingRequest>();
-  if (!server.node->FollowsAll() && call.now().mono_us < request.until_us) {
+  if (!server.node->status().FollowsAll() && call.now().mono_us < request.until_us) {
     return call.Later(kLookForReportsUs, EnableWhenFollowing);
   }
   server.tracking.Enable(&call.session(), request.mode, request.prefixes);

@@ -38,7 +38,7 @@ void Run(Call& call) {
 
 // Whether the key has changed since WATCH read it.
 bool Changed(Call& call, const WatchedKeys::value_type& watched, const Answer& now) {
-  const View view = call.server().node->ViewOf(watched.first.first, call.now());
+  const View view = call.server().node->keys().ViewOf(watched.first.first, call.now());
   return HasChangedSince(watched.second, std::get<ReadAnswer>(now.result).object, view);
 }
 
@@ -63,7 +63,7 @@ void RunScattered(Call& call) {
     LogEvent(LogLevel::kWarning,
              "an EXEC of client {} runs without isolation (execs-over-slots): {}",
              call.session().address,
-             call.server().node->state().settings.keys.together.Contains(call.db())
+             call.server().node->cluster().state().settings.keys.together.Contains(call.db())
                  ? "it uses several databases, or has a command such as FLUSHDB before others"
                  : "give its keys one hash tag, or use a database that stays together, or a ring "
                    "with `redis-mode standalone`");
@@ -109,8 +109,8 @@ bool FitsScript(const QueuedCommand& queued) {
 void ChooseCommandsForScripts(Call& call) {
   const Node& node = *call.server().node;
   const bool is_strict = IsInStrictDatabase(call);
-  if ((!call.server().options.IsStandalone() && !is_strict) || !node.serves() ||
-      !node.state().settings.keys.together.Contains(call.db()))
+  if ((!call.server().options.IsStandalone() && !is_strict) || !node.cluster().serves() ||
+      !node.cluster().state().settings.keys.together.Contains(call.db()))
     return;
   Transaction& transaction = call.session().transaction;
   const bool stays_at_home =
@@ -127,7 +127,7 @@ DynOptions ChooseDynPrograms(Call& call) {
   Session& session = call.session();
   DynOptions quorums{call.r(), call.w(), session.sites};
   const Node& node = *call.server().node;
-  if (!node.serves()) return quorums;
+  if (!node.cluster().serves()) return quorums;
   const auto raise = [](uint8_t wanted, uint8_t of_ring, uint8_t* quorum) {
     if (wanted > (*quorum != 0 ? *quorum : of_ring)) *quorum = wanted;
   };
@@ -137,10 +137,10 @@ DynOptions ChooseDynPrograms(Call& call) {
     if (!queued.is_dyn_program) continue;
     const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
     const DynOptions own =
-        ParseDynOptions(name, words, node.siblings()->limits(), call.now().wall_ms)
+        ParseDynOptions(name, words, node.services().siblings->limits(), call.now().wall_ms)
             .value_or(DynOptions());
-    raise(own.r, node.state().settings.r, &quorums.r);
-    raise(own.w, node.state().settings.w, &quorums.w);
+    raise(own.r, node.cluster().state().settings.r, &quorums.r);
+    raise(own.w, node.cluster().state().settings.w, &quorums.w);
     raise(own.sites, 1, &quorums.sites);
   }
   return quorums;
@@ -155,7 +155,7 @@ bool MustRunOneByOne(const Transaction& transaction) {
 // The script of an EVALSHA, if this node knows it.
 const Script* ScriptOf(Call& call, const QueuedCommand& queued) {
   if (!IsEvalSha(queued)) return nullptr;
-  const Script* const script = call.server().node->scripts()->Find(queued.words[1]);
+  const Script* const script = call.server().node->services().scripts->Find(queued.words[1]);
   return script != nullptr && IsLoaded(call, *script) ? script : nullptr;
 }
 
@@ -257,7 +257,7 @@ void RunTransaction(Call& call, bool knows_scripts) {
 }
 
 void LearnScripts(Call& call) {
-  ScriptEngine& engine = *call.server().node->scripts();
+  ScriptEngine& engine = *call.server().node->services().scripts;
   bool answered = true;
   for (const Answer& answer : call.answers()) {
     const std::optional<ScriptPlace> place = TakePlace(call, answer);
@@ -280,7 +280,7 @@ void LearnScripts(Call& call) {
 // that EVALSHA names. A SCRIPT LOAD runs later, so its text counts as an EVAL's until then. Returns
 // false if there is nothing to store or fetch.
 bool ExchangeScripts(Call& call) {
-  ScriptEngine& engine = *call.server().node->scripts();
+  ScriptEngine& engine = *call.server().node->services().scripts;
   bool exchanges = false;
   for (const QueuedCommand& queued : call.session().transaction.queue) {
     if (const Script* const known = ScriptOf(call, queued)) {
@@ -315,7 +315,8 @@ void RunWithFunctions(Call& call, Answer& answer) {
     if (!IsFcall(queued)) continue;
     // The home may not know the library.
     const std::string* const text = server.functions.LibraryOf(queued.words[1]);
-    const auto library = text != nullptr ? server.node->scripts()->LoadLibrary(*text) : nullptr;
+    const auto library =
+        text != nullptr ? server.node->services().scripts->LoadLibrary(*text) : nullptr;
     const bool known = library && *library != nullptr;
     queued.function = known ? CalledFunction::Encode(**library, queued.words[1], true) : "";
   }
@@ -347,7 +348,7 @@ void ExecCommand(Call& call) {
   const int64_t min_age_us = call.server().options.tombstone_min_age_s * 1'000'000;
   if ((transaction.missing_since_us &&
        call.now().mono_us - *transaction.missing_since_us >= min_age_us) ||
-      WatchesOldLayout(transaction, call.server().node->state().layouts)) {
+      WatchesOldLayout(transaction, call.server().node->cluster().state().layouts)) {
     transaction = {};
     return call.Reply().NullArray();
   }
@@ -371,10 +372,10 @@ void NoteWatched(Call& call) {
   if (!call.ExpectAll<ReadAnswer>()) return;
   Transaction& transaction = call.session().transaction;
   if (transaction.watched.empty())
-    transaction.layout_epoch = call.server().node->state().layouts.epoch;
+    transaction.layout_epoch = call.server().node->cluster().state().layouts.epoch;
   std::vector<Key>& keys = call.StateAs<WatchState>().keys;
   for (size_t i = 0; i < keys.size(); ++i) {
-    const View view = call.server().node->ViewOf(keys[i].db, call.now());
+    const View view = call.server().node->keys().ViewOf(keys[i].db, call.now());
     const auto& read = std::get<ReadAnswer>(call.answers()[i].result);
     const uint64_t version = read.watched != 0 ? read.watched : WatchedVersion(read.object, view);
     if (!transaction.missing_since_us && !IsLiveVersion(version)) {

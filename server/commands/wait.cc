@@ -114,7 +114,7 @@ struct SyncWaitState : CallState {
 
 // False if the node has left its ring meanwhile. The wait then ends with an error.
 bool IsStillMember(Call& call) {
-  if (call.server().node->ready()) return true;
+  if (call.server().node->cluster().ready()) return true;
   call.session().blocked = false;
   call.ReplyFailure({.result = Loading{}});
   return false;
@@ -133,14 +133,15 @@ void CountSyncs(Call& call) {
                   [&node](const SyncReport& report) { return report.node == node.id(); });
   }
   if (is_late) state.patience_us = std::min(2 * state.patience_us, kMostPatienceUs);
-  state.tally.Add(node.state(), node.ring(), state.answer.reports);
-  const SyncedCopies count = state.tally.Count(node.ring());
+  state.tally.Add(node.cluster().state(), node.cluster().ring(), state.answer.reports);
+  const SyncedCopies count = state.tally.Count(node.cluster().ring());
   if (!EndsWait(call, count.Reach(state.wanted), state.until_us, AskForSyncs)) return;
   const int64_t copies = count.local + count.replicas;
-  if (copies >= node.ring().n()) {
+  if (copies >= node.cluster().ring().n()) {
     call.session().unsynced = {};
   } else if (count.Reach(state.wanted) && copies > 0) {
-    call.session().unsynced.NoteSynced(node.state().settings.keys, static_cast<uint8_t>(copies));
+    call.session().unsynced.NoteSynced(node.cluster().state().settings.keys,
+                                       static_cast<uint8_t>(copies));
   }
   call.Reply().Array(2);
   call.Reply().Integer(count.local);
@@ -151,7 +152,7 @@ void AskForSyncs(Call& call) {
   SyncWaitState& state = call.StateAs<SyncWaitState>();
   const Node& node = *call.server().node;
   if (!IsStillMember(call)) return;
-  SyncOperation question = state.tally.Question(node.state(), node.ring());
+  SyncOperation question = state.tally.Question(node.cluster().state(), node.cluster().ring());
   question.patience_us =
       std::clamp<int64_t>(state.until_us - call.now().mono_us, 0, state.patience_us);
   state.survey_until_us = call.now().mono_us + question.patience_us;
@@ -165,7 +166,7 @@ void AskForSyncs(Call& call) {
 
 // Only this site's nodes report, and they may not have such a write yet.
 bool WritesAtAnotherSite(Call& call) {
-  const ClusterState& state = call.server().node->state();
+  const ClusterState& state = call.server().node->cluster().state();
   const auto is_far = [&state](uint32_t db) {
     const auto home = state.home_sites.find(db);
     return home != state.home_sites.end() && home->second.voting_site != state.members.front().site;
@@ -189,9 +190,9 @@ void WaitAofCommand(Call& call) {
     return call.Error("ERR WAITAOF works only at the database's home site: use DYN.QUORUM SITES");
   }
   const Node& node = *call.server().node;
-  call.session().unsynced.FollowLayouts(node.state().layouts.epoch);
-  auto state = std::make_unique<SyncWaitState>(
-      SyncTally(call.session().unsynced, node.state().settings.keys, node.id(), has_disk, wanted));
+  call.session().unsynced.FollowLayouts(node.cluster().state().layouts.epoch);
+  auto state = std::make_unique<SyncWaitState>(SyncTally(
+      call.session().unsynced, node.cluster().state().settings.keys, node.id(), has_disk, wanted));
   state->wanted = wanted;
   state->until_us = *until_us;
   call.session().unblocked = Session::Unblocked::kNo;

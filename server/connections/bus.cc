@@ -389,7 +389,7 @@ bool Bus::IsRoutine(const BusLink& link, std::string_view reason) const {
   if (std::ranges::any_of(by_node_, is_its_route)) return false;
   if (link.elsewhere()) return is_name_for(*link.elsewhere(), link.address());
   // A member goes on probing its seeds, also those addresses at which no node listens.
-  return link.bytes_in() == 0 && server_->node->whole_state().members.size() > 1;
+  return link.bytes_in() == 0 && server_->node->cluster().whole_state().members.size() > 1;
 }
 
 // Once per peer, minute and kind of reason: a peer that is down is dialled again and again.
@@ -417,7 +417,7 @@ void Bus::LogRefusal(const BusLink& link, std::string_view reason) {
 // member drops one peer in its turn. So the ring lacks the links of one pair at a time.
 void Bus::CloseLinksOfOldSecrets() {
   const auto& secrets = server_->options.cluster_secrets;
-  const ClusterState& state = server_->node->whole_state();
+  const ClusterState& state = server_->node->cluster().whole_state();
   const int64_t turn = server_->now.wall_ms / kSecretTurnMs;
   const bool has_turn =
       turn != secret_turn_ && !state.members.empty() &&

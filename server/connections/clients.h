@@ -38,7 +38,7 @@ class Clients {
   bool ProcessWoken();
   // Writes all output whose sequence the engine has stored.
   void Flush(uint64_t stored);
-  // For Node::SetUnsentSince.
+  // For UnsentSince.
   int64_t UnsentSinceUs() const { return threads_ ? threads_->UnsentSinceUs() : INT64_MAX; }
   size_t PassingBytes() const { return threads_ ? threads_->PassingBytes() : 0; }
   // Whether ProcessWoken or Flush has something to do.

@@ -46,12 +46,13 @@ Usage UsageLog::Measure(const CommandStats& stats, const std::string& dir, const
 }
 
 void UsageLog::AddSamples(const Node& node, const Now& now) {
-  if (!node.ready()) return;
-  std::erase_if(samples_,
-                [&node](const auto& entry) { return !node.whole_state().Find(entry.first); });
-  for (const Member& member : node.whole_state().members) {
-    const Vitals vitals = node.VitalsOf(member.id);
-    if (!vitals.is_known || !node.IsAlive(member.id)) continue;
+  if (!node.cluster().ready()) return;
+  std::erase_if(samples_, [&node](const auto& entry) {
+    return !node.cluster().whole_state().Find(entry.first);
+  });
+  for (const Member& member : node.cluster().whole_state().members) {
+    const Vitals vitals = node.status().VitalsOf(member.id);
+    if (!vitals.is_known || !node.cluster().IsAlive(member.id)) continue;
     std::deque<Sample>& own = samples_[member.id];
     if (own.size() == kMostSamples) own.pop_front();
     own.push_back({now.wall_ms, vitals.usage});

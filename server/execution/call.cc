@@ -267,12 +267,12 @@ std::string FailureText(const Server& server, uint32_t db, const Answer& answer)
              "nothing is written: `cartwheelctl status` says what to do";
     }
     if (quorum->which == kOfLayout) {
-      server.node->NoteRefusal(db);
+      server.node->Tell(QuorumMissed{db});
       return "NOQUORUM DYN.LAYOUT has closed the database, and nothing is written: it opens when "
              "this node reaches most members";
     }
     if (quorum->which == kOfHomeSite) {
-      server.node->NoteRefusal(db);
+      server.node->Tell(QuorumMissed{db});
       return "NOQUORUM the database's home site is silent or moving, and nothing is written: see "
              "DYN.SITES";
     }
@@ -281,7 +281,7 @@ std::string FailureText(const Server& server, uint32_t db, const Answer& answer)
           "NOQUORUM SITES={} needed, {} answered ({})", quorum->needed, quorum->answered,
           quorum->which == kOfSites ? "the write has taken effect here" : "nothing is written");
     }
-    server.node->NoteRefusal(db);
+    server.node->Tell(QuorumMissed{db});
     // If a program misses its read quorum, it has written nothing.
     const char* const doubt = quorum->which == 'W' ? " (the write may still take effect)" : "";
     return fmt::format("NOQUORUM {}={} needed, {} answered{}", quorum->which, quorum->needed,
@@ -291,11 +291,11 @@ std::string FailureText(const Server& server, uint32_t db, const Answer& answer)
     return WaitsForRing(*server.node);
   }
   if (std::holds_alternative<Unknown>(answer.result)) {
-    server.node->NoteRefusal(db);
+    server.node->Tell(QuorumMissed{db});
     return "NOQUORUM the key's home did not answer (the write may still take effect)";
   }
   if (std::holds_alternative<Scattered>(answer.result)) {
-    if (server.node->state().settings.keys.together.Contains(db)) {
+    if (server.node->cluster().state().settings.keys.together.Contains(db)) {
       return "CROSSSLOT Keys in request don't hash to the same slot; use only one database";
     }
     return "CROSSSLOT Keys in request don't hash to the same slot; use a hash tag, a database that "

@@ -11,7 +11,7 @@ namespace {
 // The change itself refuses the held commands whose keys it parts.
 bool HasJustSpread(const Server& server, uint32_t db) {
   constexpr int64_t kJustMs = 2000;
-  const ClusterState& state = server.node->whole_state();
+  const ClusterState& state = server.node->cluster().whole_state();
   return !state.history.empty() && state.layouts.HasChangedAfter(db, state.epoch - 1) &&
          server.now.wall_ms < state.history.front().wall_ms + kJustMs;
 }
@@ -20,8 +20,8 @@ bool HasJustSpread(const Server& server, uint32_t db) {
 
 void NoteCrossSlot(Server* server, uint32_t db, const Answer& failure) {
   if (!std::holds_alternative<Scattered>(failure.result) ||
-      server->node->state().settings.keys.together.Contains(db) || HasJustSpread(*server, db) ||
-      !server->cross_slot_dbs.insert(db).second)
+      server->node->cluster().state().settings.keys.together.Contains(db) ||
+      HasJustSpread(*server, db) || !server->cross_slot_dbs.insert(db).second)
     return;
   LogEvent(LogLevel::kWarning,
            "a client got -CROSSSLOT in database {0}, which is spread: if its program expects a "
@@ -33,11 +33,11 @@ void NoteCrossSlot(Server* server, uint32_t db, const Answer& failure) {
 void TellCrossSlots(Server* server) {
   std::set<uint32_t>& databases = server->cross_slot_dbs;
   if (databases.empty()) return;
-  const TogetherSet& together = server->node->state().settings.keys.together;
+  const TogetherSet& together = server->node->cluster().state().settings.keys.together;
   std::erase_if(databases, [&together](uint32_t db) { return together.Contains(db); });
-  Notices notices = server->node->notices();
+  Notices notices = server->node->status().notices();
   notices.cross_slot_db = databases.empty() ? 0 : *databases.begin() + 1;
-  server->node->SetNotices(notices);
+  server->node->Tell(notices);
 }
 
 }  // namespace cartwheel

@@ -33,7 +33,8 @@ void AddToKeys(Server* server, uint32_t db, std::span<const std::string_view> ke
   const bool needs_slot = !slots.empty() || (hot != nullptr && hot->selects_slots());
   for (size_t i = 0; i < keys.size(); ++i) {
     const Load part = load.Part(i, keys.size());
-    const uint16_t slot = needs_slot ? server->node->state().settings.keys.SlotOf(db, keys[i]) : 0;
+    const uint16_t slot =
+        needs_slot ? server->node->cluster().state().settings.keys.SlotOf(db, keys[i]) : 0;
     if (!slots.empty()) slots[slot].Add(part);
     if (hot != nullptr && hot->Selects(slot, part, is_sampled)) hot->AddKey(db, keys[i], part);
   }

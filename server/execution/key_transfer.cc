@@ -32,7 +32,7 @@ const ProgramOutcome* SoundOutcome(const Answer& answer) {
 }
 
 View ViewOfKey(const Call& call, const Key& key) {
-  return call.server().node->ViewOf(key.db, call.now());
+  return call.server().node->keys().ViewOf(key.db, call.now());
 }
 
 void StartDeletion(Call& call, const Key& key, uint64_t version, Continuation then) {
@@ -106,7 +106,7 @@ void OnSourceDeleted(Call& call, Answer& answer) {
   if (outcome->changed) return FinishTransfer(call);
   // A deletion that runs twice refuses itself. The copy is then the only one.
   const Server& server = call.server();
-  if (server.options.at_least_once && !server.node->state().IsStrict(state.source.db))
+  if (server.options.at_least_once && !server.node->cluster().state().IsStrict(state.source.db))
     return LeaveCopy(call, kMoveDisturbed);
   call.Start(ReadOperation{state.write.key, state.write.r}, OnCopyRead);
 }
@@ -156,7 +156,7 @@ void StartKeyTransfer(Call& call, KeyTransfer transfer) {
   state.source = {call.db(), state.write.key.bytes};
   state.source_version = LiveVersion(*state.moved, ViewOfKey(call, state.source));
   // A strict database runs this node's calls in their order.
-  if (call.server().node->state().StrictModeOf(state.write.key.db) == StrictMode::kOn)
+  if (call.server().node->cluster().state().StrictModeOf(state.write.key.db) == StrictMode::kOn)
     ReadCopyVersion(call);
 }
 

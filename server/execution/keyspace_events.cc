@@ -22,7 +22,7 @@ void PublishEvent(Server* server, const Key& key, std::string_view name, uint32_
   if ((wanted & event_class) == 0) return;
   ForEachEventMessage(wanted, key, name, [server](std::string channel, std::string_view text) {
     server->pubsub.Publish(false, channel, text);
-    std::vector<NodeId> listeners = server->node->audience()->ListenersOf(channel);
+    std::vector<NodeId> listeners = server->node->services().audience->ListenersOf(channel);
     if (listeners.empty()) return;
     server->submit(
         {kNobody, EventOperation{std::move(listeners), std::move(channel), std::string(text)}});
@@ -33,7 +33,7 @@ void PublishEvent(Server* server, const Key& key, std::string_view name, uint32_
 bool CameTrue(const Server& server, const ExpectedEvent& event, const Answer& answer) {
   if (const auto* gone = std::get_if<DeleteAnswer>(&answer.result)) return gone->deleted;
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
-    return !IsAlive(read->object, server.node->ViewOf(event.key.db, server.now));
+    return !IsAlive(read->object, server.node->keys().ViewOf(event.key.db, server.now));
   }
   return std::holds_alternative<PutAnswer>(answer.result);
 }
@@ -82,7 +82,8 @@ void NoteAnswer(Server* server, const ExpectedEvent& event, const Answer& answer
 void NoteEvicted(Server* server, const Key& key) {
   ++server->counters.evicted_keys;
   if ((server->options.notifications & kNotifyEvicted) == 0) return;
-  if (server->options.mode != RedisMode::kBoth && !server->node->IsFirstLiveReplica(key)) return;
+  if (server->options.mode != RedisMode::kBoth && !server->node->keys().IsFirstLiveReplica(key))
+    return;
   PublishEvent(server, key, "evicted", kNotifyEvicted);
 }
 

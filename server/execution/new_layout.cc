@@ -10,11 +10,12 @@
 namespace cartwheel {
 
 bool MayMeetNewLayout(const Call& call, const ProgramCall& program) {
-  return program.may_wait || call.server().node->state().layouts.closed == call.db();
+  return program.may_wait || call.server().node->cluster().state().layouts.closed == call.db();
 }
 
 bool RunsInNewLayout(Call& call) {
-  if (call.scratch.empty() || !call.server().node->state().layouts.changed.contains(call.db()))
+  if (call.scratch.empty() ||
+      !call.server().node->cluster().state().layouts.changed.contains(call.db()))
     return false;
   const std::string bytes = std::exchange(call.scratch, {});
   ProgramCall program;

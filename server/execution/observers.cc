@@ -43,7 +43,7 @@ CommandRun::Words WordsOfExec(const CommandRun& run, const CommandRun::Command& 
 bool NeedsSync(const CommandRow& row) { return MayWrite(row) && (row.flags & kReadonly) == 0; }
 
 uint8_t CopiesOf(const Node& node, const Session& session) {
-  return session.w != 0 ? session.w : node.ring().w();
+  return session.w != 0 ? session.w : node.cluster().ring().w();
 }
 
 }  // namespace
@@ -52,9 +52,9 @@ void NoteBegun(Server* server, Session* session, const Command& command, Command
   session->last_command = command.name;
   session->last_command_at_us = server->now.mono_us;
   if (!NeedsSync(command)) return;
-  if (const Node& node = *server->node; node.serves()) {
-    session->unsynced.FollowLayouts(node.state().layouts.epoch);
-    session->unsynced.Note(node.state().settings.keys, command, session->db, words,
+  if (const Node& node = *server->node; node.cluster().serves()) {
+    session->unsynced.FollowLayouts(node.cluster().state().layouts.epoch);
+    session->unsynced.Note(node.cluster().state().settings.keys, command, session->db, words,
                            CopiesOf(node, *session));
   }
   session->NoteLastWritten(command, words);
@@ -64,7 +64,7 @@ void NoteBegun(Server* server, Session* session, const Command& command, Command
 void NoteBegun(Server* server, Session* session, const ClientRun& run, size_t commands) {
   const Node& node = *server->node;
   const uint8_t w = CopiesOf(node, *session);
-  session->unsynced.FollowLayouts(node.whole_state().layouts.epoch);
+  session->unsynced.FollowLayouts(node.cluster().whole_state().layouts.epoch);
   std::pair<const CommandRow*, CommandRun::Words> written;
   for (const CommandRun::Command& command : std::span(run.commands).first(commands)) {
     if (command.only_reads) continue;
@@ -78,7 +78,7 @@ void NoteBegun(Server* server, Session* session, const ClientRun& run, size_t co
       if (!NeedsSync(row)) return;
       written = {&row, words};
       if (command.keys.count > 1)
-        session->unsynced.Note(node.state().settings.keys, row, command.db, words, w);
+        session->unsynced.Note(node.cluster().state().settings.keys, row, command.db, words, w);
     });
   }
   if (written.first != nullptr) session->NoteLastWritten(*written.first, written.second);

@@ -162,7 +162,7 @@ void WriteKeys(Call& call, Workspace* workspace) {
 bool CrossesStrictDatabase(Call& call) {
   const uint32_t other = call.StateAs<ScatteredState>().keys.back().db;
   return other != call.db() &&
-         (IsInStrictDatabase(call) || call.server().node->state().strict.contains(other));
+         (IsInStrictDatabase(call) || call.server().node->cluster().state().strict.contains(other));
 }
 
 void TransferKey(Call& call, Workspace* workspace) {
@@ -227,7 +227,8 @@ void RunOnRead(Call& call) {
     auto& read = std::get<ReadAnswer>(call.answers()[i].result);
     if (i == 0 && call.command().name == "move" && CrossesStrictDatabase(call))
       state.moved = read.object;
-    workspace.Add(key, call.server().node->ViewOf(key.db, call.now()), std::move(read.object));
+    workspace.Add(key, call.server().node->keys().ViewOf(key.db, call.now()),
+                  std::move(read.object));
     workspace.entries().back().use = read.use;
   }
   RunLocally(call, state.program, std::move(workspace), FinishScattered);
@@ -268,7 +269,7 @@ void RunOnOneKey(Call& call, Answer& answer) {
   CHECK(DecodeCall(call.scratch, &program));
   Workspace& shared = call.server().read_space;
   program.ForEachKey([&](const KeyName& key) {
-    shared.Add(key, call.server().node->ViewOf(key.db, call.now()), std::move(read->object));
+    shared.Add(key, call.server().node->keys().ViewOf(key.db, call.now()), std::move(read->object));
     shared.entries().back().use = read->use;
   });
   ProgramOutcome outcome;
@@ -328,14 +329,14 @@ void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, A
   state.sliced = std::make_shared<SlicedCall>(program, SettingsOf(call.server()), now.wall_ms,
                                               std::move(workspace));
   state.then = then;
-  call.server().node->slicer()->Add({state.sliced, now.mono_us});
+  call.server().node->services().slicer->Add({state.sliced, now.mono_us});
   AwaitSlices(call);
 }
 
 // Without names the keys get numbers, in a database that has no resolvers.
 void RunOnObjects(Call& call, std::vector<Object> objects, std::vector<std::string> names) {
   const uint32_t db = names.empty() ? UINT32_MAX : call.db();
-  const View view = call.server().node->ViewOf(call.db(), call.now());
+  const View view = call.server().node->keys().ViewOf(call.db(), call.now());
   Workspace workspace;
   for (size_t i = 0; i < objects.size(); ++i) {
     if (i == names.size()) names.push_back(std::to_string(i));
@@ -367,7 +368,7 @@ void RunProgram(Call& call) {
   const bool reads = (command.flags & kWrite) == 0;
   const bool one_slot = NeedsOneSlot(command, call.args());
   if (reads && keys == 1 && !one_slot &&
-      !call.server().node->ReadsBetterAtHome(*first, NeedOf(command))) {
+      !call.server().node->keys().ReadsBetterAtHome(*first, NeedOf(command))) {
     EncodeCall(program, &call.scratch);
     return call.Start(ReadOf(call, first->Copy()), RunOnOneKey);
   }
@@ -399,7 +400,7 @@ void RunAtHome(Call& call, uint8_t r, uint8_t w) {
 }
 
 uint8_t ReadQuorumWithin(const Call& call, uint8_t w) {
-  const ClusterSettings& ring = call.server().node->state().settings;
+  const ClusterSettings& ring = call.server().node->cluster().state().settings;
   if (w == 0) w = ring.w;
   return w < (call.r() != 0 ? call.r() : ring.r) ? w : call.r();
 }
@@ -437,13 +438,14 @@ uint64_t AwaitScattered(Call& call, std::span<const std::string_view> words) {
 }
 
 bool ShareSlot(const Server& server, const ProgramCall& program) {
-  if (!server.node->serves()) return true;  // the core reports the error
+  if (!server.node->cluster().serves()) return true;  // the core reports the error
   std::optional<uint32_t> slot;
   bool shared = true;
-  const StrictTable& strict = server.node->state().strict;
+  const StrictTable& strict = server.node->cluster().state().strict;
   program.ForEachKey([&](const KeyName& key) {
     // A strict database shares nothing with the other keys of its slot.
-    const uint32_t other = strict.contains(key.db) ? kSlotCount + key.db : server.node->SlotOf(key);
+    const uint32_t other =
+        strict.contains(key.db) ? kSlotCount + key.db : server.node->keys().SlotOf(key);
     shared = shared && slot.value_or(other) == other;
     slot = other;
   });
@@ -452,7 +454,7 @@ bool ShareSlot(const Server& server, const ProgramCall& program) {
 
 bool IsInStrictDatabase(const Call& call) {
   const Node& node = *call.server().node;
-  return node.state().strict.contains(call.db());
+  return node.cluster().state().strict.contains(call.db());
 }
 
 void ReplyWith(Call& call, ProgramOutcome& outcome) {
@@ -469,10 +471,10 @@ void ReplyWith(Call& call, ProgramOutcome& outcome) {
 
 ProgramSettings SettingsOf(const Server& server) {
   ProgramSettings settings = server.options.ForPrograms();
-  settings.scripts = server.node->scripts();
-  settings.pages = server.node->pages();
-  settings.siblings = server.node->siblings();
-  if (server.node->serves()) settings.level = server.node->state().level;
+  settings.scripts = server.node->services().scripts;
+  settings.pages = server.node->services().pages;
+  settings.siblings = server.node->services().siblings;
+  if (server.node->cluster().serves()) settings.level = server.node->cluster().state().level;
   return settings;
 }
 

@@ -22,7 +22,7 @@ void ReplyDecided(Call& call, Answer& answer) {
         "NOQUORUM a change of the ring needs {} members, {} answered (it may still be decided): "
         "start the others, or {}",
         quorum->needed, quorum->answered,
-        call.server().node->whole_state().has_several_sites()
+        call.server().node->cluster().whole_state().has_several_sites()
             ? "mend the link. To go on without a silent site, send DYN.SITES AWAY with FORCE, on "
               "one side only"
             : "take lost ones out with DYN.REMOVE and FORCE"));
@@ -30,7 +30,7 @@ void ReplyDecided(Call& call, Answer& answer) {
   ReplyDone(call, answer);
 }
 
-View ViewOf(const Call& call) { return call.server().node->ViewOf(call.db(), call.now()); }
+View ViewOf(const Call& call) { return call.server().node->keys().ViewOf(call.db(), call.now()); }
 
 bool HoldsCollection(const Call& call, const ReadAnswer& read) {
   if (!read.object.elements) return false;
@@ -53,11 +53,11 @@ void ReplyWrongWords(Call& call) {
 
 std::string WaitsForRing(const Node& node) {
   return "LOADING Cartwheel is waiting for its ring" +
-         (node.HasData() ? "" : ": " + node.JudgeHealth().why_not_serving);
+         (node.cluster().HasData() ? "" : ": " + node.status().JudgeHealth().why_not_serving);
 }
 
 bool RingKnown(Call& call) {
-  if (call.server().node->serves()) return true;
+  if (call.server().node->cluster().serves()) return true;
   Answer answer;
   answer.result = Loading{};
   call.ReplyFailure(answer);

@@ -18,7 +18,8 @@ namespace cartwheel {
 namespace {
 
 StoredScripts& Stored(Server* server) {
-  server->stored_scripts.NoteFlush(server->node->ViewOf(kScriptsDb, server->now).flushed_before);
+  server->stored_scripts.NoteFlush(
+      server->node->keys().ViewOf(kScriptsDb, server->now).flushed_before);
   return server->stored_scripts;
 }
 
@@ -47,15 +48,16 @@ ProgramOperation WriteAmongEvaluated(Call& call, const Script& script, uint64_t 
 // finished.
 void FreeFlushedScripts(Server* server, uint64_t swept_before, const std::set<std::string>& noted) {
   constexpr int64_t kIntervalUs = 1'000'000;
-  const uint64_t flushed_before = server->node->ViewOf(kScriptsDb, server->now).flushed_before;
+  const uint64_t flushed_before =
+      server->node->keys().ViewOf(kScriptsDb, server->now).flushed_before;
   std::set<std::string> unstored;
-  server->node->scripts()->AgePins();
+  server->node->services().scripts->AgePins();
   if (flushed_before != swept_before || !noted.empty()) {
     server->stored_scripts.NoteFlush(flushed_before);
-    server->node->scripts()->DropScripts([&](const Script& script) {
+    server->node->services().scripts->DropScripts([&](const Script& script) {
       if (server->stored_scripts.PlaceOf(script.sha)) return false;
       const bool is_noted = noted.contains(script.sha);
-      if (is_noted && !server->node->scripts()->IsPinned(script)) return true;
+      if (is_noted && !server->node->services().scripts->IsPinned(script)) return true;
       if (is_noted || flushed_before != swept_before) unstored.insert(script.sha);
       return false;
     });
@@ -66,7 +68,7 @@ void FreeFlushedScripts(Server* server, uint64_t swept_before, const std::set<st
 
 void FreeIdleLibraries(Server* server) {
   constexpr int64_t kIntervalUs = 60'000'000;
-  server->node->scripts()->DropIdleLibraries();
+  server->node->services().scripts->DropIdleLibraries();
   server->timers.Add(server->now.mono_us + kIntervalUs, [=] { FreeIdleLibraries(server); });
 }
 
@@ -82,7 +84,7 @@ void StartFreeingScripts(Server* server) {
 }
 
 void BoundScripts(Server* server) {
-  ScriptEngine& engine = *server->node->scripts();
+  ScriptEngine& engine = *server->node->services().scripts;
   const MemoryBudgets budgets = server->options.budgets();
   engine.set_most_script_bytes(budgets.CompiledScripts());
   engine.memory()->is_lowered = budgets.Lua() < LuaMemory::kMostBytes;
@@ -132,7 +134,8 @@ bool IsEvaluatedHere(Call& call, std::string_view sha) {
 
 double UsedLease(const Server& server, uint32_t db, std::string_view function) {
   if (server.functions.LibraryOf(function) == nullptr) return 1;
-  const bool is_strict = server.node->serves() && server.node->state().strict.contains(db);
+  const bool is_strict =
+      server.node->cluster().serves() && server.node->cluster().state().strict.contains(db);
   // The time of the turn may be earlier than the command.
   return static_cast<double>(MonotonicUs() - server.functions.read_us()) /
          static_cast<double>(is_strict ? FunctionCatalog::kStrictLeaseUs
@@ -141,7 +144,7 @@ double UsedLease(const Server& server, uint32_t db, std::string_view function) {
 
 std::optional<ReadyScript> FindReadyScript(Server* server, uint32_t db, const Command& command,
                                            std::string_view word) {
-  ScriptEngine* const engine = server->node->scripts();
+  ScriptEngine* const engine = server->node->services().scripts;
   if (command.name.starts_with("fcall")) {
     const std::string name = LowerCase(word);
     if (UsedLease(*server, db, name) >= kLeaseRenewedAt) return std::nullopt;
@@ -184,7 +187,7 @@ void JoinSearches(Call& call, std::string_view sha, Joined done) {
 
 std::optional<std::string_view> FoundText(Call& call, const Answer& answer) {
   if (const auto* const read = std::get_if<ReadAnswer>(&answer.result)) {
-    const View view = call.server().node->ViewOf(kScriptsDb, call.now());
+    const View view = call.server().node->keys().ViewOf(kScriptsDb, call.now());
     const Sibling* const newest = read->object.Newest(view);
     if (newest == nullptr) return std::nullopt;
     return std::string_view(newest->bytes);
@@ -198,7 +201,7 @@ std::optional<std::string_view> FoundText(Call& call, const Answer& answer) {
 }
 
 bool OnlyReads(const Server& server, const Command& command, std::string_view name) {
-  ScriptEngine& engine = *server.node->scripts();
+  ScriptEngine& engine = *server.node->services().scripts;
   if (command.name.starts_with("fcall")) {
     const auto library = server.functions.Load(name, &engine);
     // A library may register other names each time that it is loaded.
@@ -238,13 +241,13 @@ void KillScripts(Call& call) {
 ReadOperation SearchForLibraries(Call& call) {
   call.counter = MonotonicUs();
   const Node& node = *call.server().node;
-  if (!node.serves() || !IsInStrictDatabase(call)) return {LibrariesKey(), call.r()};
+  if (!node.cluster().serves() || !IsInStrictDatabase(call)) return {LibrariesKey(), call.r()};
   // R has no effect in a strict database.
-  return {LibrariesKey(), static_cast<uint8_t>(node.ring().n() / 2 + 1)};
+  return {LibrariesKey(), static_cast<uint8_t>(node.cluster().ring().n() / 2 + 1)};
 }
 
 FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read) {
-  const View view = call.server().node->ViewOf(kLibrariesDb, call.now());
+  const View view = call.server().node->keys().ViewOf(kLibrariesDb, call.now());
   FunctionCatalog::Texts texts;
   // The node reads the libraries again within a second. By then it has dealt with a lost page.
   (void)RunInterruptible([&] {
@@ -274,7 +277,7 @@ void TakeFoundLibraries(Call& call, ReadAnswer* read) {
   const FunctionCatalog::Mark* const known = catalog.MarkFor(ScriptsOf(call));
   const auto found = known != nullptr ? MarkOfLibraries(read->object, known->names) : std::nullopt;
   const bool fits = found && found->sum == known->sum;
-  const View view = call.server().node->ViewOf(kLibrariesDb, call.now());
+  const View view = call.server().node->keys().ViewOf(kLibrariesDb, call.now());
   FunctionCatalog::Changes marked;
   FunctionCatalog::Texts all;
   const bool is_read = RunInterruptible([&] {

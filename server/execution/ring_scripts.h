@@ -15,7 +15,7 @@
 
 namespace cartwheel {
 
-inline ScriptEngine& ScriptsOf(Call& call) { return *call.server().node->scripts(); }
+inline ScriptEngine& ScriptsOf(Call& call) { return *call.server().node->services().scripts; }
 
 // Returns the write that brings the script to its place, or nothing if it needs none. `wanted` is
 // kLoaded for SCRIPT LOAD, and kEvaluated for EVAL.

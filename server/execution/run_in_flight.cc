@@ -52,7 +52,7 @@ void RunInFlight::Begin(Call* place, const ClientRun& run, const RunPlan::Settin
   run_.w = session.w;
   run_.sites = session.sites;
   run_.connection = static_cast<uint32_t>(session.id);
-  run_.layout_epoch = server_->node->whole_state().layouts.epoch;
+  run_.layout_epoch = server_->node->cluster().whole_state().layouts.epoch;
   plan_.Make(setting, &run_);
   server_->calls.NoteStarted(plan_.size());
 }
@@ -86,7 +86,7 @@ void RunInFlight::AddSpread(const CommandRun::Command& whole) {
   for (size_t i = 1; i <= whole.keys.count; ++i) {
     const std::string_view key = run_.words[whole.first_word + i];
     CommandRun::Command& part = run_.commands.emplace_back(whole);
-    if (i > 1) part.at = server_->node->Place({whole.db, key});
+    if (i > 1) part.at = server_->node->keys().Place({whole.db, key});
     part.first_word = static_cast<uint32_t>(run_.words.size());
     part.words = 2;
     part.keys.count = 1;
@@ -98,7 +98,7 @@ void RunInFlight::AddSpread(const CommandRun::Command& whole) {
 
 void RunInFlight::SendWave() {
   CHECK(open_ == 0);
-  const Layouts& layouts = server_->node->whole_state().layouts;
+  const Layouts& layouts = server_->node->cluster().whole_state().layouts;
   const bool has_slots =
       layouts.epoch == run_.layout_epoch && layouts.closed != run_.commands[0].db;
   wave_ = has_slots ? plan_.NextWave(id_) : plan_.NextPartOfWave(id_);
@@ -200,7 +200,8 @@ void RunInFlight::DeliverRead(Answer&& answer) {
   const Item& item = items_[step.command];
   const ReplyBound bound = item.is_repeated ? item.bound : SentAs(answer.id).Bound();
   if (command.way == CommandRun::Way::kGet) {
-    const Sibling* const newest = object.Newest(server_->node->ViewOf(command.db, server_->now));
+    const Sibling* const newest =
+        object.Newest(server_->node->keys().ViewOf(command.db, server_->now));
     const size_t bytes = newest != nullptr ? newest->size() : 0;
     const size_t number = item.spread;
     if (number != 0) {
@@ -210,7 +211,7 @@ void RunInFlight::DeliverRead(Answer&& answer) {
       if (bytes > bound.bytes() && Defers(answer.id, bytes)) return;
     }
     const bool may_resolve =
-        object.siblings.size() > 1 && FindResolver(server_->node->state().resolvers,
+        object.siblings.size() > 1 && FindResolver(server_->node->cluster().state().resolvers,
                                                    {command.db, run_.KeyOf(command)}) != nullptr;
     // Calls would copy all strings of an MGET side by side.
     if (!object.elements && !may_resolve &&

@@ -85,7 +85,8 @@ void BeginSave(Server* server) {
 // A node that still loads has only a part of the file that it would replace.
 bool IsAloneInMemory(const Server& server) {
   return server.options.engine == EngineKind::kMemory && !server.loads && !server.stops &&
-         !server.lingers && server.node->serves() && server.node->whole_state().members.size() == 1;
+         !server.lingers && server.node->cluster().serves() &&
+         server.node->cluster().whole_state().members.size() == 1;
 }
 
 bool KeepsSnapshot(const Server& server) {

@@ -204,7 +204,7 @@ struct Server {
   // Node::RunHere, and the Step of a SentRun. Without them there are no runs.
   std::function<Ran(const CommandRun&, OnRan)> run_here;
   std::function<void(const SentRun&)> send_run;
-  // Calls `done` in a later turn, when threads have read these records (Node::NoteIfCold).
+  // Calls `done` in a later turn, when threads have read these records (KeyView::NoteIfCold).
   std::function<void(std::vector<Stretch>&&, std::function<void()> done)> read_cold;
   // Answers operation `id` with Done once every write applied so far is on this node's disk. This
   // holds for every fsync policy.

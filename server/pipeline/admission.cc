@@ -35,21 +35,22 @@ std::optional<uint16_t> SlotOfFirstKey(const Server& server, const Session& sess
                                        std::span<const std::string_view> words) {
   std::optional<uint16_t> slot;
   ForEachKey(command, words, [&](size_t index) {
-    if (!slot) slot = server.node->state().settings.keys.SlotOf(session.db, words[index]);
+    if (!slot) slot = server.node->cluster().state().settings.keys.SlotOf(session.db, words[index]);
   });
   return slot;
 }
 
 // The first live node of the slot's preference list. If none seems to live, the first of all.
 NodeId MasterOf(const Node& node, uint16_t slot) {
-  const auto list = node.ring().PreferenceList(slot);
-  const auto live = std::ranges::find_if(list, [&node](NodeId id) { return node.IsAlive(id); });
+  const auto list = node.cluster().ring().PreferenceList(slot);
+  const auto live =
+      std::ranges::find_if(list, [&node](NodeId id) { return node.cluster().IsAlive(id); });
   if (live != list.end()) return *live;
   return list.empty() ? node.id() : list.front();
 }
 
 std::string MovedTo(const Server& server, const Session& session, uint16_t slot, NodeId master) {
-  const Member* const member = server.node->state().Find(master);
+  const Member* const member = server.node->cluster().state().Find(master);
   if (member == nullptr) return {};
   return fmt::format("MOVED {} {}:{}", slot, member->host, server.PortFor(session, *member));
 }
@@ -59,12 +60,12 @@ std::string MovedTo(const Server& server, const Session& session, uint16_t slot,
 std::string MovedText(const Server& server, const Session& session, const Command& command,
                       std::span<const std::string_view> words) {
   const Node& node = *server.node;
-  if ((command.keys[0].flags & kKeyNotKey) != 0 || !node.ready()) return {};
+  if ((command.keys[0].flags & kKeyNotKey) != 0 || !node.cluster().ready()) return {};
   const std::optional<uint16_t> slot = SlotOfFirstKey(server, session, command, words);
   if (!slot) return {};
   const NodeId master = MasterOf(node, *slot);
-  if (master == node.id() || !node.IsAlive(master)) return {};
-  const auto replicas = node.ring().Replicas(*slot);
+  if (master == node.id() || !node.cluster().IsAlive(master)) return {};
+  const auto replicas = node.cluster().ring().Replicas(*slot);
   const bool holds = std::find(replicas.begin(), replicas.end(), node.id()) != replicas.end();
   if (holds && session.readonly && (command.flags & kReadonly) != 0) return {};
   return MovedTo(server, session, *slot, master);
@@ -83,7 +84,8 @@ std::string MovedAwayText(const Server& server, const Session& session, const Co
   std::optional<uint16_t> slot = SlotOfFirstKey(server, session, command, words);
   const bool names_channel =
       (command.flags & kPubSub) != 0 && command.container == nullptr && words.size() > 1;
-  if (!slot && names_channel) slot = server.node->state().settings.keys.SlotOf(0, words[1]);
+  if (!slot && names_channel)
+    slot = server.node->cluster().state().settings.keys.SlotOf(0, words[1]);
   if (!slot && !NeedsMember(session, command)) return {};
   return MovedTo(server, session, slot.value_or(0), MasterOf(*server.node, slot.value_or(0)));
 }
@@ -152,13 +154,13 @@ Verdict ByPassword(const Case& c) {
 
 Verdict ByLoad(const Case& c) {
   if (c.Has(kLoading)) return Verdict::kRuns;
-  if (!c.server.node->ready()) return c.RefuseWith(WaitsForRing(*c.server.node));
+  if (!c.server.node->cluster().ready()) return c.RefuseWith(WaitsForRing(*c.server.node));
   return c.RefuseWith("LOADING Cartwheel is loading Redis's data");
 }
 
 [[gnu::noinline]] std::string WhyKeyIsTooLong(const Node& node, const Command& command) {
   if ((command.flags & kRunsScript) == 0) return std::string(kKeyTooLong);
-  return node.serves() ? "" : WaitsForRing(node);
+  return node.cluster().serves() ? "" : WaitsForRing(node);
 }
 
 Verdict ByKeyLength(const Case& c) {
@@ -180,7 +182,7 @@ Verdict ByNoMulti(const Case& c) {
 }
 
 Verdict ByLevel(const Case& c) {
-  const uint32_t level = c.server.node->state().level;
+  const uint32_t level = c.server.node->cluster().state().level;
   if (!IsAboveLevel(c.command, level)) return Verdict::kRuns;
   return c.RefuseWith(WhyAboveLevel(c.command, level));
 }
@@ -246,7 +248,7 @@ constexpr std::array kChecks{
     Check{ByNoMulti, [](const Situation& s) { return s.session.transaction.open; }},
     Check{ByLevel,
           [](const Situation& s) {
-            return !s.state.Has(Feature::kNewestPrograms) && s.server.node->serves();
+            return !s.state.Has(Feature::kNewestPrograms) && s.server.node->cluster().serves();
           }},
     Check{ByDeparture, [](const Situation& s) { return s.server.lingers; }},
     Check{ByMaster,
@@ -275,7 +277,7 @@ template <typename Holds>
     : server_(server), session_(session) {
   constexpr uint32_t kOfSentinels =
       ChecksWhere([](size_t i) { return kChecks[i].scope == Check::kAllPorts; });
-  const Situation situation{server, session, server.node->state()};
+  const Situation situation{server, session, server.node->cluster().state()};
   checks_ = ChecksWhere([&situation](auto index) {
     constexpr auto kApplies = kChecks[decltype(index)::value].applies;
     return kApplies(situation);

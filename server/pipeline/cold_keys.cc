@@ -21,7 +21,7 @@ bool ColdKeys::Await(const Command& command, uint32_t db, std::span<const std::s
       overwrites || IgnoresValues(command) || ReadsAPart(command) ? Reach::kOutline : Reach::kAll;
   std::vector<Stretch> cold;
   const auto note = [&](std::string_view key) {
-    if (cold.size() < kMostKeys) server_->node->NoteIfCold({db, key}, reach, &cold);
+    if (cold.size() < kMostKeys) server_->node->keys().NoteIfCold({db, key}, reach, &cold);
   };
   ForEachKey(command, words, [&](size_t index) { note(words[index]); });
   if (cold.empty()) return false;

@@ -22,7 +22,8 @@ class ColdKeys {
   // the commands in `input` are read at the same time.
   bool Holds(const Command& command, uint32_t db, std::span<const std::string_view> words,
              std::string_view input) {
-    return (is_read_ != nullptr || server_->node->MayBeCold()) && Await(command, db, words, input);
+    return (is_read_ != nullptr || server_->node->keys().MayBeCold()) &&
+           Await(command, db, words, input);
   }
   // The command that was asked about has begun, or was refused.
   void Forget() { is_read_.reset(); }

@@ -58,7 +58,8 @@ std::optional<uint32_t> ImportGate::UnnotedDb(const Server& server, const Sessio
                                               std::span<const std::string_view> words) {
   const auto db = command.name == "exec" ? DbWrittenByExec(server, session)
                                          : DbWrittenBy(server, session.db, command, words);
-  if (db && LacksNoteOfWrite(server.node->state().imports, session.import, *db)) return db;
+  if (db && LacksNoteOfWrite(server.node->cluster().state().imports, session.import, *db))
+    return db;
   return std::nullopt;
 }
 

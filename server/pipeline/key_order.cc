@@ -41,7 +41,7 @@ bool HomeKeepsOrder(const KeyOrder::Request& request) {
 }  // namespace
 
 uint16_t KeyOrder::SlotOf(const Request& request, size_t index) const {
-  return server_->node->state().settings.keys.SlotOf(request.db, request.words[index]);
+  return server_->node->cluster().state().settings.keys.SlotOf(request.db, request.words[index]);
 }
 
 // A script stays in the slot of its first key. Without keys it may go to any slot.
@@ -92,7 +92,7 @@ bool KeyOrder::IsBeingRead(const Request& request) const {
 // Whether more writes of the slot are likely to follow. They would have to wait for a direct one,
 // unless this node stores it alone and at once.
 bool KeyOrder::BeginsRun(const Request& request) const {
-  const ClusterState& state = server_->node->state();
+  const ClusterState& state = server_->node->cluster().state();
   if (state.IsStrict(request.db)) return true;
   return request.is_followed && state.members.size() > 1 &&
          (waits_for_slot_ || state.settings.keys.together.Contains(request.db));
@@ -101,7 +101,7 @@ bool KeyOrder::BeginsRun(const Request& request) const {
 KeyOrder::Verdict KeyOrder::JudgeWrite(const Request& request) {
   const Command& command = request.command;
   // The claims of an earlier layout name other slots, and those of a closed database soon may.
-  const Layouts& layouts = server_->node->state().layouts;
+  const Layouts& layouts = server_->node->cluster().state().layouts;
   if (!slots_.empty() && (layout_epoch_ != layouts.epoch || layouts.closed == request.db))
     return Verdict::kWaits;
   if (MayUseAllKeys(command)) {
@@ -157,7 +157,7 @@ void KeyOrder::Claim(const Request& request, QueuePlace* place) {
     const std::pair claim(slot, place->at_home);
     if (!place->slots.empty() && place->slots.back() == claim) return;
     place->slots.push_back(claim);
-    if (slots_.empty()) layout_epoch_ = server_->node->state().layouts.epoch;
+    if (slots_.empty()) layout_epoch_ = server_->node->cluster().state().layouts.epoch;
     SlotClaims& claims = slots_[slot];
     claims = {claims.writers + 1, claims.at_home + (place->at_home ? 1 : 0)};
   };

@@ -25,7 +25,7 @@ bool Pipeline::Full() const {
 }
 
 void Pipeline::Bound(const Command& command, Call* call) {
-  if (server_->node->state().strict.contains(session_.db)) calls_.Bind(call);
+  if (server_->node->cluster().state().strict.contains(session_.db)) calls_.Bind(call);
   const size_t keys = std::max<size_t>(KeysOf(command, words_).count, 1);
   call->Bound(calls_.deferred().BoundFor(keys, &call->place()));
 }

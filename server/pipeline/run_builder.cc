@@ -149,7 +149,7 @@ size_t RunBuilder::MostBytes() const {
   if (next->keys.count == 0) return false;
   const std::string_view key = words[next->keys.first];
   const bool is_same_key = !run_.commands.empty() && run_.KeyOf(run_.commands.back()) == key;
-  next->at = is_same_key ? run_.commands.back().at : server_->node->Place({next->db, key});
+  next->at = is_same_key ? run_.commands.back().at : server_->node->keys().Place({next->db, key});
   return true;
 }
 
@@ -193,7 +193,8 @@ bool RunBuilder::TakeTransaction(CommandRun::Command* next) {
 }
 
 bool RunBuilder::StaysInSlot(const CommandRun::Command& next) const {
-  return next.keys.count == 1 || run_.StaysInSlot(next, server_->node->state().settings.keys);
+  return next.keys.count == 1 ||
+         run_.StaysInSlot(next, server_->node->cluster().state().settings.keys);
 }
 
 bool RunBuilder::SuitsTracking(const CommandRun::Command& next) const {
@@ -240,11 +241,11 @@ bool RunBuilder::SuitsTracking(const CommandRun::Command& next) const {
 
 bool RunBuilder::HasColdKey(const CommandRun::Command& next) const {
   const Node& node = *server_->node;
-  if (!ClientRun::IsSpread(next)) return node.IsCold(next.at);
+  if (!ClientRun::IsSpread(next)) return node.keys().IsCold(next.at);
   std::vector<Stretch> cold;
-  if (node.MayBeCold()) {
+  if (node.keys().MayBeCold()) {
     run_.ForEachKey(next, [&](std::string_view key) {
-      node.NoteIfCold({next.db, key}, Reach::kAll, &cold);
+      node.keys().NoteIfCold({next.db, key}, Reach::kAll, &cold);
     });
   }
   return !cold.empty();

@@ -35,7 +35,7 @@ size_t CountSent(const CommandRun& run, size_t commands) {
 
 size_t RunStarter::Start(const First& first, int64_t* stamp_us) {
   if (!server_->run_here) return 0;
-  const RunPlace place = server_->node->PlaceOfRuns(session_->db, session_->sites);
+  const RunPlace place = server_->node->keys().PlaceOfRuns(session_->db, session_->sites);
   if (place == RunPlace::kNowhere || (place == RunPlace::kHere && !parts_.calls->empty())) return 0;
   if (place != RunPlace::kHere && PopsOrWaits(first.command)) return 0;
   RunBuilder builder(server_, session_, parts_.parser, parts_.calls, place);
@@ -119,7 +119,7 @@ void RunStarter::Observe(const CommandRun::Command& command, ProgramOutcome* out
 // Settles the bounds of the run's commands. Returns how many of these reads keep one.
 size_t RunStarter::BoundReads(RunPlace place, size_t reads, Call* call) {
   std::vector<CommandRun::Command>& commands = server_->run.commands;
-  const ClusterState& state = server_->node->state();
+  const ClusterState& state = server_->node->cluster().state();
   bool may_repeat = true;
   if (place != RunPlace::kInBatches && state.strict.contains(session_->db)) {
     // A strict database runs a pipeline in its order, so no read may come again behind a write.

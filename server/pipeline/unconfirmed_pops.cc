@@ -22,7 +22,7 @@ void UnconfirmedPops::Note(std::string_view call, std::string_view reply) {
 // The last pop goes back first, so that a list keeps its order.
 void UnconfirmedPops::PutBack(Server* server) {
   if (server->node == nullptr) return;
-  for (; !put_backs_.empty() && server->node->serves(); put_backs_.pop_back()) {
+  for (; !put_backs_.empty() && server->node->cluster().serves(); put_backs_.pop_back()) {
     ProgramCall push;
     CHECK(DecodeCall(put_backs_.back(), &push));
     const KeyName key(push.commands[0].db, push.commands[0].words[1]);

@@ -117,9 +117,9 @@ void CertificateWatch::TellOfEnd() {
     logged_end_s_ = end.at_s;
     LogEvent(LogLevel::kWarning, "{}: handshakes fail until its file is renewed", end.Complaint());
   }
-  Notices notices = server_.node->notices();
+  Notices notices = server_.node->status().notices();
   notices.certificate_end_s = end.at_s;
-  server_.node->SetNotices(notices);
+  server_.node->Tell(notices);
 }
 
 }  // namespace cartwheel

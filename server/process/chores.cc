@@ -52,7 +52,7 @@ void Chores::LogFullness() {
       !advice.empty()) {
     LogText(LogLevel::kWarning, advice);
   }
-  if (!full || server_->node->counters().may_have_lost == 0) return;
+  if (!full || server_->node->status().counters().may_have_lost == 0) return;
   LogText(LogLevel::kWarning,
           "this node lacks room for the keys that it is fetching: give it more, and stop no other "
           "node until `may-have-lost` is 0");
@@ -60,8 +60,8 @@ void Chores::LogFullness() {
 
 void Chores::WarnOfUnsavedRing() {
   const Node& node = *server_->node;
-  const bool is_unsaved = !server_->options.save_points.empty() && node.ready() &&
-                          node.whole_state().members.size() > 1;
+  const bool is_unsaved = !server_->options.save_points.empty() && node.cluster().ready() &&
+                          node.cluster().whole_state().members.size() > 1;
   if (std::exchange(is_unsaved_ring_, is_unsaved) || !is_unsaved) return;
   LogText(LogLevel::kWarning,
           "`save` acts only in a ring of one: this ring is a cache, and its keys end when all "
@@ -69,8 +69,8 @@ void Chores::WarnOfUnsavedRing() {
 }
 
 void Chores::WarnOfUnusedStrict() {
-  if (!server_->node->ready()) return;
-  const ClusterState& state = server_->node->state();
+  if (!server_->node->cluster().ready()) return;
+  const ClusterState& state = server_->node->cluster().state();
   if (std::exchange(compared_ring_, state.ring_id) == state.ring_id) return;
   const Options& options = server_->options;
   std::vector<uint32_t> databases;
@@ -84,8 +84,8 @@ void Chores::WarnOfUnusedStrict() {
 }
 
 void Chores::WarnOfUnusedTogether() {
-  if (!server_->node->ready()) return;
-  const ClusterState& state = server_->node->state();
+  if (!server_->node->cluster().ready()) return;
+  const ClusterState& state = server_->node->cluster().state();
   if (std::exchange(compared_layouts_, state.layouts.epoch) == state.layouts.epoch) return;
   const Options& options = server_->options;
   if (!options.Given("together") || options.together == state.settings.keys.together) return;

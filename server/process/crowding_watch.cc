@@ -21,8 +21,9 @@ struct Crowding {
 // Whether the member holds less than half as much as this node, for its weight.
 bool IsIdleBeside(const Server& server, const Member& self, uint64_t own_keys,
                   const Member& member) {
-  const Vitals vitals = server.node->VitalsOf(member.id);
-  if (!server.node->IsAlive(member.id) || !vitals.is_known || vitals.is_full || vitals.catches_up) {
+  const Vitals vitals = server.node->status().VitalsOf(member.id);
+  if (!server.node->cluster().IsAlive(member.id) || !vitals.is_known || vitals.is_full ||
+      vitals.catches_up) {
     return false;
   }
   const auto is_under_half = [&](uint64_t theirs, uint64_t own) {
@@ -43,7 +44,7 @@ bool IsIdleBeside(const Server& server, const Member& self, uint64_t own_keys,
 // most keys here, and only if such databases have a good part of all keys.
 std::optional<Crowding> FindCrowding(const Server& server) {
   constexpr uint64_t kLeastPart = 4;
-  const ClusterState& state = server.node->state();
+  const ClusterState& state = server.node->cluster().state();
   const Member* const self = state.Find(server.node->id());
   uint32_t largest_db = 0;
   uint16_t largest_slot = 0;
@@ -63,7 +64,7 @@ std::optional<Crowding> FindCrowding(const Server& server) {
   const uint64_t own_keys = StoredKeys(server);
   if (unsharded_keys * kLeastPart < own_keys) return std::nullopt;
   const ptrdiff_t idle = std::ranges::count_if(state.members, [&](const Member& member) {
-    return member.id != self->id && !server.node->ring().Holds(largest_slot, member.id) &&
+    return member.id != self->id && !server.node->cluster().ring().Holds(largest_slot, member.id) &&
            IsIdleBeside(server, *self, own_keys, member);
   });
   if (idle == 0) return std::nullopt;
@@ -94,12 +95,13 @@ bool CrowdingWatch::IsNearBound(const Server& server) {
 
 void CrowdingWatch::Look(Server* server) {
   Node& node = *server->node;
-  const bool may_be_crowded = node.serves() && !node.ring().in_motion() &&
-                              node.state().members.size() > node.ring().n() && IsNearBound(*server);
+  const bool may_be_crowded = node.cluster().serves() && !node.cluster().ring().in_motion() &&
+                              node.cluster().state().members.size() > node.cluster().ring().n() &&
+                              IsNearBound(*server);
   const std::optional<Crowding> found = may_be_crowded ? FindCrowding(*server) : std::nullopt;
-  Notices notices = node.notices();
+  Notices notices = node.status().notices();
   notices.crowding_db = found ? found->db + 1 : 0;
-  node.SetNotices(notices);
+  node.Tell(notices);
   const int64_t now_us = server->now.mono_us;
   if (!found || now_us < quiet_until_us_) return;
   quiet_until_us_ = now_us + kLogCrowdingEveryUs;

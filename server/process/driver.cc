@@ -89,15 +89,15 @@ bool Driver::HasWork() const {
 }
 
 void Driver::GoOnLoading() {
-  const LoadVerdict verdict = node_->JudgeLoad(server_.now);
+  const LoadVerdict verdict = node_->status().JudgeLoad(server_.now);
   if (verdict == LoadVerdict::kGiveWay) {
     BeginStop(0, "this node begins anew, to join the other ring", true);
     return;
   }
-  const bool has_joined = node_->whole_state().members.size() > 1;
+  const bool has_joined = node_->cluster().whole_state().members.size() > 1;
   if (verdict == LoadVerdict::kWait && !has_joined && !first_load_->has_begun()) return;
   const Result<bool> has_ended = first_load_->GoOn(
-      node_->state(), [this](int socket) { clients_->ServeLoader(socket); },
+      node_->cluster().state(), [this](int socket) { clients_->ServeLoader(socket); },
       [this] { waker_.Wake(); });
   if (has_ended == false) return;
   const std::unique_ptr<FirstLoad> load = std::move(first_load_);
@@ -108,7 +108,7 @@ void Driver::GoOnLoading() {
   if (load->is_reload()) memory_bound_->Configure(server_.options);
   if (load->has_begun() && load->is_snapshot()) NoteSnapshotLoaded(&server_);
   server_.loads = false;
-  node_->SetLoads(false);
+  node_->Tell(Loads{false});
   service_.NoteReady();
 }
 
@@ -125,7 +125,7 @@ void Driver::EndTurn() {
     server_.options.notifications = *flags;
   }
   if (Result<void> fits = server_.users.Follow(); !fits) effects_.stop = fits.error().message;
-  if (first_load_ != nullptr && node_->ready() && !server_.stops) GoOnLoading();
+  if (first_load_ != nullptr && node_->cluster().ready() && !server_.stops) GoOnLoading();
   clients_->BeginTurn();
   std::optional<bool> has_room;
   bool is_first = true;
@@ -159,7 +159,8 @@ bool Driver::HoldMemory() {
   if (clients_->Evicting()) return false;
   if (!memory_bound_) return true;
   // Lua has a budget of its own. Its garbage must not evict keys.
-  const uint64_t passing_bytes = clients_->PassingBytes() + node_->scripts()->memory()->bytes;
+  const uint64_t passing_bytes =
+      clients_->PassingBytes() + node_->services().scripts->memory()->bytes;
   return memory_bound_->Hold(server_.now.mono_us, passing_bytes,
                              [this] { node_->MakeRoom(server_.now, &effects_); });
 }
@@ -167,12 +168,12 @@ bool Driver::HoldMemory() {
 // The contract of cluster/api/effects.h.
 void Driver::CarryOut() {
   if (effects_.control) {
-    const bool is_outside =
-        !node_->whole_state().members.empty() && node_->state().Find(node_->id()) == nullptr;
+    const bool is_outside = !node_->cluster().whole_state().members.empty() &&
+                            node_->cluster().state().Find(node_->id()) == nullptr;
     if (is_outside && (effects_.departed || effects_.stop)) directory_->NoteLeft();
     const ControlFacts facts{
-        .has_peers = !node_->ready() || node_->whole_state().members.size() > 1,
-        .has_users = !node_->users()->table().empty()};
+        .has_peers = !node_->cluster().ready() || node_->cluster().whole_state().members.size() > 1,
+        .has_users = !node_->services().users->table().empty()};
     Result<void> written = directory_->WriteControlWith(*effects_.control, facts);
     if (written) written = FollowControl(engine_.get(), *directory_);
     if (!written) Fatal(written.error());
@@ -278,7 +279,7 @@ void Driver::OnDeparted() {
   const auto stop = [this] {
     BeginStop(0, "this node has left its ring: the other members have its data");
   };
-  if (server_.options.mode != RedisMode::kCluster || !node_->serves() || server_.stops) {
+  if (server_.options.mode != RedisMode::kCluster || !node_->cluster().serves() || server_.stops) {
     return stop();
   }
   server_.lingers = true;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "cluster/api/release.h"
+#include "cluster/node/control_image.h"
 #include "commands/scripting/script_engine.h"
 #include "io/log/log.h"
 #include "io/process/random_bytes.h"
@@ -87,7 +88,7 @@ Result<void> Driver::Bind(std::span<const std::string> notes) {
 // A guess could give the ring an address at which nobody reaches this node. So the start waits.
 Result<void> Driver::ChooseHost() {
   Options& options = server_.options;
-  const std::string stored = Node::StoredHost(directory_->control(), directory_->id());
+  const std::string stored = StoredHost(directory_->control(), directory_->id());
   for (int tries = 0;; ++tries) {
     auto host = ChooseOwnHost(options.announce_host, options.bind, options.seeds, stored);
     if (!host) return tl::unexpected(std::move(host.error()));
@@ -120,7 +121,7 @@ Result<void> Driver::StartNode() {
     if (!known) return known;
   }
   if (Result<void> done = FollowControl(engine_.get(), *directory_); !done) return done;
-  const bool had_ring = !Node::StoredHost(directory_->control(), directory_->id()).empty();
+  const bool had_ring = !StoredHost(directory_->control(), directory_->id()).empty();
   Result<std::unique_ptr<FirstLoad>> load =
       FirstLoad::Plan(server_.options, had_ring, directory_->control());
   if (!load) return tl::unexpected(std::move(load.error()));
@@ -137,7 +138,7 @@ Result<void> Driver::StartNode() {
       Node::Start(std::move(setup), engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
-  node_->SetLoads(server_.loads);
+  node_->Tell(Loads{server_.loads});
   if (server_.options.KeepsBusClosed()) {
     if (Result<void> alone = CheckAlone(server_.options); !alone) return alone;
   }
@@ -160,7 +161,7 @@ Result<void> Driver::StartNode() {
 Hello Driver::MakeHello() const {
   Hello hello;
   hello.node = directory_->id();
-  hello.ring_id = node_->state().ring_id;
+  hello.ring_id = node_->cluster().state().ring_id;
   hello.started_at_ms = server_.started.wall_ms;
   hello.up_ms = (server_.now.mono_us - server_.started.mono_us) / 1000;
   hello.level = node_->LevelOfPeers();
@@ -173,7 +174,7 @@ Hello Driver::MakeHello() const {
 
 // The address under which the ring knows this node, unless it is the node's own.
 std::optional<Address> Driver::OtherAddress() const {
-  const Member* const own = node_->state().Find(directory_->id());
+  const Member* const own = node_->cluster().state().Find(directory_->id());
   if (own == nullptr) return std::nullopt;
   const Address known{own->host, own->bus_port};
   return known != MakeHello().address ? std::optional(known) : std::nullopt;
@@ -199,7 +200,7 @@ void Driver::ConnectSaver() {
 void Driver::ConnectServer() {
   ConnectSaver();
   server_.SetNode(node_.get());
-  server_.pubsub.set_audience(node_->audience());
+  server_.pubsub.set_audience(node_->services().audience);
   server_.pubsub.set_most_bytes(server_.options.MostSubscriptionBytes());
   HostScripts(&server_);
   BoundScripts(&server_);
@@ -235,11 +236,11 @@ void Driver::ConnectServer() {
 void Driver::Listen() {
   ConnectServer();
   clients_ = std::make_unique<Clients>(&loop_, &server_);
-  node_->SetUnsentSince([this] { return clients_->UnsentSinceUs(); });
+  node_->Tell(UnsentSince{[this] { return clients_->UnsentSinceUs(); }});
   BusEvents events;
   events.hello = [this] { return MakeHello(); };
   events.opening = [this] { return node_->Opening(server_.now); };
-  events.address_of = [this](NodeId id) { return node_->AddressOf(id); };
+  events.address_of = [this](NodeId id) { return node_->cluster().AddressOf(id); };
   events.frame = [this](const FrameReceived& frame) {
     if (!trouble_requests_->Take(frame)) Step(frame);
   };
@@ -334,16 +335,16 @@ void Driver::StartHandles() {
 
 // A joiner learns this from its seeds (cluster/membership/joining/admission.h).
 Result<void> Driver::CheckMode() const {
-  if (!node_->state().strict.empty() &&
+  if (!node_->cluster().state().strict.empty() &&
       server_.options.maxmemory_policy.evicts != Evicts::kNothing) {
     return Error(ErrorCode::kInvalid, std::string(kStrictForbidsEviction));
   }
-  if (node_->whole_state().has_several_sites() &&
+  if (node_->cluster().whole_state().has_several_sites() &&
       server_.options.maxmemory_policy.evicts != Evicts::kNothing) {
     return Error(ErrorCode::kInvalid, std::string(kSitesForbidEviction));
   }
-  if (!server_.options.IsStandalone() || !node_->ready()) return {};
-  if (!node_->state().settings.keys.together.Contains(0)) {
+  if (!server_.options.IsStandalone() || !node_->cluster().ready()) return {};
+  if (!node_->cluster().state().settings.keys.together.Contains(0)) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
   }
   return {};
@@ -351,8 +352,8 @@ Result<void> Driver::CheckMode() const {
 
 // Only a ring of one can do without its bus.
 Result<void> Driver::CheckAlone(const Options& options) const {
-  const size_t members = node_->whole_state().members.size();
-  if (node_->ready() && members == 1) return {};
+  const size_t members = node_->cluster().whole_state().members.size();
+  if (node_->cluster().ready() && members == 1) return {};
   return tl::unexpected(members > 1
                             ? RingNeedsBus(options, members)
                             : RingNeedsBus(options, "this node is joining or leaving a ring"));
@@ -394,7 +395,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
   }
   const Options& old = server_.options;
   const bool changes_protection = changed.ProtectsBus() != old.ProtectsBus();
-  if (changes_protection && node_->whole_state().members.size() > 1) {
+  if (changes_protection && node_->cluster().whole_state().members.size() > 1) {
     *name = "cluster-secret";
     return Error(
         ErrorCode::kInvalid,

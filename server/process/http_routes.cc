@@ -29,7 +29,7 @@ HttpResponse OkUnless(const std::string& obstacle, std::string_view fine) {
 }
 
 std::string WhyTooFarBehind(int64_t most_s, const Server& server) {
-  for (const SiteReport& site : server.node->SiteReports(server.now)) {
+  for (const SiteReport& site : server.node->status().SiteReports(server.now)) {
     const int64_t behind_s = (site.behind_ms + 999) / 1000;
     if (site.state == SiteReport::State::kAway || behind_s <= most_s) continue;
     return fmt::format(

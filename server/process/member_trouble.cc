@@ -48,11 +48,11 @@ HttpAnswer AskMemberForTrouble(std::string_view id, const HttpRequest& request, 
                                TroubleRequests* trouble) {
   const std::optional<BrowserLogin> login = LoginOfBrowser(request);
   if (!login) return HttpLine(400, "The header Login needs USER:PASSWORD, each in Base64.");
-  if (!server->node->ready() || !server->users.are_settled()) {
+  if (!server->node->cluster().ready() || !server->users.are_settled()) {
     return HttpLine(503, "The console's node is not ready.");
   }
   if (auto refusal = RefuseLogin(*login, request.peer, server)) return *std::move(refusal);
-  const Member* const member = server->node->whole_state().Find(ParseNodeId(id));
+  const Member* const member = server->node->cluster().whole_state().Find(ParseNodeId(id));
   if (member == nullptr) return HttpLine(404, "It is no member of the ring.");
   return trouble->Ask(member->id, login->user, request.peer, request.query == "load");
 }

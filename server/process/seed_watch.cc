@@ -17,8 +17,9 @@ constexpr int64_t kCalmLookUpUs = 30'000'000;
 
 void SeedWatch::LookUpNames() {
   const Node& node = *server_.node;
-  const auto is_alive = [&node](const Member& member) { return node.IsAlive(member.id); };
-  const bool is_calm = node.ready() && std::ranges::all_of(node.whole_state().members, is_alive);
+  const auto is_alive = [&node](const Member& member) { return node.cluster().IsAlive(member.id); };
+  const bool is_calm =
+      node.cluster().ready() && std::ranges::all_of(node.cluster().whole_state().members, is_alive);
   const int64_t now_us = server_.now.mono_us;
   const int64_t pause_us = is_calm ? kCalmLookUpUs : kEagerLookUpUs;
   if (server_.options.KeepsBusClosed()) return;
@@ -44,7 +45,7 @@ void SeedWatch::OnFound(const NameLookUp& found) {
   if (!IsLoopback(own)) std::ranges::replace(usable.hosts, std::string("127.0.1.1"), own);
   if (ips_[found.name] == usable.hosts && !usable.hosts.empty()) return;
   ips_[found.name] = usable.hosts;
-  server_.node->NoteLookUp(server_.now, usable);
+  server_.node->Tell(LookedUp{server_.now, usable});
 }
 
 bool SeedWatch::HasAddress(const Address& seed, const Address& address) const {
@@ -54,8 +55,9 @@ bool SeedWatch::HasAddress(const Address& seed, const Address& address) const {
 }
 
 std::optional<std::string> SeedWatch::OnFailure(const Address& address, std::string_view reason) {
-  if (reason == uv_strerror(UV_ECONNREFUSED)) server_.node->NoteRefusal(server_.now, address);
-  if (reason != kIsClientPort || !server_.node->whole_state().members.empty()) return std::nullopt;
+  if (reason == uv_strerror(UV_ECONNREFUSED)) server_.node->Tell(DialRefused{server_.now, address});
+  if (reason != kIsClientPort || !server_.node->cluster().whole_state().members.empty())
+    return std::nullopt;
   const Options& options = server_.options;
   const auto seed = std::ranges::find_if(
       options.seeds, [&](const Address& other) { return HasAddress(other, address); });

@@ -36,7 +36,7 @@ class ServerHost final : public ScriptHost {
   int64_t TimeUs() override { return ShownTimeUs(*server_); }
 
   bool StaysTogether(uint32_t db) override {
-    return server_->node->state().settings.keys.SlotOfAll(db).has_value();
+    return server_->node->cluster().state().settings.keys.SlotOfAll(db).has_value();
   }
 
   std::optional<std::string_view> RealName(std::string_view spoken) override {
@@ -82,7 +82,7 @@ class ServerHost final : public ScriptHost {
 }  // namespace
 
 void HostScripts(Server* server) {
-  ScriptEngine* const engine = server->node->scripts();
+  ScriptEngine* const engine = server->node->services().scripts;
   engine->set_find_row([](std::span<const std::string_view> words) -> const CommandRow* {
     return FindCommand(words);
   });

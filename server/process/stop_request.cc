@@ -11,7 +11,7 @@ constexpr int64_t kStopRequestHoldsUs = 10'000'000;
 
 std::string StopRequest::Ask() {
   repeated_us_ = server_.now.mono_us;
-  if (server_.node->notices().stop_asked_ms == 0) {
+  if (server_.node->status().notices().stop_asked_ms == 0) {
     Announce(static_cast<uint64_t>(server_.now.wall_ms));
   }
   const Health health = HealthOf(server_);
@@ -24,9 +24,9 @@ void StopRequest::DropIfLapsed() {
 }
 
 void StopRequest::Announce(uint64_t asked_ms) {
-  Notices notices = server_.node->notices();
+  Notices notices = server_.node->status().notices();
   notices.stop_asked_ms = asked_ms;
-  server_.node->SetNotices(notices);
+  server_.node->Tell(notices);
 }
 
 }  // namespace cartwheel

@@ -98,7 +98,7 @@ HttpAnswer TroubleRequests::Ask(NodeId member, std::string_view user, std::strin
 
 bool TroubleRequests::OnRequest(const FrameReceived& frame) {
   TroubleRequest request;
-  const bool is_member = server_->node->whole_state().Find(frame.from) != nullptr;
+  const bool is_member = server_->node->cluster().whole_state().Find(frame.from) != nullptr;
   if (!is_member || !Decode(frame.fields, &request)) return false;
   const std::string replies = TroubleReplies(request, server_);
   std::string response;

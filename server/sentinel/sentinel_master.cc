@@ -16,8 +16,9 @@ namespace {
 constexpr std::string_view kSwitchChannel = "+switch-master";
 
 const Member* HomeOfFirstDatabase(const Node& node) {
-  if (!node.ready()) return nullptr;
-  return node.state().Find(node.HomeInReach(node.state().settings.keys.SlotOf(0, "")));
+  if (!node.cluster().ready()) return nullptr;
+  return node.cluster().state().Find(
+      node.keys().HomeInReach(node.cluster().state().settings.keys.SlotOf(0, "")));
 }
 
 uint16_t SentinelPortOf(const Server& server, NodeId member) {
@@ -71,7 +72,7 @@ const Member* SentinelMaster(const Server& server) {
 
 std::vector<OtherSentinel> OtherSentinels(const Server& server, const Session& session) {
   std::vector<OtherSentinel> others;
-  for (const Member& member : server.node->state().members) {
+  for (const Member& member : server.node->cluster().state().members) {
     if (member.id == server.node->id()) continue;
     const uint16_t port =
         session.sentinel ? SentinelPortOf(server, member.id) : server.PortFor(session, member);
@@ -110,9 +111,9 @@ void MasterWatch::LookAtMaster(Server* server) {
 void MasterWatch::LookAtSentinels(Server* server) {
   if (!named_) return;
   const std::map<NodeId, bool> before = std::exchange(is_alive_, {});
-  for (const Member& member : server->node->state().members) {
+  for (const Member& member : server->node->cluster().state().members) {
     if (member.id == server->node->id() || SentinelPortOf(*server, member.id) == 0) continue;
-    const bool is_alive = is_alive_[member.id] = server->node->IsAlive(member.id);
+    const bool is_alive = is_alive_[member.id] = server->node->cluster().IsAlive(member.id);
     const auto known = before.find(member.id);
     if (known == before.end()) {
       TellOfSentinel(*server, "+sentinel", member, *named_);

@@ -219,12 +219,12 @@ void LatencyStatsSection(const Server& server, std::string* out) {
 
 void ClusterSection(const Server& server, std::string* out) {
   Field(out, "cluster_enabled", server.options.IsStandalone() ? 0 : 1);
-  Field(out, "cartwheel_ring_id", fmt::format("{:016x}", server.node->state().ring_id));
-  Field(out, "cartwheel_epoch", server.node->state().epoch);
-  Field(out, "cartwheel_members", server.node->state().members.size());
-  if (!server.node->serves()) return;
-  const ClusterSettings& settings = server.node->state().settings;
-  const Ring& ring = server.node->ring();
+  Field(out, "cartwheel_ring_id", fmt::format("{:016x}", server.node->cluster().state().ring_id));
+  Field(out, "cartwheel_epoch", server.node->cluster().state().epoch);
+  Field(out, "cartwheel_members", server.node->cluster().state().members.size());
+  if (!server.node->cluster().serves()) return;
+  const ClusterSettings& settings = server.node->cluster().state().settings;
+  const Ring& ring = server.node->cluster().ring();
   // N, R and W as set, and as in force. They differ if the ring has fewer than N nodes.
   Field(out, "cartwheel_quorums",
         fmt::format("n={},r={},w={}", settings.n, settings.r, settings.w));

@@ -37,7 +37,7 @@ constexpr uint64_t Microseconds(const timeval& time) {
 constexpr Metric kRows[] = {
     {kRing, kGauge, "left-over-slots",
      "slots of which this node holds copies, though it is no replica",
-     [](Readings& r) -> uint64_t { return r.server.node->LeftOverSlots(); }},
+     [](Readings& r) -> uint64_t { return r.server.node->status().LeftOverSlots(); }},
     {kRequests, kCounter, "reads", "reads that this node has coordinated",
      OfCore<&StatusCounters::reads>},
     {kRequests, kCounter, "writes", "plain writes that it has coordinated",
@@ -153,9 +153,9 @@ constexpr Metric kRows[] = {
      "in a cache: notes of missed writes, each of which emptied a group of keys",
      OfCore<&StatusCounters::miss_notes_taken>},
     {kRing, kGauge, "ring-phase", "0 settled, 1 fetching, 2 switching",
-     [](Readings& r) -> uint64_t { return static_cast<uint64_t>(r.server.node->state().phase); }},
+     [](Readings& r) -> uint64_t { return static_cast<uint64_t>(r.server.node->cluster().state().phase); }},
     {kRing, kGauge, "placement-version", "rises with each new placement",
-     [](Readings& r) -> uint64_t { return r.server.node->state().placement_version; }},
+     [](Readings& r) -> uint64_t { return r.server.node->cluster().state().placement_version; }},
     {kRing, kGauge, "transfers", "partitions that this node has still to fetch",
      OfCore<&StatusCounters::transfers>},
     {kRing, kCounter, "transfer-keys", "keys that it has fetched",
@@ -230,7 +230,7 @@ constexpr Metric kRows[] = {
      "log records that `recover yes` skipped at the start",
      OfEngine<&EngineStats::damaged_skipped>},
     {kRing, kGauge, "level", "the ring's feature level",
-     [](Readings& r) -> uint64_t { return r.server.node->state().level; }},
+     [](Readings& r) -> uint64_t { return r.server.node->cluster().state().level; }},
     {kPeers, kCounter, "execs-over-slots", "EXECs that ran without isolation",
      OfServer<&ServerCounters::execs_over_slots>},
     {kRing, kGauge, "foreign-rings",
@@ -330,14 +330,14 @@ constexpr Metric kRows[] = {
     {kInfoMemory, kGauge, "number_of_cached_scripts", "scripts that this node knows",
      [](Readings& r) -> uint64_t {
        return r.server.stored_scripts.CountSince(
-           r.server.node->ViewOf(kScriptsDb, r.server.now).flushed_before);
+           r.server.node->keys().ViewOf(kScriptsDb, r.server.now).flushed_before);
      }},
     {kInfoMemory, kGauge, "lazyfree_pending_objects",
      "large values whose pages a thread has yet to give back",
      [](Readings& r) -> uint64_t { return r.server.lazyfree_pending; }},
 
     {kInfoPersistence, kGauge, "loading", "1 while the node has no ring, or loads Redis's files",
-     [](Readings& r) -> uint64_t { return r.server.node->ready() && !r.server.loads ? 0 : 1; },
+     [](Readings& r) -> uint64_t { return r.server.node->cluster().ready() && !r.server.loads ? 0 : 1; },
      "redis_loading_dump_file"},
     {kInfoPersistence, kGauge, "rdb_changes_since_last_save",
      "writes of its clients since its last SAVE or BGSAVE",
@@ -457,7 +457,7 @@ constexpr Metric kRows[] = {
      [](Readings& r) -> uint64_t { return r.health().why_not_safe.empty(); },
      "cartwheel_safe_to_stop"},
     {kNode, kGauge, "", "members of the ring",
-     [](Readings& r) -> uint64_t { return r.server.node->state().members.size(); },
+     [](Readings& r) -> uint64_t { return r.server.node->cluster().state().members.size(); },
      "cartwheel_members"},
     {kNode, kGauge, "", "partitions with fewer than N live replicas",
      [](Readings& r) -> uint64_t { return r.health().partitions_short; },
@@ -475,14 +475,14 @@ constexpr Metric kRows[] = {
      [](Readings& r) -> uint64_t { return r.server.tls.first_end.at_s; },
      "cartwheel_certificate_expiry_timestamp_seconds"},
     {kNode, kGauge, "", "imports that follow a server, or are silent",
-     [](Readings& r) -> uint64_t { return r.server.node->state().imports.size(); },
+     [](Readings& r) -> uint64_t { return r.server.node->cluster().state().imports.size(); },
      "cartwheel_imports"},
     {kNode, kGauge, "", "for how long the ring has not heard of one of them",
      [](Readings& r) -> uint64_t { return LongestImportSilenceMs(r.server) / 1000; },
      "cartwheel_import_silence_seconds"},
     {kNode, kGauge, "", "when the ring's last backup or SAVE was complete; 0 if it knows none",
      [](Readings& r) -> uint64_t {
-       return static_cast<uint64_t>(r.server.node->tools()->BackupAt() / 1000);
+       return static_cast<uint64_t>(r.server.node->services().tools->BackupAt() / 1000);
      },
      "cartwheel_last_backup_timestamp_seconds"},
 };

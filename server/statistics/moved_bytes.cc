@@ -25,13 +25,13 @@ struct HeldPartition {
 
 // The partitions that matter most come first.
 std::vector<HeldPartition> HeldPartitionsOf(const Server& server) {
-  const Ring& ring = server.node->ring();
+  const Ring& ring = server.node->cluster().ring();
   std::vector<uint32_t> used;
   std::set<uint32_t> of_whole_databases;
   for (uint32_t db = 0; db < server.options.databases; ++db) {
     if (server.engine->CountKeys(db, 0, kSlotCount - 1).keys == 0) continue;
     used.push_back(db);
-    const std::optional<uint16_t> slot = server.node->state().settings.keys.SlotOfAll(db);
+    const std::optional<uint16_t> slot = server.node->cluster().state().settings.keys.SlotOfAll(db);
     if (slot) of_whole_databases.insert(ring.PartitionOf(*slot));
   }
   std::vector<HeldPartition> held;
@@ -52,7 +52,7 @@ std::vector<HeldPartition> HeldPartitionsOf(const Server& server) {
 
 // Tombstones move too, so their bytes count for the keys beside them.
 double SampleBytes(const Server& server, const HeldPartition& partition, uint64_t most_records) {
-  const Ring& ring = server.node->ring();
+  const Ring& ring = server.node->cluster().ring();
   uint64_t records = 0;
   uint64_t keys = 0;
   uint64_t bytes = 0;
@@ -106,8 +106,10 @@ MovedBytes EstimateMovedBytes(const Server& server, const Plan& plan) {
     unseen_copies -= copies;
     const auto bytes = static_cast<uint64_t>(partition.bytes * copies);
     moved.all += bytes;
-    const auto replicas = node.ring().Replicas(node.ring().FirstSlot(partition.number));
-    const auto first = std::ranges::find_if(replicas, [&](NodeId id) { return node.IsAlive(id); });
+    const auto replicas =
+        node.cluster().ring().Replicas(node.cluster().ring().FirstSlot(partition.number));
+    const auto first =
+        std::ranges::find_if(replicas, [&](NodeId id) { return node.cluster().IsAlive(id); });
     if (first != replicas.end() && *first == node.id()) moved.own += bytes;
   }
   moved.all += static_cast<uint64_t>(mean * static_cast<double>(unseen_copies));

@@ -97,25 +97,26 @@ void WriteIdentity(const Server& server, MetricsPage* page) {
                           {"maxmemory_policy", FindOption("maxmemory-policy")->print(options)}}),
               1);
   page->Family("cartwheel_node_info", "gauge", "1, by id, version, zone, cluster_name and ring_id");
-  page->Value(LabelsText({{"id", FormatNodeId(server.node->id())},
-                          {"version", VersionText(kThisRelease)},
-                          {"zone", options.zone},
-                          {"cluster_name", options.cluster_name},
-                          {"ring_id", fmt::format("{:016x}", server.node->state().ring_id)}}),
-              1);
+  page->Value(
+      LabelsText({{"id", FormatNodeId(server.node->id())},
+                  {"version", VersionText(kThisRelease)},
+                  {"zone", options.zone},
+                  {"cluster_name", options.cluster_name},
+                  {"ring_id", fmt::format("{:016x}", server.node->cluster().state().ring_id)}}),
+      1);
 }
 
 void WriteMembers(const Node& node, MetricsPage* page) {
   page->Family("cartwheel_clock_skew_seconds", "gauge",
                "how far this node's clock is ahead of the ring's time");
-  page->Fraction("", node.ClockSkewMs(node.id()), 1000);
+  page->Fraction("", node.cluster().ClockSkewMs(node.id()), 1000);
   page->Family("cartwheel_member_up", "gauge",
                "1 if this node takes the member for alive, by member (its address) and id");
-  if (!node.ready()) return;
-  for (const Member& member : node.state().members) {
+  if (!node.cluster().ready()) return;
+  for (const Member& member : node.cluster().state().members) {
     page->Value(LabelsText({{"member", ToString({member.host, member.port})},
                             {"id", FormatNodeId(member.id)}}),
-                node.IsAlive(member.id) ? 1 : 0);
+                node.cluster().IsAlive(member.id) ? 1 : 0);
   }
 }
 
@@ -123,18 +124,19 @@ void WriteMembers(const Node& node, MetricsPage* page) {
 std::vector<std::pair<uint32_t, KeyCount>> CountOwnKeys(const Server& server) {
   const Node& node = *server.node;
   std::vector<std::pair<uint32_t, KeyCount>> counts;
-  if (!node.ready()) return counts;
-  const Ring& ring = node.ring();
+  if (!node.cluster().ready()) return counts;
+  const Ring& ring = node.cluster().ring();
   std::vector<SlotRun> runs;
   for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
     const auto replicas = ring.Replicas(ring.FirstSlot(partition));
-    const auto first = std::ranges::find_if(replicas, [&](NodeId id) { return node.IsAlive(id); });
+    const auto first =
+        std::ranges::find_if(replicas, [&](NodeId id) { return node.cluster().IsAlive(id); });
     if (first == replicas.end() || *first != node.id()) continue;
     runs.push_back({ring.FirstSlot(partition), ring.LastSlot(partition), {}});
   }
   for (uint32_t db = 0; db < server.options.databases; ++db) {
     if (db > 0 && server.engine->CountKeys(db, 0, kSlotCount - 1).keys == 0) continue;
-    const std::optional<uint16_t> only = node.state().settings.keys.SlotOfAll(db);
+    const std::optional<uint16_t> only = node.cluster().state().settings.keys.SlotOfAll(db);
     KeyCount sum;
     for (const SlotRun& run : runs) {
       if (only && (*only < run.first || *only > run.last)) continue;
@@ -158,7 +160,7 @@ void WriteDatabases(const Server& server, MetricsPage* page) {
 }
 
 void WriteSites(const Server& server, MetricsPage* page) {
-  const std::vector<SiteReport> rows = server.node->SiteReports(server.now);
+  const std::vector<SiteReport> rows = server.node->status().SiteReports(server.now);
   page->Family("cartwheel_site_info", "gauge",
                "1 for each site, by site, state, and own: 1 for this node's site");
   for (const SiteReport& row : rows) {
@@ -195,9 +197,10 @@ void WriteSites(const Server& server, MetricsPage* page) {
 }
 
 void WriteStrictDatabases(const Node& node, MetricsPage* page) {
-  const auto rows = node.ready() ? node.StrictDatabases() : std::vector<StrictStatus>();
+  const auto rows =
+      node.cluster().ready() ? node.status().StrictDatabases() : std::vector<StrictStatus>();
   const auto write_member = [&](uint32_t db, NodeId id, uint64_t value) {
-    const Member* const member = node.state().Find(id);
+    const Member* const member = node.cluster().state().Find(id);
     if (member == nullptr) return;
     page->Value(LabelsText({{"db", fmt::format("db{}", db)},
                             {"member", ToString({member->host, member->port})}}),

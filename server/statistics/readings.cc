@@ -8,7 +8,7 @@ namespace {
 
 // Such a node will answer MOVED, so a load balancer must drop it before.
 bool LeavesCluster(const Server& server) {
-  const Member* const self = server.node->state().Find(server.node->id());
+  const Member* const self = server.node->cluster().state().Find(server.node->id());
   return server.options.mode == RedisMode::kCluster && self != nullptr &&
          self->status == MemberStatus::kLeaving;
 }
@@ -24,10 +24,10 @@ bool ServesNoDatabase(const Options& options, const Health& health) {
 }  // namespace
 
 Health HealthOf(const Server& server) {
-  Health health = server.node->JudgeHealth();
-  const bool lacks_users = server.node->ready() && !server.users.are_settled();
+  Health health = server.node->status().JudgeHealth();
+  const bool lacks_users = server.node->cluster().ready() && !server.users.are_settled();
   const std::string_view why = server.stops ? "this node is stopping"
-                               : server.loads && server.node->ready()
+                               : server.loads && server.node->cluster().ready()
                                    ? "this node loads Redis's data"
                                : lacks_users ? "this node has yet to learn its ring's users"
                                              : "";
@@ -47,8 +47,9 @@ Health HealthOf(const Server& server) {
 
 uint64_t LongestImportSilenceMs(const Server& server) {
   int64_t longest_ms = 0;
-  for (const Import& import : server.node->state().imports) {
-    longest_ms = std::max(longest_ms, server.now.wall_ms - server.node->tools()->HeardAt(import));
+  for (const Import& import : server.node->cluster().state().imports) {
+    longest_ms =
+        std::max(longest_ms, server.now.wall_ms - server.node->services().tools->HeardAt(import));
   }
   return static_cast<uint64_t>(longest_ms);
 }
@@ -57,7 +58,8 @@ uint64_t StoredKeys(const Server& server) {
   uint64_t copies = 0;
   for (uint32_t db = 0; db < server.options.databases; ++db) {
     const std::optional<uint16_t> slot =
-        server.node->serves() ? server.node->state().settings.keys.SlotOfAll(db) : std::nullopt;
+        server.node->cluster().serves() ? server.node->cluster().state().settings.keys.SlotOfAll(db)
+                                        : std::nullopt;
     copies += server.engine->CountKeys(db, slot.value_or(0), slot.value_or(kSlotCount - 1)).keys;
   }
   return copies;
@@ -65,7 +67,7 @@ uint64_t StoredKeys(const Server& server) {
 
 IndexTotals IndexTotalsOf(const Server& server) {
   IndexTotals totals;
-  for (const LocalIndexStatus& index : server.node->Indexes()) {
+  for (const LocalIndexStatus& index : server.node->status().Indexes()) {
     ++totals.count;
     totals.bytes += index.figures.bytes;
     if (index.figures.is_past_memory) {
@@ -78,13 +80,14 @@ IndexTotals IndexTotalsOf(const Server& server) {
 }
 
 void TellTotals(Server* server) {
-  Notices notices = server->node->notices();
+  Notices notices = server->node->status().notices();
   notices.indexes = IndexTotalsOf(*server);
-  if (server->node->serves()) {
-    notices.conflicts = {server->engine->CountConflicts(),
-                         std::min(server->node->counters().resolver_last_failure, Vitals::kMost)};
+  if (server->node->cluster().serves()) {
+    notices.conflicts = {
+        server->engine->CountConflicts(),
+        std::min(server->node->status().counters().resolver_last_failure, Vitals::kMost)};
   }
-  server->node->SetNotices(notices);
+  server->node->Tell(notices);
 }
 
 int64_t ShownTimeUs(const Server& server) {
@@ -100,7 +103,7 @@ void NoteUsage(Server* server) {
   usage.keys = StoredKeys(*server);
   usage.memory_bytes = readings.memory().allocated;
   usage.disk_bytes = readings.engine.disk_bytes;
-  server->node->SetUsage(usage);
+  server->node->Tell(usage);
   server->usage.AddSamples(*server->node, server->now);
 }
 

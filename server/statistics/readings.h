@@ -39,7 +39,7 @@ class Readings {
   };
 
   explicit Readings(const Server& source)
-      : server(source), core(source.node->counters()), engine(source.engine->stats()) {}
+      : server(source), core(source.node->status().counters()), engine(source.engine->stats()) {}
 
   const ProcessMemory& memory();
   uint64_t peak_bytes() { return std::max(memory().peak_resident, memory().allocated); }

@@ -27,14 +27,14 @@ void Tracking::Follow() {
   follow_until_us_ = now_->mono_us + kFollowOnUs;
   if (!last_changes_.empty()) return;
   last_changes_.resize(kChangePlaces);
-  node_->SetFollowing(true);
+  node_->Tell(Following{true});
   Tick();
 }
 
 void Tracking::Tick() {
   const int64_t now_us = now_->mono_us;
   if (clients_.empty() && now_us >= follow_until_us_) {
-    node_->SetFollowing(false);
+    node_->Tell(Following{false});
     last_changes_ = std::vector<ChangeCount>();
     table_ = {};
     return;

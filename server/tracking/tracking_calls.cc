@@ -51,7 +51,7 @@ std::unique_ptr<TrackedCall> Tracking::Begin(const Request& request) {
   const Command& command = request.command;
   const Node& node = *node_;
   // A read of fewer replicas could miss a change that was already announced.
-  if (node.serves() && client.r < node.ring().r()) client.r = 0;
+  if (node.cluster().serves() && client.r < node.cluster().ring().r()) client.r = 0;
 
   TrackedCall tracked;
   const bool caching = TakeCaching(request);
@@ -68,7 +68,7 @@ std::unique_ptr<TrackedCall> Tracking::Begin(const Request& request) {
   }
   if (state.mode.no_loop) BeginOwnWrites(request, &tracked);
   if (!tracked.is_exec && tracked.read.empty() && tracked.written.empty()) return nullptr;
-  tracked.homes_know_flushes = node.FollowsAll();
+  tracked.homes_know_flushes = node.status().FollowsAll();
   return std::make_unique<TrackedCall>(std::move(tracked));
 }
 
@@ -110,7 +110,7 @@ void Tracking::EndWrites(Session* client, const TrackedCall& tracked) {
   TrackingState& state = client->tracking;
   const bool put_all = tracked.puts == tracked.written.size();
   // The home of a strict database stores each such call by itself.
-  const bool has_own_versions = node_->state().IsStrict(client->db);
+  const bool has_own_versions = node_->cluster().state().IsStrict(client->db);
   const bool missed_changes = last_change_of_all_ > tracked.began;
   for (const auto& [key, by_program] : tracked.written) {
     TrackingState::OwnWrites& own = state.own_writes[key];

@@ -84,7 +84,7 @@ void Users::Start(UserRules of_options) {
 }
 
 Result<void> Users::Follow(Session* current) {
-  RingUsers& ring = *node_->users();
+  RingUsers& ring = *node_->services().users;
   if (version_ == ring.version()) return {};
   Result<void> fits;
   if (ring.state() >= RingUsers::State::kLacking && std::exchange(must_reset_, false)) {
@@ -109,7 +109,7 @@ Result<void> Users::Follow(Session* current) {
 }
 
 Result<void> Users::CheckUsersOfOptions() const {
-  const UserTable& table = node_->users()->table();
+  const UserTable& table = node_->services().users->table();
   const std::string why = WhyPastBounds(table, ChangesTo(table, of_options_));
   if (why.empty()) return {};
   return Error(ErrorCode::kInvalid, fmt::format("option '{}': {}", options_->UsersOption(), why));
@@ -125,7 +125,7 @@ void Users::ResetRing() {
   // A reset opens the ring only if the options say so.
   const UserRules old = RulesOfRing();
   const auto old_default = old.find(kDefaultUser);
-  bool was_closed = node_->users()->state() == RingUsers::State::kLacking;
+  bool was_closed = node_->services().users->state() == RingUsers::State::kLacking;
   if (old_default != old.end()) {
     const User user = User::FromStored(default_->name(), old_default->second);
     was_closed = was_closed || !user.is_on() || !user.needs_no_password();
@@ -133,7 +133,7 @@ void Users::ResetRing() {
   const bool turns_off =
       was_closed &&
       of_options_.try_emplace(default_->name(), User(default_->name(), {}).Stored()).second;
-  node_->users()->Reset(of_options_, now_->wall_ms);
+  node_->services().users->Reset(of_options_, now_->wall_ms);
   LogEvent(LogLevel::kWarning,
            "this node has replaced the ring's users by those of its options (reset-users){}",
            turns_off ? ": they do not name `default`, so that user is off" : "");
@@ -141,7 +141,7 @@ void Users::ResetRing() {
 
 UserRules Users::RulesOfRing() const {
   UserRules users;
-  for (const auto& [name, entry] : node_->users()->table()) {
+  for (const auto& [name, entry] : node_->services().users->table()) {
     if (!entry.is_deleted()) users.emplace_hint(users.end(), name, entry.rules);
   }
   return users;
@@ -149,7 +149,7 @@ UserRules Users::RulesOfRing() const {
 
 // A session keeps its User. So a change goes into that object, and a deletion empties it.
 void Users::Adopt(const UserRules& users) {
-  const UserTable& table = node_->users()->table();
+  const UserTable& table = node_->services().users->table();
   const auto life_of = [&table](const std::string& name) {
     const auto entry = table.find(name);
     return entry != table.end() ? entry->second.life : 0;
@@ -267,17 +267,17 @@ bool Users::AskForPassword() const {
 
 // A probe should not take a node for dead that has just started.
 bool Users::HoldUp(const Command& command) const {
-  return node_->users()->state() == RingUsers::State::kComparing &&
+  return node_->services().users->state() == RingUsers::State::kComparing &&
          !(command.name == "ping" && AreOpen());
 }
 
 bool Users::Refuse(const Command& command) const {
   const bool needs_ring = (command.flags & kLoading) == 0 && command.name != "ping";
-  return needs_ring && node_->users()->state() == RingUsers::State::kLacking;
+  return needs_ring && node_->services().users->state() == RingUsers::State::kLacking;
 }
 
 std::string Users::WhyUnknown() const {
-  const RingUsers& ring = *node_->users();
+  const RingUsers& ring = *node_->services().users;
   const bool lacks = ring.state() == RingUsers::State::kLacking;
   return "LOADING this node does not know its ring's users yet" +
          (lacks ? ": " + ring.WhyLacking() : "");
@@ -285,8 +285,9 @@ std::string Users::WhyUnknown() const {
 
 std::string Users::WhyFixed() const {
   // The core may have begun to compare within this turn.
-  const bool are_known = are_settled_ && node_->users()->state() == RingUsers::State::kKnown;
-  return are_known && node_->ready() ? "" : WhyUnknown();
+  const bool are_known =
+      are_settled_ && node_->services().users->state() == RingUsers::State::kKnown;
+  return are_known && node_->cluster().ready() ? "" : WhyUnknown();
 }
 
 std::string Users::Change(const UserChanges& changes) {
@@ -294,17 +295,17 @@ std::string Users::Change(const UserChanges& changes) {
       std::ranges::count_if(changes, [](const auto& one) { return !one.second; });
   // The table would forget some of them before the peers have heard, and those users would return.
   if (std::cmp_greater(deletions, RingUsers::kMostDeletions) &&
-      node_->whole_state().members.size() > 1) {
+      node_->cluster().whole_state().members.size() > 1) {
     return fmt::format("one command may delete {} users: delete them in several steps",
                        RingUsers::kMostDeletions);
   }
-  std::string why = WhyPastBounds(node_->users()->table(), changes);
-  if (why.empty()) node_->users()->Change(changes, now_->wall_ms);
+  std::string why = WhyPastBounds(node_->services().users->table(), changes);
+  if (why.empty()) node_->services().users->Change(changes, now_->wall_ms);
   return why;
 }
 
 std::string Users::ReplaceAll(const UserRules& users) {
-  return Change(ChangesTo(node_->users()->table(), users));
+  return Change(ChangesTo(node_->services().users->table(), users));
 }
 
 const User& Users::WithRights(std::string_view rights) {

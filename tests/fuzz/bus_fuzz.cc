@@ -165,7 +165,7 @@ class Play : public sim::WorldObserver {
   }
   bool IsSettled() {
     for (int node = 0; node <= kLiar; ++node) {
-      const ClusterState& state = world_.node(node).state();
+      const ClusterState& state = world_.node(node).cluster().state();
       if (state.members.size() != kLiar + 1 || state.in_motion()) return false;
     }
     return true;
@@ -178,10 +178,10 @@ class Play : public sim::WorldObserver {
     if (to_change_ > 0 && !delivery->frame.empty()) {
       delivery->frame = forger_.Change(delivery->frame, to_change_--);
     }
-    coverage.Note(delivery->frame, world_.node(delivery->to).ready());
+    coverage.Note(delivery->frame, world_.node(delivery->to).cluster().ready());
   }
   Known KnownTo(int node) {
-    const ClusterState& state = world_.node(node).state();
+    const ClusterState& state = world_.node(node).cluster().state();
     Known known{&state, state.placement_version, {}, world_.NowOf(node).wall_ms};
     if (world_.IsUp(kLiar)) known.stamp = world_.StampOf(kLiar);
     return known;
@@ -235,7 +235,8 @@ class Play : public sim::WorldObserver {
 };
 
 void Play::Evict(int node, const Key& key) {
-  const Position position = PositionOf(key.db, key.bytes, world_.node(node).state().settings.keys);
+  const Position position =
+      PositionOf(key.db, key.bytes, world_.node(node).cluster().state().settings.keys);
   if (evicts_ == Evicts::kAll && !world_.engine(node).Written(position).empty())
     world_.Evict(node, position);
 }
@@ -287,10 +288,10 @@ void Describe(int node, const ClusterState& state) {
 
 // The victims must agree on one state, whatever the liar has told each of them.
 void Play::ExpectOneState() {
-  const ClusterState& state = world_.node(0).state();
-  if (world_.node(1).state() == state) return;
-  for (int node = 0; node < kVictims; ++node) Describe(node, world_.node(node).state());
-  CHECK(world_.node(1).state() == state);
+  const ClusterState& state = world_.node(0).cluster().state();
+  if (world_.node(1).cluster().state() == state) return;
+  for (int node = 0; node < kVictims; ++node) Describe(node, world_.node(node).cluster().state());
+  CHECK(world_.node(1).cluster().state() == state);
 }
 
 template <typename T>
@@ -298,7 +299,7 @@ const T* Play::Expect(int node) {
   const T* const expected = unanswered_.empty() ? std::get_if<T>(&answer_->result) : nullptr;
   if (expected != nullptr) return expected;
   std::fprintf(stderr, "node %d answers with %zu\n", node, answer_->result.index());
-  Describe(node, world_.node(node).state());
+  Describe(node, world_.node(node).cluster().state());
   if (const auto* status = std::get_if<Status>(&answer_->result)) {
     std::fprintf(stderr, "  %s\n", status->message.c_str());
   }
@@ -317,7 +318,7 @@ void Play::CheckServes(int node, const std::string& value) {
   Wait(1'500 * kMs);
   const auto* read = Expect<ReadAnswer>(node);
   const Sibling* const newest =
-      read->object.Newest(world_.node(node).ViewOf(0, world_.NowOf(node)));
+      read->object.Newest(world_.node(node).keys().ViewOf(0, world_.NowOf(node)));
   // A cache may miss, and the liar may have raised its floors.
   if (newest == nullptr && evicts_ == Evicts::kAll) return;
   CHECK(newest != nullptr && newest->bytes == value);

@@ -71,7 +71,7 @@ OneNode::OneNode(uint64_t engine_max_bytes) : engine_(MemoryOptions{engine_max_b
     server_.options = std::move(changed);
     return Result<void>{};
   };
-  for (int i = 0; !node_->ready(); ++i) {
+  for (int i = 0; !node_->cluster().ready(); ++i) {
     CHECK(i < kMaxWaits);
     Wait();
   }

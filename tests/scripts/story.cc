@@ -107,7 +107,8 @@ class Stage : public WorldObserver {
       Copies(line.words.at(1));
     } else if (verb == "prefers") {
       std::string nodes;
-      for (const NodeId id : world_->node(0).ring().PreferenceList(At(line.words.at(1)).slot)) {
+      for (const NodeId id :
+           world_->node(0).cluster().ring().PreferenceList(At(line.words.at(1)).slot)) {
         nodes += (nodes.empty() ? "" : " ") + std::to_string(world_->IndexOf(id) + 1);
       }
       Say(nodes);
@@ -176,9 +177,10 @@ class Stage : public WorldObserver {
 
   bool Formed() const {
     for (int i = 0; i < world_->size(); ++i) {
-      if (!world_->node(i).ready() || world_->node(i).state() != world_->node(0).state() ||
-          static_cast<int>(world_->node(i).state().members.size()) != world_->size() ||
-          world_->node(i).state().in_motion()) {
+      if (!world_->node(i).cluster().ready() ||
+          world_->node(i).cluster().state() != world_->node(0).cluster().state() ||
+          static_cast<int>(world_->node(i).cluster().state().members.size()) != world_->size() ||
+          world_->node(i).cluster().state().in_motion()) {
         return false;
       }
     }

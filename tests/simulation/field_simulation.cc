@@ -74,12 +74,13 @@ FaultSet FieldRun::DrawFaults() {
 Finding FieldRun::Unsettled(const Key& key, Object* object) {
   constexpr int64_t kSweepMs = 1000;
   for (int node = 0; node < world_.size(); ++node) {
-    if (!world_.IsUp(node) || !world_.node(node).ready()) return "a node does not serve";
-    if (world_.node(node).counters().hints_pending > 0) return "hints were never delivered";
+    if (!world_.IsUp(node) || !world_.node(node).cluster().ready()) return "a node does not serve";
+    if (world_.node(node).status().counters().hints_pending > 0)
+      return "hints were never delivered";
   }
   const Position position = PositionOf(key.db, key.bytes, world_.keys());
   std::optional<std::string> first;
-  for (const NodeId id : world_.node(0).ring().Replicas(position.slot)) {
+  for (const NodeId id : world_.node(0).cluster().ring().Replicas(position.slot)) {
     *object = {};
     std::string copy = Comparable(world_.engine(world_.IndexOf(id)), position, object);
     if (first && copy != *first) return key.bytes + ": the replicas differ";

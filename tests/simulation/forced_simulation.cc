@@ -93,7 +93,7 @@ FaultSet ForcedRun::DrawFaults() {
 std::vector<int> ForcedRun::Serving() const {
   std::vector<int> nodes;
   for (int node = 0; node < world_.size(); ++node) {
-    if (world_.IsUp(node) && world_.node(node).ready()) nodes.push_back(node);
+    if (world_.IsUp(node) && world_.node(node).cluster().ready()) nodes.push_back(node);
   }
   return nodes;
 }
@@ -105,7 +105,7 @@ std::optional<int> ForcedRun::AnyServing() {
 }
 
 std::vector<NodeId> ForcedRun::LostMembers(int node) const {
-  std::vector<NodeId> lost = world_.node(node).state().MemberIds();
+  std::vector<NodeId> lost = world_.node(node).cluster().state().MemberIds();
   std::erase_if(lost, [this](NodeId id) { return !world_.IsGone(world_.IndexOf(id)); });
   return lost;
 }
@@ -132,7 +132,7 @@ void ForcedRun::Work(int64_t us) {
 
 void ForcedRun::Act(int node) {
   const auto db = static_cast<uint32_t>(random_.Below(2));
-  RingUsers& users = *world_.node(node).users();
+  RingUsers& users = *world_.node(node).services().users;
   if (random_.Chance(1, 20) && users.state() == RingUsers::State::kKnown) {
     users.Change({{std::to_string(random_.Below(4)), std::to_string(counts_.operations)}},
                  world_.NowOf(node).wall_ms);
@@ -162,7 +162,7 @@ void ForcedRun::ChangeMembers() {
 void ForcedRun::LoseMajority() {
   const std::optional<int> spared = AnyServing();
   if (!spared) return;
-  std::vector<NodeId> others = world_.node(*spared).state().MemberIds();
+  std::vector<NodeId> others = world_.node(*spared).cluster().state().MemberIds();
   const size_t fewest = (others.size() + 1) / 2;
   std::erase(others, World::IdOf(*spared));
   for (size_t lost = 0; !others.empty() && (lost < fewest || random_.Chance(1, 4)); ++lost) {
@@ -195,7 +195,7 @@ void ForcedRun::NoteWhatSurvives() {
       const Position position = PositionOf(keys_[i].db, keys_[i].bytes, world_.keys());
       if (!world_.engine(node).Written(position).empty()) kept_keys_.insert(i);
     }
-    for (const auto& [name, entry] : world_.node(node).users()->table()) {
+    for (const auto& [name, entry] : world_.node(node).services().users->table()) {
       kept_users_[name] = std::max(kept_users_[name], entry);
     }
   }
@@ -207,7 +207,7 @@ void ForcedRun::NoteWhatSurvives() {
 Finding ForcedRun::WhyNotAtRest() {
   const ClusterState* state = nullptr;
   for (const int node : Serving()) {
-    const ClusterState& own = world_.node(node).state();
+    const ClusterState& own = world_.node(node).cluster().state();
     if (LostMembers(node).empty() && (state == nullptr || own.epoch > state->epoch)) state = &own;
   }
   if (state == nullptr) return "no node has removed the lost members";
@@ -217,13 +217,15 @@ Finding ForcedRun::WhyNotAtRest() {
     const auto that = [node](std::string_view is) {
       return fmt::format("node {} {}", node + 1, is);
     };
-    if (!world_.IsUp(node) || !world_.node(node).ready()) return that("knows no ring");
+    if (!world_.IsUp(node) || !world_.node(node).cluster().ready()) return that("knows no ring");
     const Node& own = world_.node(node);
-    if (own.state() != *state) return that("has another cluster state");
-    if (own.users()->state() != RingUsers::State::kKnown) return that("does not know the users");
+    if (own.cluster().state() != *state) return that("has another cluster state");
+    if (own.services().users->state() != RingUsers::State::kKnown)
+      return that("does not know the users");
     if (member.status != MemberStatus::kNormal) return that("still joins or leaves");
-    if (world_.LeftOver(node) || own.counters().hints_pending > 0) return that("hands keys over");
-    const Health health = own.JudgeHealth();
+    if (world_.LeftOver(node) || own.status().counters().hints_pending > 0)
+      return that("hands keys over");
+    const Health health = own.status().JudgeHealth();
     if (!health.why_not_ready.empty()) return that("is not ready: " + health.why_not_ready);
   }
   return state->in_motion() ? Finding("the ring is in motion") : std::nullopt;
@@ -261,11 +263,11 @@ Finding ForcedRun::CheckService(int node) {
     const bool has_run = answer && std::holds_alternative<ProgramAnswer>(answer->result);
     if (!has_run || !gives(key)) return "does not write";
   }
-  const UserTable& users = world_.node(node).users()->table();
+  const UserTable& users = world_.node(node).services().users->table();
   for (const auto& [name, entry] : kept_users_) {
     if (!users.contains(name) || users.at(name) < entry) return "has lost the user " + name;
   }
-  if (users != world_.node(members_.front()).users()->table()) return "has other users";
+  if (users != world_.node(members_.front()).services().users->table()) return "has other users";
   return std::nullopt;
 }
 

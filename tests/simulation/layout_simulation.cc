@@ -37,7 +37,7 @@ class LayoutRun : public SeedRun {
   static bool Flushes(int driver) { return driver % 2 == 0; }
   WorldOptions DrawWorld();
   FaultSet DrawFaults();
-  bool Serves(int node) const { return world_.IsUp(node) && world_.node(node).ready(); }
+  bool Serves(int node) const { return world_.IsUp(node) && world_.node(node).cluster().ready(); }
   LayoutOperation OtherLayoutAt(int node) const;
 
   void Act(int node, uint32_t db);
@@ -90,7 +90,7 @@ FaultSet LayoutRun::DrawFaults() {
 }
 
 LayoutOperation LayoutRun::OtherLayoutAt(int node) const {
-  return {.together = !world_.node(node).state().settings.keys.together.Contains(0),
+  return {.together = !world_.node(node).cluster().state().settings.keys.together.Contains(0),
           .flushes = Flushes(node)};
 }
 
@@ -116,7 +116,7 @@ void LayoutRun::Act(int node, uint32_t db) {
   if (!Serves(node)) return;
   unserved_.insert(next_id());
   const Key key{db, fmt::format("key{}", next_id())};
-  const ClusterState& state = world_.node(node).state();
+  const ClusterState& state = world_.node(node).cluster().state();
   const uint64_t kind = random_.Below(6);
   if (kind < 4) writes_[next_id()] = {key, state.epoch + (state.layouts.closed == db ? 1 : 0)};
   if (kind < 2) {
@@ -173,7 +173,7 @@ void LayoutRun::CheckRecords(const KeyPlacement& keys, std::string_view what,
 // The first node that stores a new layout shows it, before the others have swept anything.
 void LayoutRun::OnControl(int node) {
   if (!Serves(node)) return;
-  const ClusterState& state = world_.node(node).whole_state();
+  const ClusterState& state = world_.node(node).cluster().whole_state();
   const uint64_t epoch = state.layouts.epoch;
   if (epoch <= changed_.layouts.epoch) return;
   if (Flushes(world_.IndexOf(state.history.at(state.epoch - epoch).proposer))) {
@@ -216,7 +216,7 @@ void LayoutRun::CheckKeys(int node, uint32_t db) {
 
 void LayoutRun::CheckAtRest() {
   for (int node = 0; node < world_.size(); ++node) {
-    if (!Serves(node) || world_.node(node).state().layouts.closed)
+    if (!Serves(node) || world_.node(node).cluster().state().layouts.closed)
       return Fail(fmt::format("the database stays closed at node {}", node + 1));
   }
   if (is_calm_ && !unserved_.empty())

@@ -137,7 +137,7 @@ class Run : public SeedRun {
     Checker::Counts counts = checker_.counts();
     counts.popped = queues_.popped();
     for (int i = 0; i < world_.size(); ++i) {
-      if (world_.IsUp(i)) counts.dropped += world_.node(i).counters().tombstones_dropped;
+      if (world_.IsUp(i)) counts.dropped += world_.node(i).status().counters().tombstones_dropped;
     }
     return counts;
   }
@@ -175,8 +175,8 @@ class Run : public SeedRun {
   }
 
   void OnDrop(int node, const Position& position, std::string_view image) override {
-    const bool own =
-        !IsHint(position) && world_.node(node).ring().Holds(position.slot, World::IdOf(node));
+    const bool own = !IsHint(position) &&
+                     world_.node(node).cluster().ring().Holds(position.slot, World::IdOf(node));
     if (own && !HasOwnChecks(image)) checker_.OnDrop(position, image, world_.now_us());
     if (const auto wrong = keepers_.Judge(node, position, image)) checker_.Fail(*wrong);
     TraceFailure();
@@ -221,9 +221,10 @@ class Run : public SeedRun {
     for (const int i : members) {
       const std::string who = "node " + std::to_string(i + 1);
       if (!world_.IsUp(i)) return who + " is down";
-      if (!world_.node(i).ready()) return who + " knows no ring";
-      const ClusterState& state = world_.node(i).state();
-      if (state != AnyMember().state()) return "members do not agree on the cluster's state";
+      if (!world_.node(i).cluster().ready()) return who + " knows no ring";
+      const ClusterState& state = world_.node(i).cluster().state();
+      if (state != AnyMember().cluster().state())
+        return "members do not agree on the cluster's state";
       if (state.in_motion()) return "the ring is in motion";
       if (state.members.size() != members.size()) {
         std::string others = "the ring has other members:";
@@ -302,7 +303,7 @@ class Run : public SeedRun {
   }
 
   std::optional<std::string> Difference() {
-    const Ring& ring = AnyMember().ring();
+    const Ring& ring = AnyMember().cluster().ring();
     std::vector<Key> keys;
     for (size_t key = 0; key < workload_.key_count(); ++key) keys.push_back(workload_.key(key));
     for (size_t cart = 0; cart < carts_.key_count(); ++cart) keys.push_back(carts_.key(cart));
@@ -347,7 +348,7 @@ class Run : public SeedRun {
     if (!TombstonesGo()) return std::nullopt;
     for (size_t key = 0; key < workload_.key_count(); ++key) {
       const Position position = PositionAt(key);
-      for (const NodeId id : AnyMember().ring().Replicas(position.slot)) {
+      for (const NodeId id : AnyMember().cluster().ring().Replicas(position.slot)) {
         const int node = world_.IndexOf(id);
         Object object;
         Comparable(world_.engine(node), position, &object);
@@ -377,8 +378,8 @@ class Run : public SeedRun {
     const int64_t median_ms = LatestMedianMs();
     std::vector<int64_t> latest;
     for (int i = 0; i < world_.size() && latest.empty(); ++i) {
-      if (!world_.IsUp(i) || !world_.node(i).ready()) continue;
-      for (const NodeId id : world_.node(i).ring().Replicas(PositionAt(key).slot)) {
+      if (!world_.IsUp(i) || !world_.node(i).cluster().ready()) continue;
+      for (const NodeId id : world_.node(i).cluster().ring().Replicas(PositionAt(key).slot)) {
         const int64_t own_ms = world_.clock(world_.IndexOf(id)).LatestWallMs(world_.now_us());
         latest.push_back(std::max(own_ms, median_ms));
       }
@@ -396,7 +397,7 @@ class Run : public SeedRun {
 
   Object FirstCopy(const Key& key) {
     const Position position = PositionOf(key.db, key.bytes, world_.keys());
-    const NodeId first = AnyMember().ring().Replicas(position.slot).front();
+    const NodeId first = AnyMember().cluster().ring().Replicas(position.slot).front();
     Object object;
     Comparable(world_.engine(world_.IndexOf(first)), position, &object);
     return object;
@@ -405,9 +406,9 @@ class Run : public SeedRun {
   void CheckEnd() {
     if (const auto why = Unformed()) return checker_.Fail(*why);
     for (const int i : Members()) {
-      const uint64_t left = world_.node(i).counters().operations_in_flight;
+      const uint64_t left = world_.node(i).status().counters().operations_in_flight;
       if (left != 0) checker_.Fail(std::to_string(left) + " operations are left in flight");
-      const uint64_t hints = world_.node(i).counters().hints_pending;
+      const uint64_t hints = world_.node(i).status().counters().hints_pending;
       if (hints != 0) checker_.Fail(std::to_string(hints) + " hints were never delivered");
       if (const auto partition = world_.LeftOver(i)) {
         checker_.Fail("node " + std::to_string(i + 1) + " still has a copy of partition " +

@@ -99,7 +99,7 @@ void CacheClients::OnAnswer(int node, const Answer& answer) {
   CacheHistory::Write& write = history.writes[*asked.write];
   write.acknowledged_us = world_->now_us();
   write.binds_us = answer.sloppy ? sloppy_binds_us(node) : world_->now_us();
-  write.is_only_a_hint = answer.sloppy && world_->node(node).ring().n() == 1;
+  write.is_only_a_hint = answer.sloppy && world_->node(node).cluster().ring().n() == 1;
   const bool is_last = *asked.write + 1 == history.writes.size();
   if (asked.lasts && is_last && asked.began_us > std::max(calm_us_, evicted_us_[asked.key])) {
     held_.insert(asked.key);

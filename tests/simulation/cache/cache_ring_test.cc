@@ -30,9 +30,9 @@ class SmallCache : public SmallWorld {
   }
 
   const Key key{0, "k"};
-  const Position place = world.node(0).Place(key);
-  const int home = world.IndexOf(world.node(0).ring().Replicas(place.slot)[0]);
-  const int second = world.IndexOf(world.node(0).ring().Replicas(place.slot)[1]);
+  const Position place = world.node(0).keys().Place(key);
+  const int home = world.IndexOf(world.node(0).cluster().ring().Replicas(place.slot)[0]);
+  const int second = world.IndexOf(world.node(0).cluster().ring().Replicas(place.slot)[1]);
 
  private:
   static WorldOptions Shape(Evicts evicts) {

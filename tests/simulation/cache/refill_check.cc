@@ -67,8 +67,10 @@ bool RefillCheck::RunUntil(const std::function<bool()>& holds) {
 bool RefillCheck::IsCalm(size_t members) const {
   return std::ranges::all_of(members_, [&](int index) {
     const Node& node = world_->node(index);
-    return node.ready() && !node.state().in_motion() && node.state().members.size() == members &&
-           !node.VitalsOf(node.id()).catches_up && node.VitalsOf(node.id()).misses == 0;
+    return node.cluster().ready() && !node.cluster().state().in_motion() &&
+           node.cluster().state().members.size() == members &&
+           !node.status().VitalsOf(node.id()).catches_up &&
+           node.status().VitalsOf(node.id()).misses == 0;
   });
 }
 
@@ -98,8 +100,8 @@ bool RefillCheck::Leave() {
 std::optional<std::string> RefillCheck::LostKey() const {
   const Node& any = world_->node(members_.front());
   for (const Key& key : kept_) {
-    const Position place = any.Place(key);
-    for (const NodeId replica : any.ring().Replicas(place.slot)) {
+    const Position place = any.keys().Place(key);
+    for (const NodeId replica : any.cluster().ring().Replicas(place.slot)) {
       const int node = world_->IndexOf(replica);
       if (!world_->engine(node).Written(place).empty()) continue;
       return fmt::format("node {} lacks the key {}", node + 1, key.bytes);
@@ -115,7 +117,7 @@ std::optional<std::string> RefillCheck::Play() {
   WriteKeptKeys();
   if (const auto lost = LostKey()) return *lost + " after its write";
   // A restart keeps only the keys that R other replicas have.
-  const bool restarts = world_->node(0).ring().n() > 1 && random_.Chance(1, 2);
+  const bool restarts = world_->node(0).cluster().ring().n() > 1 && random_.Chance(1, 2);
   const bool has_ended = restarts ? RestartEach() : Join() && Leave();
   const std::string change = restarts ? "a rolling restart" : "a join and a leave";
   if (!has_ended) return change + " does not end";

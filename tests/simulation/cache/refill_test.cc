@@ -24,7 +24,9 @@ class FilledCache : public SmallWorld {
 
   static std::string NameOf(int key) { return "key" + std::to_string(key); }
   uint64_t Held(int node) const { return world.engine(node).stats().records; }
-  bool CatchesUp(int node) const { return world.node(node).VitalsOf(World::IdOf(node)).catches_up; }
+  bool CatchesUp(int node) const {
+    return world.node(node).status().VitalsOf(World::IdOf(node)).catches_up;
+  }
   int Hits(int node) {
     int hits = 0;
     for (int key = 0; key < kKeys; ++key) hits += Get(node, NameOf(key)).empty() ? 0 : 1;
@@ -40,7 +42,7 @@ class FilledCache : public SmallWorld {
     ASSERT_TRUE(holds());
   }
   bool Rests(size_t members) const {
-    const ClusterState& state = world.node(0).state();
+    const ClusterState& state = world.node(0).cluster().state();
     return state.members.size() == members && !state.in_motion();
   }
 
@@ -61,14 +63,14 @@ TEST(CacheRefill, NoNodeMayStopUntilTheReturnedOneHasItsKeys) {
   FilledCache cache(3, 3);
   cache.Restart(0);
   cache.Run(100);
-  cache.RunUntil([&] { return cache.world.node(1).JudgeHealth().why_not_safe.empty(); });
+  cache.RunUntil([&] { return cache.world.node(1).status().JudgeHealth().why_not_safe.empty(); });
   EXPECT_EQ(cache.Held(0), FilledCache::kKeys);
 }
 
 TEST(CacheRefill, AnOldVersionThatOnlyOneReplicaHoldsDoesNotSpread) {
   FilledCache cache(3, 3);
   const Key key{0, FilledCache::NameOf(0)};
-  const Position place = cache.world.node(0).Place(key);
+  const Position place = cache.world.node(0).keys().Place(key);
   // Node 2 misses the write, and the only node with a note for it dies.
   cache.world.network().Swallow(0, 2, true);
   cache.world.network().Swallow(2, 0, true);
@@ -87,7 +89,8 @@ TEST(CacheRefill, AnOldVersionThatOnlyOneReplicaHoldsDoesNotSpread) {
 TEST(CacheRefill, ABusyHashWhoseDeltasWereDeclinedComesBack) {
   FilledCache cache(3, 3);
   const Key key{0, "hash"};
-  const auto home = cache.world.node(0).ring().Replicas(cache.world.node(0).SlotOf(key)).front();
+  const auto home =
+      cache.world.node(0).cluster().ring().Replicas(cache.world.node(0).keys().SlotOf(key)).front();
   const int other = (cache.world.IndexOf(home) + 1) % 3;
   cache.Ask(0, {0, MakeProgram(key, {"hset", "hash", "first", "1"})});
   cache.Restart(other);
@@ -102,7 +105,7 @@ TEST(CacheRefill, AReturningNodeIsNoHomeAndNotReadyUntilItHasItsKeys) {
   FilledCache cache(3, 3);
   cache.world.Reconfigure(0, [](LiveOptions* options) { options->transfer_rate_bytes = 5000; });
   cache.Restart(0);
-  cache.RunUntil([&] { return cache.world.node(0).JudgeHealth().why_not_ready.empty(); });
+  cache.RunUntil([&] { return cache.world.node(0).status().JudgeHealth().why_not_ready.empty(); });
   EXPECT_EQ(cache.Held(0), FilledCache::kKeys);
 }
 
@@ -140,7 +143,7 @@ TEST(CacheRefill, AMotionWaitsForTheOnlyHolderOfTheKeys) {
   cache.RunUntil([&] { return cache.Held(3) > 0; });
   cache.world.Pause(1, cache.world.now_us() + 20'000'000);
   cache.Run(15'000);
-  EXPECT_EQ(cache.world.node(3).WaitsFor(), std::vector{World::IdOf(1)});
+  EXPECT_EQ(cache.world.node(3).cluster().WaitsFor(), std::vector{World::IdOf(1)});
   cache.RunUntil([&] { return cache.Rests(4); });
   EXPECT_EQ(cache.Hits(0), FilledCache::kKeys);
 }
@@ -175,7 +178,8 @@ RingsByPlacement RingsOfJoinsAndLeaves() {
   RingsByPlacement rings;
   const auto note_until_rest = [&](size_t members) {
     cache.RunUntil([&] {
-      rings.try_emplace(cache.world.node(0).state().placement_version, cache.world.node(0).state());
+      rings.try_emplace(cache.world.node(0).cluster().state().placement_version,
+                        cache.world.node(0).cluster().state());
       return cache.Rests(members);
     });
   };

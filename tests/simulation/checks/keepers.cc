@@ -28,7 +28,8 @@ std::optional<std::string> Keepers::Judge(int node, const Position& place, std::
   const auto record = ParseRecord(image);
   const Object object = ObjectIn(image);
   const Position key = PositionOf(record->db, record->key, world_->keys());
-  const bool kept = IsHint(place) || !world_->node(node).ring().Holds(key.slot, World::IdOf(node));
+  const bool kept =
+      IsHint(place) || !world_->node(node).cluster().ring().Holds(key.slot, World::IdOf(node));
   const auto wrong = kept ? JudgeKept(node, key, object) : JudgeDead(key, object);
   if (!wrong && !kept && !HoldsValue(object)) reaped_[{node, key}] = object.context;
   if (!wrong) return std::nullopt;
@@ -41,14 +42,15 @@ std::optional<std::string> Keepers::Judge(int node, const Position& place, std::
 // asked may since have handed its copy to the new replicas.
 std::optional<std::string> Keepers::JudgeKept(int node, const Position& key,
                                               const Object& object) const {
-  const auto wrong = JudgeBy(world_->node(node).ring(), key, object);
+  const auto wrong = JudgeBy(world_->node(node).cluster().ring(), key, object);
   if (!wrong) return std::nullopt;
   const Node* newest = &world_->node(node);
   for (int i = 0; i < world_->size(); ++i) {
-    if (!world_->IsUp(i) || !world_->node(i).ready()) continue;
-    if (world_->node(i).state().epoch > newest->state().epoch) newest = &world_->node(i);
+    if (!world_->IsUp(i) || !world_->node(i).cluster().ready()) continue;
+    if (world_->node(i).cluster().state().epoch > newest->cluster().state().epoch)
+      newest = &world_->node(i);
   }
-  return JudgeBy(newest->ring(), key, object);
+  return JudgeBy(newest->cluster().ring(), key, object);
 }
 
 std::optional<std::string> Keepers::JudgeBy(const Ring& ring, const Position& key,

@@ -165,9 +165,9 @@ Finding DocumentRun::WhyRestless(bool has_reaped) const {
     for (const DocumentHistory& history : histories_) {
       const Key& key = history.key();
       Object object;
-      Comparable(world_.engine(node), world_.node(node).Place(key), &object);
+      Comparable(world_.engine(node), world_.node(node).keys().Place(key), &object);
       if (!has_reaped && !LacksNothing(object, object)) continue;
-      const View view = world_.node(node).ViewOf(key.db, world_.NowOf(node));
+      const View view = world_.node(node).keys().ViewOf(key.db, world_.NowOf(node));
       if (object.elements && object.elements->HasEntries() && !IsAlive(object, view))
         return key.bytes + ": nobody removes its elements from node " + std::to_string(node + 1);
     }

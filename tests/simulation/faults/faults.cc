@@ -240,7 +240,7 @@ void Nemesis::CopyAndRestore(int node) {
 uint64_t Nemesis::HintsDelivered() const {
   uint64_t delivered = 0;
   for (int i = 0; i < world_->size(); ++i) {
-    if (world_->IsUp(i)) delivered += world_->node(i).counters().hints_delivered;
+    if (world_->IsUp(i)) delivered += world_->node(i).status().counters().hints_delivered;
   }
   return delivered;
 }
@@ -299,7 +299,7 @@ void Nemesis::Stop() {
   // A starting node checks all its records at once, so it finds any remaining damage.
   for (int i = 0; i < world_->size(); ++i) {
     // A node that still waits for a ring may have only outdated seeds.
-    const bool is_astray = has_moved_ && world_->IsUp(i) && !world_->node(i).serves();
+    const bool is_astray = has_moved_ && world_->IsUp(i) && !world_->node(i).cluster().serves();
     const bool restarts = world_->engine(i).HasDamaged() || world_->Ends(i) || is_astray;
     if (restarts && world_->IsUp(i)) world_->Crash(i, Loss::kNothing);
   }

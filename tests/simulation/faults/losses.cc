@@ -23,15 +23,15 @@ bool Losses::MayStrike(int node) {
 }
 
 bool Losses::IsWhole(int node) const {
-  return world_->IsUp(node) && world_->node(node).ready() && !world_->MayHaveLost(node);
+  return world_->IsUp(node) && world_->node(node).cluster().ready() && !world_->MayHaveLost(node);
 }
 
 // Whether all nodes know that the node is gone, and its data is elsewhere.
 bool Losses::IsMadeUpFor(int gone) const {
   for (int i = 0; i < world_->size(); ++i) {
     if (world_->IsOut(i)) continue;
-    if (!world_->IsUp(i) || !world_->node(i).ready()) return false;
-    const ClusterState& state = world_->node(i).state();
+    if (!world_->IsUp(i) || !world_->node(i).cluster().ready()) return false;
+    const ClusterState& state = world_->node(i).cluster().state();
     if (state.in_motion() || state.Find(World::IdOf(gone)) != nullptr) return false;
   }
   return true;
@@ -81,7 +81,8 @@ bool Losses::Holds(int node, const Missing& missing) const {
 bool Losses::IsBack(const Missing& missing) const {
   const Ring* ring = nullptr;
   for (int i = 0; i < world_->size() && ring == nullptr; ++i) {
-    if (world_->IsUp(i) && world_->node(i).ready()) ring = &world_->node(i).ring();
+    if (world_->IsUp(i) && world_->node(i).cluster().ready())
+      ring = &world_->node(i).cluster().ring();
   }
   if (ring == nullptr || !ring->OtherReplicas(missing.position.slot).empty()) return false;
   uint64_t holders = 0;

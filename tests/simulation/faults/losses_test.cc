@@ -55,12 +55,12 @@ TEST_F(LossesTest, NobodyMayWhileAGoneNodesDataIsOnItsWayWhateverCameBetween) {
   losses_.Blackout();
   for (int i = 0; i < 4; ++i) world_.Start(i);
   Run(10);
-  ASSERT_TRUE(world_.node(0).state().in_motion());
-  ASSERT_EQ(world_.node(0).state().Find(World::IdOf(4)), nullptr);
+  ASSERT_TRUE(world_.node(0).cluster().state().in_motion());
+  ASSERT_EQ(world_.node(0).cluster().state().Find(World::IdOf(4)), nullptr);
   EXPECT_FALSE(losses_.MayStrike(0));
 
   Run(900);
-  ASSERT_FALSE(world_.node(0).state().in_motion());
+  ASSERT_FALSE(world_.node(0).cluster().state().in_motion());
   EXPECT_TRUE(losses_.MayStrike(0));
 }
 

@@ -19,8 +19,9 @@ inline void ShapePlacement(uint64_t seed, WorldOptions* world) {
 
 // Asks for the placement that the node's ring does not have.
 inline void ChangePlacement(World* world, int node, uint64_t id) {
-  if (!world->IsUp(node) || !world->node(node).ready()) return;
-  const bool has_arcs = world->node(node).state().settings.placement == PlacementStrategy::kArcs;
+  if (!world->IsUp(node) || !world->node(node).cluster().ready()) return;
+  const bool has_arcs =
+      world->node(node).cluster().state().settings.placement == PlacementStrategy::kArcs;
   const auto other = has_arcs ? PlacementStrategy::kEqual : PlacementStrategy::kArcs;
   world->Submit(node, {id, SettingsOperation{{.placement = other}}});
 }

@@ -19,7 +19,7 @@ constexpr size_t kFewestMembers = 3;
 std::vector<int> Nemesis::MembersUp() const {
   std::vector<int> members;
   for (int i = 0; i < world_->size(); ++i) {
-    if (world_->IsUp(i) && world_->node(i).ready()) members.push_back(i);
+    if (world_->IsUp(i) && world_->node(i).cluster().ready()) members.push_back(i);
   }
   return members;
 }
@@ -53,7 +53,7 @@ std::vector<int> Nemesis::Staying() const {
   std::vector<int> staying;
   std::copy_if(members.begin(), members.end(), std::back_inserter(staying), [&](int node) {
     return std::all_of(members.begin(), members.end(), [&](int knows) {
-      const Member* member = world_->node(knows).state().Find(World::IdOf(node));
+      const Member* member = world_->node(knows).cluster().state().Find(World::IdOf(node));
       return member != nullptr && member->status != MemberStatus::kLeaving;
     });
   });
@@ -99,7 +99,7 @@ void Nemesis::AskToRemove(int node) {
     bool known = false;
     bool replaced = false;
     for (const int member : members) {
-      known = known || world_->node(member).state().Find(World::IdOf(node)) != nullptr;
+      known = known || world_->node(member).cluster().state().Find(World::IdOf(node)) != nullptr;
     }
     for (int i = world_->founders(); i < world_->size(); ++i) {
       replaced = replaced || world_->Replaces(i, node);
@@ -134,7 +134,7 @@ void Nemesis::Change(const Cell& cell) {
 void Nemesis::AwaitMotion(const Cell& cell, int64_t until_us) {
   const std::vector<int> members = MembersUp();
   const bool moves = std::any_of(members.begin(), members.end(), [this](int node) {
-    return world_->node(node).state().in_motion();
+    return world_->node(node).cluster().state().in_motion();
   });
   if (moves) {
     Later(LogBetween(kMs, 300 * kMs), [this, cell] { StrikeRole(cell); });
@@ -152,11 +152,12 @@ std::optional<int> Nemesis::InRole(Role role) {
   if (members.empty()) return std::nullopt;
   const Node* knows = &world_->node(members.front());
   for (const int member : members) {
-    if (world_->node(member).state().epoch > knows->state().epoch) knows = &world_->node(member);
+    if (world_->node(member).cluster().state().epoch > knows->cluster().state().epoch)
+      knows = &world_->node(member);
   }
   std::vector<int> targets;
   std::vector<int> sources;
-  const Ring& ring = knows->ring();
+  const Ring& ring = knows->cluster().ring();
   for (const NodeId id : ring.Gainers()) {
     targets.push_back(world_->IndexOf(id));
     for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
@@ -170,7 +171,8 @@ std::optional<int> Nemesis::InRole(Role role) {
   };
   std::vector<int> fit;
   for (const int member : members) {
-    const bool coordinates = World::IdOf(member) == knows->state().history.front().proposer;
+    const bool coordinates =
+        World::IdOf(member) == knows->cluster().state().history.front().proposer;
     const bool fits = role == Role::kSource   ? is(sources, member)
                       : role == Role::kTarget ? is(targets, member)
                       : role == Role::kCoordinator

@@ -64,7 +64,7 @@ void Upgrades::Restart(int node, const Release& release) {
 }
 
 void Upgrades::OnControl(int node) {
-  const ClusterState& state = world_.node(node).state();
+  const ClusterState& state = world_.node(node).cluster().state();
   const uint32_t level = world_.StoredLevel(node);
   const uint32_t before = std::exchange(stored_levels_[static_cast<size_t>(node)], level);
   if (level > world_.ReleaseOf(node).highest_level)
@@ -110,7 +110,7 @@ void Upgrades::Complete() {
 
 void Upgrades::CheckRisen() {
   for (int node = 0; node < world_.size(); ++node) {
-    if (world_.IsUp(node) && world_.node(node).state().level != kHighestLevel) {
+    if (world_.IsUp(node) && world_.node(node).cluster().state().level != kHighestLevel) {
       Fail(node, "is still at the old level");
     }
   }

@@ -102,7 +102,7 @@ void LeaseRun::Stop(int node, int64_t until_us, bool is_planned) {
 // W = 2 survives one loss.
 void LeaseRun::LoseRecord(int node) {
   const Position position =
-      world_.node(node).Place(Registers::KeyOf(random_.Below(Registers::kKeys)));
+      world_.node(node).keys().Place(Registers::KeyOf(random_.Below(Registers::kKeys)));
   if (world_.engine(node).Written(position).empty()) return;
   if (turn_ == Turn::kCache) return world_.Evict(node, position);
   if (options_.seed % 8 == 0 || std::exchange(has_lost_, true)) return;
@@ -130,7 +130,7 @@ void LeaseRun::ChangeRing(int node) {
 }
 
 void LeaseRun::Strike(int node) {
-  if (!world_.IsUp(node) || !world_.node(node).ready()) return;
+  if (!world_.IsUp(node) || !world_.node(node).cluster().ready()) return;
   constexpr int64_t kSpansMs[] = {20, 60, 150, 300, 600};
   const int64_t until_us = world_.now_us() + kSpansMs[random_.Below(std::size(kSpansMs))] * kMs;
   const int other = AnyNode();

@@ -12,25 +12,25 @@ namespace cartwheel::sim {
 void Registers::Read(int node, size_t key) {
   if (!world_->IsUp(node) || world_->now_us() < quiet_until_us_[node]) return;
   const Node& at = world_->node(node);
-  if (!at.ready()) return;
-  const uint8_t r = !rules_.only_sets && random_.Chance(1, 20) ? at.ring().n() : 0;
+  if (!at.cluster().ready()) return;
+  const uint8_t r = !rules_.only_sets && random_.Chance(1, 20) ? at.cluster().ring().n() : 0;
   const uint64_t id = ++last_id_;
   open_[id] = {.node = node,
                .key = key,
                .value = floors_[key],
                .flushed_before = flushed_before_,
-               .epoch = r == 0 ? at.state().epoch : 0};
-  const uint64_t leased = at.counters().leased_reads;
+               .epoch = r == 0 ? at.cluster().state().epoch : 0};
+  const uint64_t leased = at.status().counters().leased_reads;
   submitted_ = id;
   leased_before_ = leased;
   world_->Submit(node, {id, ReadOperation{KeyOf(key), r}});
   submitted_ = 0;
-  if (r != 0 && world_->IsUp(node) && world_->node(node).counters().leased_reads != leased)
+  if (r != 0 && world_->IsUp(node) && world_->node(node).status().counters().leased_reads != leased)
     Fail({.node = node, .key = key}, "a lease has served a read that asked for all replicas");
 }
 
 void Registers::Write(int node, size_t key) {
-  if (is_writing_[key] || !world_->IsUp(node) || !world_->node(node).ready()) return;
+  if (is_writing_[key] || !world_->IsUp(node) || !world_->node(node).cluster().ready()) return;
   is_writing_[key] = true;
   const uint64_t dice = rules_.only_sets ? 0 : random_.Below(20);
   const uint8_t w = dice == 19 && !rules_.is_cache ? 1 : 0;
@@ -63,8 +63,8 @@ bool Registers::OnAnswer(const Answer& answer) {
       std::holds_alternative<Done>(answer.result))
     OnFlushed(asked.node);
   if (asked.what != What::kRead) return true;
-  asked.is_leased =
-      answer.id == submitted_ && world_->node(asked.node).counters().leased_reads != leased_before_;
+  asked.is_leased = answer.id == submitted_ &&
+                    world_->node(asked.node).status().counters().leased_reads != leased_before_;
   const auto* const read = std::get_if<ReadAnswer>(&answer.result);
   ++(read != nullptr ? counts_.reads : counts_.failed_reads);
   if (read != nullptr) OnRead(answer.id, asked, *read, answer.sloppy);
@@ -94,11 +94,11 @@ void Registers::OnWritten(const Asked& asked, const Answer& answer) {
 
 // Two members that both have not heard of the flush would also miss it as a quorum.
 void Registers::OnFlushed(int node) {
-  const uint64_t time = world_->node(node).state().FlushedBefore(0);
+  const uint64_t time = world_->node(node).cluster().state().FlushedBefore(0);
   int unaware = 0;
   for (int other = 0; other < world_->size(); ++other) {
-    if (world_->IsUp(other) && world_->node(other).ready())
-      unaware += world_->node(other).state().FlushedBefore(0) < time ? 1 : 0;
+    if (world_->IsUp(other) && world_->node(other).cluster().ready())
+      unaware += world_->node(other).cluster().state().FlushedBefore(0) < time ? 1 : 0;
   }
   if (unaware > 1) return;
   flushed_before_ = std::max(flushed_before_, time);
@@ -110,14 +110,14 @@ void Registers::OnFlushed(int node) {
 uint64_t Registers::LatestFlush() const {
   uint64_t latest = 0;
   for (int node = 0; node < world_->size(); ++node) {
-    if (world_->IsUp(node) && world_->node(node).ready())
-      latest = std::max(latest, world_->node(node).state().FlushedBefore(0));
+    if (world_->IsUp(node) && world_->node(node).cluster().ready())
+      latest = std::max(latest, world_->node(node).cluster().state().FlushedBefore(0));
   }
   return latest;
 }
 
 void Registers::OnRead(uint64_t id, const Asked& asked, const ReadAnswer& read, bool is_sloppy) {
-  const uint64_t flush_known = world_->node(asked.node).state().FlushedBefore(0);
+  const uint64_t flush_known = world_->node(asked.node).cluster().state().FlushedBefore(0);
   int64_t value = 0;
   uint64_t time = 0;
   bool has_unknown = false;

@@ -27,7 +27,8 @@ class MixedRuns : public testing::Test {
     return options;
   }
   explicit MixedRuns(const WorldOptions& options = Three()) : ring_(options) {
-    const auto nodes = ring_.world.node(0).ring().Replicas(ring_.world.keys().SlotOf(kDb, "key"));
+    const auto nodes =
+        ring_.world.node(0).cluster().ring().Replicas(ring_.world.keys().SlotOf(kDb, "key"));
     home_ = ring_.world.IndexOf(nodes[0]);
     second_ = ring_.world.IndexOf(nodes[1]);
     asked_ = 3 - home_ - second_;

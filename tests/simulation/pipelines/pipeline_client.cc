@@ -61,7 +61,7 @@ bool PipelineClient::MayBegin() const {
   if (!streams()) return open_.empty();
   const World& world = *shared_->world;
   return world.now_us() >= next_us_ && world.TakesInput(setting_.node) &&
-         world.node(setting_.node).ready();
+         world.node(setting_.node).cluster().ready();
 }
 
 void PipelineClient::Begin() {

@@ -188,13 +188,13 @@ void PipelineRun::AddStreams() {
 }
 
 void PipelineRun::AddClient(int node, int64_t streams_until_us) {
-  if (!world_.IsUp(node) || !world_.node(node).ready()) return;
+  if (!world_.IsUp(node) || !world_.node(node).cluster().ready()) return;
   const uint32_t db = kind_ == RingKind::kStrictRing || random_.Chance(1, 3) ? kUnshardedDb : 0;
   const bool may_fail = kills_homes_ || troubles_returns_ || !faults_.empty();
   const PipelineClient::Setting setting{node, db, Promise(), may_fail, streams_until_us};
   PipelineClient& client = clients_.emplace_back(&shared_, setting, random_.Next());
   if (!IsCache()) return;
-  const Position victim = world_.node(node).Place(client.AnyKey());
+  const Position victim = world_.node(node).keys().Place(client.AnyKey());
   for (int holder = 0; holder < world_.size(); ++holder) {
     if (!random_.Chance(1, 3)) continue;
     world_.Call(world_.now_us() + Within(30 * kMs), [this, holder, victim] {

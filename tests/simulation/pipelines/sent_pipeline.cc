@@ -23,7 +23,7 @@ SentPipeline::SentPipeline(World* world, int node, uint32_t db, std::vector<Call
     command.way = OwnWayOfCall(command);
     command.only_reads = CallOnlyReads(coordinator, run_, command);
   }
-  plan_.Make({coordinator.PlaceOfRuns(db)}, &run_);
+  plan_.Make({coordinator.keys().PlaceOfRuns(db)}, &run_);
   CHECK(plan_.size() <= kMostIds);
 }
 

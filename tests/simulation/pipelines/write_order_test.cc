@@ -19,7 +19,8 @@ class WriteOrder : public testing::Test {
   using Texts = std::vector<std::string>;
 
   WriteOrder() {
-    const auto nodes = ring_.world.node(0).ring().Replicas(ring_.world.keys().SlotOf(0, "counter"));
+    const auto nodes =
+        ring_.world.node(0).cluster().ring().Replicas(ring_.world.keys().SlotOf(0, "counter"));
     home_ = ring_.world.IndexOf(nodes[0]);
     next_home_ = ring_.world.IndexOf(nodes[1]);
     coordinator_ = ring_.world.IndexOf(nodes[2]);
@@ -138,7 +139,7 @@ TEST_F(WriteOrder, AProgramThatHasWaitedTooLongIsRefusedForLackOfAQuorum) {
   ring_.world.RunUntil(deadline_us - 15'000);
   ring_.world.Pause(home_, deadline_us + 5'000);
   EXPECT_EQ(Replies(), Texts{"refused"});
-  EXPECT_EQ(ring_.world.node(home_).counters().programs_too_late, 1U);
+  EXPECT_EQ(ring_.world.node(home_).status().counters().programs_too_late, 1U);
 }
 
 }  // namespace

@@ -125,7 +125,7 @@ void SearchRun::AwaitRest() {
     // A cache's replicas may differ.
     auto why = layout_ == Layout::kEvicting ? world_.Unreached() : WhySitesDiffer(world_);
     for (const int node : NodesOfSite(world_, 0)) {
-      if (!why && world_.node(node).ring().in_motion()) why = "the ring still moves";
+      if (!why && world_.node(node).cluster().ring().in_motion()) why = "the ring still moves";
     }
     return why;
   });
@@ -188,8 +188,8 @@ void SearchRun::Write(int node) {
 // because the other replicas have dropped their records.
 bool SearchRun::MissesAFlush(int node) {
   const auto flushed = [this](int one) {
-    const bool serves = world_.IsUp(one) && world_.node(one).serves();
-    return serves ? world_.node(one).state().FlushedBefore(kSearchedDb) : 0;
+    const bool serves = world_.IsUp(one) && world_.node(one).cluster().serves();
+    return serves ? world_.node(one).cluster().state().FlushedBefore(kSearchedDb) : 0;
   };
   for (int other = 0; other < world_.size() && !is_strict_; ++other) {
     if (flushed(other) > flushed(node)) return true;
@@ -270,7 +270,7 @@ void SearchRun::Prepare() {
 void SearchRun::QueryAll() {
   for (int node = 0; node < world_.size() && IsWell(); ++node) {
     if (world_.IsOut(node)) continue;
-    if (world_.node(node).Indexes().size() != 2) Fail("a node does not know the indexes");
+    if (world_.node(node).status().Indexes().size() != 2) Fail("a node does not know the indexes");
     for (const bool on_json : {false, true}) Query(node, {.on_json = on_json});
     Query(node, {.on_json = random_.Chance(1, 2), .order = DrawnQuery::Order::kByScore});
     for (int i = 0; i < 4; ++i) Query(node, DrawnQuery::Draw(&random_));

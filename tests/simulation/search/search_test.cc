@@ -41,7 +41,7 @@ class SearchedRing : public SmallWorld {
   SearchFindings Send(int node, SearchOperation::Verb verb) {
     return FindingsOf(Ask(node, {0, SearchOperation{.verb = verb, .db = db, .name = "hash"}}));
   }
-  int Home() const { return world.IndexOf(world.node(0).StrictDatabases().at(0).home); }
+  int Home() const { return world.IndexOf(world.node(0).status().StrictDatabases().at(0).home); }
 
   const uint32_t db;
 
@@ -130,7 +130,7 @@ TEST(RingSearch, AsksForMoreIfEachReplicaHasAnOutdatedBest) {
   std::vector<std::string> keys;
   for (int i = 100; keys.size() < 2; ++i) {
     const std::string key = "hash" + std::to_string(i);
-    if (third.HomeInReach(third.SlotOf({0, key})) == third.id()) keys.push_back(key);
+    if (third.keys().HomeInReach(third.keys().SlotOf({0, key})) == third.id()) keys.push_back(key);
   }
   for (const std::string& key : keys) ring.Do(2, {"hset", key, "n", "100"});
   ring.Run(10);
@@ -157,8 +157,8 @@ TEST(RingSearch, EachNodeFollowsTheDefinitionsWithoutAQuery) {
     ring.world.Crash(node, Loss::kNothing);
     ring.world.Start(node);
     ring.Run(3000);
-    ASSERT_EQ(ring.world.node(node).Indexes().size(), 1);
-    EXPECT_GT(ring.world.node(node).Indexes()[0].documents, 0);
+    ASSERT_EQ(ring.world.node(node).status().Indexes().size(), 1);
+    EXPECT_GT(ring.world.node(node).status().Indexes()[0].documents, 0);
   }
   ring.world.set_tamper([](Delivery* delivery) {
     if (delivery->Is(IndexesNotice::kType)) delivery->Lose();
@@ -166,7 +166,8 @@ TEST(RingSearch, EachNodeFollowsTheDefinitionsWithoutAQuery) {
   ring.Send(0, SearchOperation::Verb::kDrop);
   EXPECT_EQ(ring.Find(4).outcome, SearchFindings::Outcome::kNoIndex);
   ring.Run(5000);
-  for (int node = 0; node < 5; ++node) EXPECT_TRUE(ring.world.node(node).Indexes().empty());
+  for (int node = 0; node < 5; ++node)
+    EXPECT_TRUE(ring.world.node(node).status().Indexes().empty());
 }
 
 TEST(RingSearch, OnlyANewIndexShowsAnIncompleteCount) {
@@ -197,7 +198,7 @@ TEST(RingSearch, AnIndexPastItsMemorySaysSoUntilItHasRoom) {
 
 TEST(RingSearch, AnIndexPastItsMemoryReturnsWhenItsKeysShrink) {
   SearchedRing ring(1);
-  const uint64_t bytes = ring.world.node(0).Indexes()[0].figures.bytes;
+  const uint64_t bytes = ring.world.node(0).status().Indexes()[0].figures.bytes;
   ring.world.Reconfigure(0, [&](LiveOptions* options) { options->index_bytes = bytes + 5000; });
   const std::string long_key = "hash" + std::string(20'000, 'x');
   ring.Do(0, {"hset", long_key, "n", "1"});
@@ -215,7 +216,7 @@ TEST(RingSearch, SteadyWritesStarveNoBuild) {
     ring.Begin(0, {0, MakeProgram({0, key}, {"hset", key, "n", std::to_string(i)})});
     if (i % 10 == 0) ring.world.RunUntil(ring.world.now_us() + 100);
   }
-  const auto indexes = ring.world.node(0).Indexes();
+  const auto indexes = ring.world.node(0).status().Indexes();
   ASSERT_EQ(indexes.size(), 2);
   for (const auto& index : indexes) EXPECT_EQ(index.figures.built_permille, 1000) << index.name;
 }

@@ -23,15 +23,15 @@ void LagCheck::OnFrame(const Delivery& delivery, Fields fields) {
   SiteMarks marks;
   if (!delivery.Is(SiteMarks::kType) || !Decode(fields, &marks)) return;
   const Node& receiver = world_->node(delivery.to);
-  const Site* const site = SiteNumbered(receiver.whole_state(), marks.site);
-  if (site == nullptr || !receiver.ready()) return;
+  const Site* const site = SiteNumbered(receiver.cluster().whole_state(), marks.site);
+  if (site == nullptr || !receiver.cluster().ready()) return;
   const sites::PartitionSet partitions(marks.partitions);
   const int64_t age_ms = world_->NowOf(delivery.to).wall_ms - static_cast<int64_t>(marks.began_ms);
   const int64_t began_us = world_->now_us() - age_ms * kMs;
   for (auto& [id, marker] : markers_) {
     if (marker.site != world_->SiteOf(delivery.from) || marker.was_everywhere ||
         began_us + kMs < marker.written_us ||
-        !partitions.Has(receiver.ring().PartitionOf(marker.position.slot))) {
+        !partitions.Has(receiver.cluster().ring().PartitionOf(marker.position.slot))) {
       continue;
     }
     const auto copy = marker.stored_us.find(delivery.from);
@@ -64,8 +64,9 @@ bool LagCheck::IsSpread(const Marker& marker) const {
     return !world_->engine(world_->IndexOf(id)).Written(marker.position).empty();
   };
   return std::ranges::any_of(NodesOfSite(*world_, marker.site), [&](int node) {
-    return world_->IsUp(node) && world_->node(node).ready() &&
-           std::ranges::all_of(world_->node(node).ring().Replicas(marker.position.slot), has);
+    return world_->IsUp(node) && world_->node(node).cluster().ready() &&
+           std::ranges::all_of(world_->node(node).cluster().ring().Replicas(marker.position.slot),
+                               has);
   });
 }
 
@@ -83,7 +84,7 @@ std::optional<std::string> LagCheck::CheckNode(int node) const {
   constexpr int64_t kUntoldMs = 1100;
   constexpr int64_t kRoundingMs = 5;
   const int own = world_->SiteOf(node);
-  for (const SiteReport& report : world_->node(node).SiteReports(world_->NowOf(node))) {
+  for (const SiteReport& report : world_->node(node).status().SiteReports(world_->NowOf(node))) {
     if (report.is_own) continue;
     const int other = report.name[0] - 'a';
     const int64_t lag_ms = TrueLagMs(own, other);
@@ -110,7 +111,7 @@ std::optional<std::string> LagCheck::Look() {
       marker.spread_us = world_->now_us();
   }
   const auto serves = [this](int node) {
-    return world_->TakesInput(node) && world_->node(node).HasData();
+    return world_->TakesInput(node) && world_->node(node).cluster().HasData();
   };
   for (int node = 0; node < world_->size(); ++node) {
     if (auto wrong = serves(node) ? CheckNode(node) : std::nullopt) return wrong;
@@ -119,7 +120,8 @@ std::optional<std::string> LagCheck::Look() {
   if (!serves(node)) return std::nullopt;
   const uint64_t id = kFirstId + markers_.size();
   const std::string key = fmt::format("marker:{}", markers_.size());
-  markers_[id] = {world_->SiteOf(node), world_->node(node).Place({0, key}), world_->now_us()};
+  markers_[id] = {world_->SiteOf(node), world_->node(node).keys().Place({0, key}),
+                  world_->now_us()};
   world_->Submit(node, {id, PutOperation{{0, key}, {}, Kind::kValue, key}});
   return std::nullopt;
 }
@@ -138,10 +140,10 @@ std::optional<std::string> LagCheck::CheckEmptied(int site, bool is_cut_off) con
   if (std::ranges::none_of(markers_, is_missing)) return std::nullopt;
   for (const int node : NodesOfSite(*world_, site)) {
     if (!world_->IsUp(node)) continue;
-    if (!is_cut_off && world_->node(node).HasData()) {
+    if (!is_cut_off && world_->node(node).cluster().HasData()) {
       return fmt::format("node {} serves, although its emptied site lacks keys", node + 1);
     }
-    for (const SiteReport& report : world_->node(node).SiteReports(world_->NowOf(node))) {
+    for (const SiteReport& report : world_->node(node).status().SiteReports(world_->NowOf(node))) {
       if (report.is_own ? report.state != SiteReport::State::kEmptied
                         : report.behind_ms < TrueLagMs(report.name[0] - 'a', site)) {
         return fmt::format("node {} hides that its site lacks keys", node + 1);

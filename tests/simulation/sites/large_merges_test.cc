@@ -72,7 +72,8 @@ class LargeMerges : public testing::TestWithParam<bool> {
   }
   uint64_t VersionAt(int node) {
     // It follows the first byte. ParseRecord would read the whole record.
-    return Reader(world().engine(node).Written(world().node(node).Place(key_)).substr(1)).Fixed64();
+    return Reader(world().engine(node).Written(world().node(node).keys().Place(key_)).substr(1))
+        .Fixed64();
   }
   // Runs until one of the nodes changes its copy. Returns how many slices it had since its pull.
   int SlicesOfFirstMerge(const std::vector<int>& nodes) {
@@ -89,8 +90,8 @@ class LargeMerges : public testing::TestWithParam<bool> {
       world().RunUntil(world().now_us() + Slicer::kPauseUs);
       for (Watched& one : all) {
         const Node& node = world().node(one.node);
-        if (one.pulls != node.counters().pulls) one.slices = 0;
-        one.pulls = node.counters().pulls;
+        if (one.pulls != node.status().counters().pulls) one.slices = 0;
+        one.pulls = node.status().counters().pulls;
         if (VersionAt(one.node) != one.version) return one.slices;
         one.slices += node.HasSlices() ? 1 : 0;
       }

@@ -38,7 +38,7 @@ SitesOperation CopiesOrder(int site, int copies) {
 int CopiesIn(const World& world, int site) {
   for (int node = 0; node < world.size(); ++node) {
     if (!world.IsUp(node)) continue;
-    const ClusterState& state = world.node(node).whole_state();
+    const ClusterState& state = world.node(node).cluster().whole_state();
     if (const Site* const known = SiteNamed(state, World::SiteName(site)))
       return CopiesOf(state, *known);
   }

@@ -20,10 +20,10 @@ class SiteLosses : public TwoSites {
     for (const int node : nodes) world_.Start(node);
   }
   SiteReport Row(int node, size_t site) {
-    return world_.node(node).SiteReports(world_.NowOf(node)).at(site);
+    return world_.node(node).status().SiteReports(world_.NowOf(node)).at(site);
   }
   std::string FirstServed(int node) {
-    EXPECT_TRUE(RunUntil([&] { return world_.node(node).HasData(); }, 1));
+    EXPECT_TRUE(RunUntil([&] { return world_.node(node).cluster().HasData(); }, 1));
     return Ask(node, {"get", "old"});
   }
   // Site a writes and deletes during a cut, its queues drop that, and site b is back in reach. No
@@ -46,7 +46,8 @@ TEST_F(SiteLosses, AnEmptiedSiteLoadsBeforeItServes) {
   Restart({3, 4, 5}, Loss::kAll);
   EXPECT_EQ(Ask(kB, {"del", "old"}), "loading");
   EXPECT_EQ(Await(kB, {0, BackupOperation{}}), "loading");
-  EXPECT_NE(world_.node(kB).JudgeHealth().why_not_ready.find("has lost"), std::string::npos);
+  EXPECT_NE(world_.node(kB).status().JudgeHealth().why_not_ready.find("has lost"),
+            std::string::npos);
   EXPECT_EQ(FirstServed(kB), "v");
   Rest();
 }
@@ -70,7 +71,7 @@ TEST_F(SiteLosses, AllSitesServeIfAllAreEmptied) {
   world_.Crash(2, Loss::kAll);
   ring_.Run(8000);
   for (const int node : {0, 1, 3, 4, 5}) {
-    EXPECT_TRUE(world_.node(node).HasData()) << node;
+    EXPECT_TRUE(world_.node(node).cluster().HasData()) << node;
     for (const size_t site : {0U, 1U}) EXPECT_EQ(Row(node, site).state, State::kNormal) << node;
   }
   EXPECT_EQ(Ask(kB, {"get", "old"}), "(nil)");
@@ -190,7 +191,7 @@ class NewSiteBounds : public TwoSites {
     world_.Pause(node, world_.now_us() + 600 * kSecond);
     EXPECT_EQ(Await(kA, {0, FlushOperation{}}), "done");
     world_.set_tamper(nullptr);
-    ASSERT_TRUE(RunUntil([this] { return world_.node(kB).HasData(); }));
+    ASSERT_TRUE(RunUntil([this] { return world_.node(kB).cluster().HasData(); }));
     ring_.Run(1000);
     world_.set_tamper([](Delivery* delivery) {
       if (delivery->Is(SiteWrites::kType)) delivery->Lose();

@@ -82,14 +82,15 @@ TEST_P(SiteRestarts, AnUpgradeRefusesNothingAndKeepsTheOrder) {
   Count(1000, -1);
   ExpectAnswers();
   Rest();
-  EXPECT_EQ(world_.node(kA).state().level, kNextRelease.highest_level);
+  EXPECT_EQ(world_.node(kA).cluster().state().level, kNextRelease.highest_level);
 }
 
 TEST_P(SiteRestarts, AGatewayLeavesWithoutARefusal) {
   world_.Start(world_.size() - 1);
   Rest();
   const Node& first = world_.node(kA);
-  const int gateway = world_.IndexOf(first.ring().Replicas(first.Place({1, "jobs"}).slot)[0]);
+  const int gateway =
+      world_.IndexOf(first.cluster().ring().Replicas(first.keys().Place({1, "jobs"}).slot)[0]);
   expected_[Block(kB)] = "jobs job";
   Count(300, gateway);
   ring_.Begin(gateway, {0, LeaveOperation{}});

@@ -233,8 +233,8 @@ void SiteRun::GoAway() {
   const int spare = world_.size() - 1;
   world_.StartInPlaceOf(spare, 1);
   WorkUntil("the replacement", [&] {
-    return world_.IsUp(spare) && world_.node(spare).ready() &&
-           !world_.node(spare).ring().in_motion();
+    return world_.IsUp(spare) && world_.node(spare).cluster().ready() &&
+           !world_.node(spare).cluster().ring().in_motion();
   });
   Work(options_.seconds * kSecond / 2);
   SetCutOff(&world_, last_, false);
@@ -347,8 +347,9 @@ void SiteRun::EmptySite(int home) {
   if (!is_cut_off && !DrawPromises().never_refuses) home_ = home;
   WorkUntil("the emptied site serves", [&] {
     FailIf(lags_.CheckEmptied(site, is_cut_off));
-    return std::ranges::all_of(
-        nodes, [this](int node) { return world_.IsUp(node) && world_.node(node).HasData(); });
+    return std::ranges::all_of(nodes, [this](int node) {
+      return world_.IsUp(node) && world_.node(node).cluster().HasData();
+    });
   });
   if (is_cut_off) SetCutOff(&world_, site, false);
   AwaitRest();

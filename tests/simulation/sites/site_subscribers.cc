@@ -9,7 +9,7 @@ namespace cartwheel::sim {
 
 void SiteSubscribers::Act(int node) {
   CheckOldMessages();
-  if (!world_->IsUp(node) || !world_->node(node).ready()) return;
+  if (!world_->IsUp(node) || !world_->node(node).cluster().ready()) return;
   const std::string channel(1, static_cast<char>('a' + random_.Below(2)));
   const auto kind = static_cast<Subscription>(random_.Below(3));
   if (!world_->TakesInput(node) || world_->Ends(node)) return;
@@ -24,7 +24,7 @@ void SiteSubscribers::Act(int node) {
 
 void SiteSubscribers::Toggle(int node, Subscription kind, const std::string& name) {
   auto& listeners = processes_[node].listeners;
-  RingSubscriptions* const audience = world_->node(node).audience();
+  RingSubscriptions* const audience = world_->node(node).services().audience;
   const bool joins = listeners.erase({kind, name}) == 0;
   audience->SetOwnCount(kind, name, joins ? 1 : 0);
   ++last_id_;
@@ -38,7 +38,7 @@ void SiteSubscribers::Send(int node, bool sharded, const std::string& channel) {
       {node, processes_[node].life, world_->now_us(), world_->hits().Of(FaultKind::kDelay)});
   EventOperation twin{{}, "twin", text};
   for (const auto& [other, process] : processes_) {
-    if (other == node || !world_->node(node).IsAlive(World::IdOf(other))) continue;
+    if (other == node || !world_->node(node).cluster().IsAlive(World::IdOf(other))) continue;
     for (const auto& [name, listener] : process.listeners) {
       const bool matches =
           (name.first == Subscription::kShard) == sharded && name.second.starts_with(channel);
@@ -78,7 +78,8 @@ void SiteSubscribers::OnNodeDown(int node) { processes_[node] = {processes_[node
 
 // Only a frame revives a peer, so a look before each frame misses no broken link.
 void SiteSubscribers::WatchLink(int from, int to) {
-  if (!world_->IsUp(from) || !world_->node(from).IsAlive(World::IdOf(to))) ++doubts_[{from, to}];
+  if (!world_->IsUp(from) || !world_->node(from).cluster().IsAlive(World::IdOf(to)))
+    ++doubts_[{from, to}];
 }
 
 uint64_t SiteSubscribers::ExcusesOf(int from, int to) {

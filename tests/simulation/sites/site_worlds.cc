@@ -10,21 +10,22 @@ namespace cartwheel::sim {
 namespace {
 
 std::optional<std::string> WhyRestless(const World& world, int index, const Node& first) {
-  if (!world.IsUp(index) || !world.node(index).HasData()) return "does not serve";
+  if (!world.IsUp(index) || !world.node(index).cluster().HasData()) return "does not serve";
   const Node& node = world.node(index);
-  if (node.whole_state() != first.whole_state()) return "has another state";
-  if (node.ring().in_motion() || node.counters().hints_pending > 0 || world.LeftOver(index)) {
+  if (node.cluster().whole_state() != first.cluster().whole_state()) return "has another state";
+  if (node.cluster().ring().in_motion() || node.status().counters().hints_pending > 0 ||
+      world.LeftOver(index)) {
     return "has data for others";
   }
   const int copies = CopiesIn(world, world.SiteOf(index));
-  if (copies != 0 && node.ring().n() > copies) return "keeps too many copies";
-  for (const SiteReport& site : node.SiteReports(world.NowOf(index))) {
+  if (copies != 0 && node.cluster().ring().n() > copies) return "keeps too many copies";
+  for (const SiteReport& site : node.status().SiteReports(world.NowOf(index))) {
     if (site.state != SiteReport::State::kNormal || site.lag_ms > 0) {
       return fmt::format("sees site {} {}, with a lag of {} ms", site.name, NameOf(site.state),
                          site.lag_ms);
     }
   }
-  for (const auto& [db, home] : node.state().home_sites) {
+  for (const auto& [db, home] : node.cluster().state().home_sites) {
     if (home.is_closed) return "has a closed database";
   }
   return std::nullopt;
@@ -69,7 +70,7 @@ std::optional<std::string> WhySitesDiffer(const World& world) {
     if (const auto why = WhyRestless(world, index, *first)) {
       return fmt::format("node {} {}", index + 1, *why);
     }
-    const Ring& ring = world.node(index).ring();
+    const Ring& ring = world.node(index).cluster().ring();
     for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
       if (!ring.Holds(ring.FirstSlot(partition), World::IdOf(index))) continue;
       const uint64_t sum =

@@ -129,7 +129,8 @@ TEST_F(TwoSites, ASiteWhoseClocksAreAnHourAheadEndsNoKeyEarly) {
     world_.ClockChanged(node);
   }
   ring_.Run(2000);
-  EXPECT_NEAR(static_cast<double>(world_.node(kA).ClockSkewMs(World::IdOf(kB))), kHourMs, 100);
+  EXPECT_NEAR(static_cast<double>(world_.node(kA).cluster().ClockSkewMs(World::IdOf(kB))), kHourMs,
+              100);
   Cut();
   EXPECT_EQ(ring_.Get(kB, "session"), "v");
   ASSERT_TRUE(ring_.Set(kB, "k", "earlier"));
@@ -166,8 +167,10 @@ TEST_F(TwoSites, ASiteWhoseClocksGoBackIsBlamedAndEndsNoKey) {
   world_.Start(kB);
   ring_.Run(5000);
   for (const int node : {kA, kB}) {
-    EXPECT_NEAR(static_cast<double>(world_.node(node).ClockSkewMs(World::IdOf(kB))), -kHourMs, 100);
-    EXPECT_NEAR(static_cast<double>(world_.node(node).ClockSkewMs(World::IdOf(kA))), 0, 100);
+    EXPECT_NEAR(static_cast<double>(world_.node(node).cluster().ClockSkewMs(World::IdOf(kB))),
+                -kHourMs, 100);
+    EXPECT_NEAR(static_cast<double>(world_.node(node).cluster().ClockSkewMs(World::IdOf(kA))), 0,
+                100);
     ASSERT_TRUE(ring_.Set(node, std::to_string(node), "v", 60'000));
   }
   for (int node = kB; node < 6; ++node) world_.clock(node).SetWallRight(world_.now_us());
@@ -287,7 +290,7 @@ TEST_F(TwoSites, AwayOnBothSidesHealsIfOneHasChangedNothing) {
   ASSERT_EQ(Order(kB, {SiteChange::kAway, "a", {}, 0, true}), "done");
   ASSERT_EQ(Home(kB, "b"), "done");
   Meet();
-  EXPECT_TRUE(world_.node(kA).state().home_sites.contains(1));
+  EXPECT_TRUE(world_.node(kA).cluster().state().home_sites.contains(1));
 }
 
 TEST_F(TwoSites, TwoChangedRingsStayApartAndShareTheirWrites) {
@@ -298,7 +301,7 @@ TEST_F(TwoSites, TwoChangedRingsStayApartAndShareTheirWrites) {
   }
   SetCutOff(&world_, 1, false);
   ring_.Run(10'000);
-  EXPECT_NE(world_.node(kA).state().ring_id, world_.node(kB).state().ring_id);
+  EXPECT_NE(world_.node(kA).cluster().state().ring_id, world_.node(kB).cluster().state().ring_id);
   ASSERT_TRUE(ring_.Set(kA, "k", "v"));
   ring_.Run(100);
   EXPECT_EQ(ring_.Get(kB, "k"), "v");
@@ -346,7 +349,7 @@ TEST_F(TwoSites, ALeavingSiteStaysIfTheOtherIsLost) {
   Cut();
   ASSERT_EQ(Order(kA, {SiteChange::kRemove, "b", {}, 0, true}), "done");
   EXPECT_EQ(Ask(kA, {"incr", "n"}), "1");
-  EXPECT_EQ(world_.node(kA).whole_state().sites.front().status, SiteStatus::kNormal);
+  EXPECT_EQ(world_.node(kA).cluster().whole_state().sites.front().status, SiteStatus::kNormal);
 }
 
 TEST_F(ThreeSites, ADatabaseStaysClosedIfItsOldHomeSiteGoesAway) {
@@ -380,7 +383,7 @@ TEST_F(ASmallSite, GetsNoDataAndHasNoVote) {
   Cut();
   EXPECT_EQ(TextOfAnswer(ring_.Ask(kA, {0, FlushOperation{}})), "done");
   EXPECT_EQ(Order(kA, {SiteChange::kRemove, "b"}), "done");
-  EXPECT_EQ(world_.node(kA).whole_state().members.size(), 3U);
+  EXPECT_EQ(world_.node(kA).cluster().whole_state().members.size(), 3U);
 }
 
 }  // namespace

@@ -31,7 +31,8 @@ class SmallSites : public TwoSites {
   // The first replica of site b, in its last placement.
   int KeeperOf(const Key& key) {
     const Node& node = world_.node(kB);
-    const NodeId keeper = node.ring().TargetSeats(node.Place(key).slot).nodes.front();
+    const NodeId keeper =
+        node.cluster().ring().TargetSeats(node.keys().Place(key).slot).nodes.front();
     int index = kB;
     while (World::IdOf(index) != keeper) ++index;
     return index;
@@ -68,11 +69,11 @@ TEST_F(SmallSites, SurplusCopiesStayUntilTheirHandOverAndTheChangeCanBeUndone) {
   world_.Pause(kB + 2, world_.now_us() + 20'000'000);
   ASSERT_EQ(Copies(1, 1), "done");
   ring_.Run(10'000);
-  EXPECT_TRUE(world_.node(kB).ring().in_motion());
+  EXPECT_TRUE(world_.node(kB).cluster().ring().in_motion());
   EXPECT_EQ(RecordsInB("old"), 3);
   ASSERT_EQ(Copies(1, 3), "done");
   ring_.Run(2000);
-  EXPECT_FALSE(world_.node(kB).ring().in_motion());
+  EXPECT_FALSE(world_.node(kB).cluster().ring().in_motion());
   ExpectRefusal(Copies(1, 1), "does not answer: start it");
   ring_.Run(10'000);
   Rest();
@@ -87,7 +88,7 @@ TEST_F(SmallSites, OnlyASiteWithNCopiesFollowsARiseOfN) {
   EXPECT_EQ(RecordsInB("old"), 1);
   SetN(3);
   EXPECT_EQ(RecordsInB("old"), 2);
-  EXPECT_EQ(world_.node(kA).ring().n(), 3);
+  EXPECT_EQ(world_.node(kA).cluster().ring().n(), 3);
   SetN(2);
   GiveB(2);
   SetN(3);
@@ -102,7 +103,7 @@ TEST_F(SmallSites, WhileCopiesRiseAFarWriteNeedsWOfTheNextReplicas) {
     if (node != keeper) world_.Pause(node, world_.now_us() + 20'000'000);
   }
   ASSERT_EQ(Copies(1, 3), "done");
-  ASSERT_TRUE(RunUntil([&] { return world_.node(keeper).ring().in_motion(); }));
+  ASSERT_TRUE(RunUntil([&] { return world_.node(keeper).cluster().ring().in_motion(); }));
   EXPECT_EQ(Ask(kA, {"incr", "k"}, 0, 2), "no quorum S");
 }
 
@@ -116,7 +117,7 @@ TEST_F(SmallSites, AHomeSiteDoesNotMoveWithoutItsOnlyCopy) {
   ring_.Run(5000);
   ring_.Begin(kA, {0, SitesOperation{SiteChange::kHome, "a", {}, 1}});
   ring_.Run(10'000);
-  EXPECT_TRUE(world_.node(kA).state().home_sites.at(1).is_closed);
+  EXPECT_TRUE(world_.node(kA).cluster().state().home_sites.at(1).is_closed);
   world_.Start(keeper);
   Rest();
   EXPECT_EQ(Ask(kA, {"setnx", "lock", "yours"}, 1), "0");
@@ -131,11 +132,12 @@ TEST_F(SmallSites, AStrictDatabaseMovesThereOnlyByForceAndLosesNothing) {
   ExpectRefusal(Home(kA, "b"), "site b keeps 2 of N=3 copies");
   ASSERT_EQ(Ask(kA, {"set", "n", "0"}, 1), "OK");  // waits for the election after the motion
   ring_.Begin(kA, {0, SitesOperation{SiteChange::kHome, "b", {}, 1, true}});
-  ASSERT_TRUE(RunUntil([this] { return world_.node(kA).state().home_sites.at(1).site == 1; }, 1));
-  EXPECT_EQ(world_.node(kA).state().home_sites.at(1).voting_site, 0);
+  ASSERT_TRUE(
+      RunUntil([this] { return world_.node(kA).cluster().state().home_sites.at(1).site == 1; }, 1));
+  EXPECT_EQ(world_.node(kA).cluster().state().home_sites.at(1).voting_site, 0);
   for (int i = 1; i <= 100; ++i) ASSERT_EQ(Ask(kA, {"incr", "n"}, 1), std::to_string(i));
   Rest();
-  EXPECT_EQ(world_.node(kA).state().home_sites.at(1), HomeSite{1});
+  EXPECT_EQ(world_.node(kA).cluster().state().home_sites.at(1), HomeSite{1});
   ExpectRefusal(Copies(1, 1), "home site of strict database 1");
   GiveB(3);
   EXPECT_EQ(Ask(kB, {"get", "n"}, 1), "100");
@@ -159,11 +161,11 @@ TEST_F(SmallSites, SurplusStrictCopiesStayWhileTheHomeSiteIsAway) {
   Cut();
   ASSERT_EQ(Order(kB, {.change = SiteChange::kAway, .site = "a", .force = true}), "done");
   ring_.Run(10'000);
-  EXPECT_TRUE(world_.node(kB).ring().in_motion());
+  EXPECT_TRUE(world_.node(kB).cluster().ring().in_motion());
   ExpectRefusal(Order(kB, CopiesOrder(1, 1)), "may be the latest");
   ExpectRefusal(Order(kB, CopiesOrder(0, 3)), "site a is away");
   ASSERT_EQ(Home(kB, "b", true), "done");
-  EXPECT_TRUE(RunUntil([this] { return !world_.node(kB).ring().in_motion(); }));
+  EXPECT_TRUE(RunUntil([this] { return !world_.node(kB).cluster().ring().in_motion(); }));
   EXPECT_EQ(Ask(kB, {"incr", "n"}, 1), "2");
 }
 

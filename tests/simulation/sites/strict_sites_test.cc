@@ -27,8 +27,8 @@ class TwoStrictSites : public TwoSites {
     world_.StartInPlaceOf(kSpare, node);
   }
   bool HasReplaced() const {
-    return world_.IsUp(kSpare) && world_.node(kSpare).ready() &&
-           !world_.node(kSpare).ring().in_motion();
+    return world_.IsUp(kSpare) && world_.node(kSpare).cluster().ready() &&
+           !world_.node(kSpare).cluster().ring().in_motion();
   }
   void Swallow(int from_site, bool on) {
     for (const int from : NodesOfSite(world_, from_site)) {
@@ -52,7 +52,8 @@ TEST_F(TwoStrictSites, OnlyTheHomeSiteVotes) {
   ring_.Run(1000);
   int64_t lag_ms = 0;
   for (int node = kB; node < 6; ++node) {
-    lag_ms = std::max(lag_ms, world_.node(node).SiteReports(world_.NowOf(node)).at(0).lag_ms);
+    lag_ms =
+        std::max(lag_ms, world_.node(node).status().SiteReports(world_.NowOf(node)).at(0).lag_ms);
   }
   EXPECT_GE(lag_ms, 1000);
   EXPECT_LE(lag_ms, 10'000);  // the time since the cut
@@ -71,7 +72,7 @@ TEST_F(TwoStrictSites, OneCompressedCopyOfABatchCrossesTheLink) {
     ASSERT_EQ(Ask(kB, {"set", std::to_string(i), digits}, 1), "OK");
   }
   ring_.Run(50);
-  const Position last = world_.node(kA).Place({1, std::to_string(kWrites - 1)});
+  const Position last = world_.node(kA).keys().Place({1, std::to_string(kWrites - 1)});
   for (int node = kA; node < kB; ++node) EXPECT_FALSE(world_.engine(node).Written(last).empty());
   const uint64_t each = (Sum(&StatusCounters::site_bytes_sent) - before) / kWrites;
   EXPECT_GT(each, digits.size() / 2);
@@ -101,15 +102,15 @@ TEST_F(TwoStrictSites, AWriteReachesTheOtherSiteWithoutAnyOneOfItsNodes) {
 
 TEST_F(TwoStrictSites, AHomeThatStopsSendsItsLastBundleAtOnce) {
   ring_.Run(5000);
-  const NodeId id = world_.node(kB).StrictDatabases().at(0).home;
+  const NodeId id = world_.node(kB).status().StrictDatabases().at(0).home;
   int home = kB;
   while (world_.node(home).id() != id) ++home;
   ASSERT_EQ(Ask(home, {"incr", "n"}, 1), "1");
   ASSERT_EQ(Ask(home, {"incr", "n"}, 1), "2");
-  const uint64_t before = world_.node(home).counters().site_bytes_sent;
+  const uint64_t before = world_.node(home).status().counters().site_bytes_sent;
   world_.End(home);
   world_.RunUntil(world_.now_us() + 100);
-  EXPECT_GT(world_.node(home).counters().site_bytes_sent, before);
+  EXPECT_GT(world_.node(home).status().counters().site_bytes_sent, before);
 }
 
 TEST_F(TwoStrictSites, TheHomeSiteMovesOnlyWithAllWrites) {
@@ -124,7 +125,8 @@ TEST_F(TwoStrictSites, TheHomeSiteMovesOnlyWithAllWrites) {
 
 TEST_F(TwoStrictSites, AMovingDatabaseNeedsMajoritiesOfBothSites) {
   const uint64_t first = ring_.Begin(kB, {0, SitesOperation{SiteChange::kHome, "a", {}, 1}});
-  ASSERT_TRUE(RunUntil([this] { return world_.node(kB).state().home_sites.at(1).is_closed; }, 1));
+  ASSERT_TRUE(
+      RunUntil([this] { return world_.node(kB).cluster().state().home_sites.at(1).is_closed; }, 1));
   Cut();
   EXPECT_NE(Ask(kB, {"set", "lock", "b", "nx"}, 1), "OK");
   ASSERT_EQ(Order(kB, {SiteChange::kAway, "a", {}, 0, true}), "done");
@@ -175,9 +177,10 @@ TEST_F(TwoStrictSites, ALeavingSiteEndsItsWaitsFirst) {
 }
 
 TEST_F(TwoStrictSites, AMoveThatWaitsForItsNewSiteShowsNoMajority) {
-  const auto state = [this] { return world_.node(kB).StrictDatabases().at(0).state; };
+  const auto state = [this] { return world_.node(kB).status().StrictDatabases().at(0).state; };
   ring_.Begin(kB, {0, SitesOperation{SiteChange::kHome, "a", {}, 1}});
-  ASSERT_TRUE(RunUntil([this] { return world_.node(kB).state().home_sites.at(1).is_closed; }, 1));
+  ASSERT_TRUE(
+      RunUntil([this] { return world_.node(kB).cluster().state().home_sites.at(1).is_closed; }, 1));
   Cut();
   EXPECT_EQ(state(), StrictStatus::State::kNoMajority);
   Meet();

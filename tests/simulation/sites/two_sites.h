@@ -83,14 +83,14 @@ class TwoSites : public testing::Test {
     return Order(node, {SiteChange::kHome, site, {}, 1, force});
   }
   bool HasRecord(int node, const std::string& key) {
-    return !world_.engine(node).Written(world_.node(node).Place({0, key})).empty();
+    return !world_.engine(node).Written(world_.node(node).keys().Place({0, key})).empty();
   }
   uint64_t Sum(uint64_t StatusCounters::*counter) {
     uint64_t sum = 0;
-    for (int node = 0; node < 6; ++node) sum += world_.node(node).counters().*counter;
+    for (int node = 0; node < 6; ++node) sum += world_.node(node).status().counters().*counter;
     return sum;
   }
-  SiteReport ReportOfB() { return world_.node(kA).SiteReports(world_.NowOf(kA)).at(1); }
+  SiteReport ReportOfB() { return world_.node(kA).status().SiteReports(world_.NowOf(kA)).at(1); }
 
   SmallWorld ring_;
   World& world_ = ring_.world;

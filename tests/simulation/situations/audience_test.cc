@@ -19,7 +19,7 @@ class AudienceTest : public testing::Test {
     options.settings.keys.together = {0, 15};
     return options;
   }
-  RingSubscriptions& At(int node) const { return *ring_.world.node(node).audience(); }
+  RingSubscriptions& At(int node) const { return *ring_.world.node(node).services().audience; }
   void Share(int node) { ring_.Ask(node, {0, AudienceOperation{}}); }
   uint64_t ClientsKnownTo(int node) const {
     uint64_t sum = 0;

@@ -34,7 +34,7 @@ class RingBackup : public testing::Test {
   explicit RingBackup(int64_t max_read_us = 0, int size = 3)
       : ring_(BackedUpRing(1, max_read_us, size)) {
     const uint16_t slot = PositionOf(bank_.db, bank_.bytes, ring_.world.keys()).slot;
-    const auto nodes = ring_.world.node(0).ring().Replicas(slot);
+    const auto nodes = ring_.world.node(0).cluster().ring().Replicas(slot);
     home_ = ring_.world.IndexOf(nodes[0]);
     asked_ = ring_.world.IndexOf(nodes[2]);
   }
@@ -209,7 +209,7 @@ TEST_F(RingBackup, WarnsAfterAPowerLossUntilAllReplicasAreBack) {
   ring_.world.Start(home_);
   ring_.Run(100);
   EXPECT_EQ(Backup(), written);
-  EXPECT_EQ(partitions_behind_, ring_.world.node(asked_).ring().partition_count());
+  EXPECT_EQ(partitions_behind_, ring_.world.node(asked_).cluster().ring().partition_count());
 
   ring_.world.Start(3 - home_ - asked_);
   ring_.Run(3000);
@@ -224,7 +224,7 @@ TEST_F(RingBackup, WarnsAlsoWhereOnlyThePeerOfTheHomeIsBehind) {
   ring_.world.Start(home_);
   ring_.Run(5000);
   EXPECT_EQ(Backup(), written);
-  EXPECT_EQ(partitions_behind_, ring_.world.node(asked_).ring().partition_count());
+  EXPECT_EQ(partitions_behind_, ring_.world.node(asked_).cluster().ring().partition_count());
 }
 
 TEST_F(RingBackup, HasTheWritesThatAFullHomeCannotStore) {

@@ -30,7 +30,7 @@ WorldOptions RingOf(int nodes) {
 std::vector<int> ListOf(const World& world, const Key& key) {
   std::vector<int> nodes;
   const uint16_t slot = PositionOf(key.db, key.bytes, world.keys()).slot;
-  for (const NodeId id : world.node(0).ring().PreferenceList(slot)) {
+  for (const NodeId id : world.node(0).cluster().ring().PreferenceList(slot)) {
     nodes.push_back(world.IndexOf(id));
   }
   return nodes;
@@ -251,7 +251,7 @@ TEST(EndOfAPartition, MakesNoSecondHomeOfTheNodeThatWasAlone) {
     rivals.Finish();
     EXPECT_EQ(rivals.twice(), 0);
     EXPECT_LT(rivals.last_failed_us(), healed_us);
-    EXPECT_FALSE(ring.world.node(alone).VitalsOf(World::IdOf(alone)).catches_up);
+    EXPECT_FALSE(ring.world.node(alone).status().VitalsOf(World::IdOf(alone)).catches_up);
   }
 }
 

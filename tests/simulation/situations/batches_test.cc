@@ -37,7 +37,7 @@ class Batches : public testing::Test {
   static constexpr uint32_t kDb = 1;  // it stays together
 
   explicit Batches(const WorldOptions& options = WithRuns()) : ring_(options) {
-    const auto nodes = ring_.world.node(0).ring().Replicas(position_.slot);
+    const auto nodes = ring_.world.node(0).cluster().ring().Replicas(position_.slot);
     home_ = ring_.world.IndexOf(nodes.front());
     asked_ = ring_.world.IndexOf(nodes.back());
     ring_.world.set_trace([this](const std::string& line) { trace_.push_back(line); });
@@ -221,7 +221,8 @@ TEST_F(Batches, ThePlacementChanges) {
   ring_.world.Start(3);
   const Node& node = ring_.world.node(asked_);
   int sent = 0;
-  for (; node.state().members.size() < 4 || node.ring().in_motion(); sent += 3) {
+  for (; node.cluster().state().members.size() < 4 || node.cluster().ring().in_motion();
+       sent += 3) {
     ASSERT_LT(sent, 30'000) << "the join does not end";
     SendIncrs();
     ring_.Run(2);

@@ -28,7 +28,7 @@ class DyingHome : public testing::Test {
   explicit DyingHome(const ClusterSettings& settings = {}, bool at_least_once = false)
       : ring_(ThreeNodes(settings, at_least_once)) {
     const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
-    const auto nodes = ring_.world.node(0).ring().Replicas(slot);
+    const auto nodes = ring_.world.node(0).cluster().ring().Replicas(slot);
     home_ = ring_.world.IndexOf(nodes[0]);
     asked_ = ring_.world.IndexOf(nodes[2]);
   }
@@ -78,7 +78,7 @@ class DyingHomeAtLeastOnce : public DyingHome {
  protected:
   DyingHomeAtLeastOnce() : DyingHome({}, true) {}
 
-  uint64_t repeated() { return ring_.world.node(asked_).counters().programs_repeated; }
+  uint64_t repeated() { return ring_.world.node(asked_).status().counters().programs_repeated; }
 };
 
 // The stand-in is far, so the other replica answers the home first.
@@ -300,7 +300,7 @@ TEST_F(DyingHome, AWaitingClientTakesTheElementThatOnlyTheHomeHasPopped) {
 TEST_F(DyingHome, AHomeThatStoodStillDoesNotRunADeniedProgram) {
   ring_.world.Pause(home_, ring_.world.now_us() + 700 * kMs);
   EXPECT_EQ(Ask({"incr", "key"}), "1");
-  EXPECT_EQ(ring_.world.node(asked_).counters().programs_recovered, 1);
+  EXPECT_EQ(ring_.world.node(asked_).status().counters().programs_recovered, 1);
   ring_.Run(10'000);
   EXPECT_EQ(Ask({"get", "key"}), "1");
 }
@@ -436,7 +436,7 @@ TEST_F(DyingHome, ANodeThatJoinsConfirmsNoDeniedProgram) {
   for (const int node : {witness, asked_}) ring_.world.network().Swallow(home_, node, true);
   Begin({"incr", "key"});
   ring_.Run(530);
-  ASSERT_EQ(ring_.world.node(asked_).counters().programs_recovered, 1);
+  ASSERT_EQ(ring_.world.node(asked_).status().counters().programs_recovered, 1);
   ring_.world.Start(3);
   Answers();
   for (const int node : {witness, asked_}) ring_.world.network().Swallow(home_, node, false);

@@ -22,7 +22,7 @@ class ReadsFromAfar : public testing::Test {
   }
 
   ReadsFromAfar() {
-    const auto replicas = world_.node(0).ring().Replicas(world_.keys().SlotOf(0, "key"));
+    const auto replicas = world_.node(0).cluster().ring().Replicas(world_.keys().SlotOf(0, "key"));
     first_ = world_.IndexOf(replicas[0]);
     second_ = world_.IndexOf(replicas[1]);
     in_zone_ = world_.IndexOf(replicas[2]);
@@ -96,7 +96,7 @@ TEST_F(ReadsFromAfar, EachPeerGetsOneMessageUntilThatIsFull) {
   EXPECT_EQ(After(20).size(), ValuesRequest::kMostKeys + 1);
   EXPECT_EQ(sent_[ValuesRequest::kType], 6);
   EXPECT_EQ(sent_[ReadRequest::kType], 0);
-  EXPECT_EQ(world_.node(reader_).counters().operations_in_flight, 0U);
+  EXPECT_EQ(world_.node(reader_).status().counters().operations_in_flight, 0U);
 }
 
 TEST_F(ReadsFromAfar, NoValueCrossesZones) {
@@ -183,7 +183,7 @@ TEST_F(ReadsFromAfar, BatchesGoOnInMotion) {
   Lose(TransferResponse::kType, 6);
   world_.Start(6);
   ring_.Run(5000);
-  ASSERT_TRUE(world_.node(reader_).ring().in_motion());
+  ASSERT_TRUE(world_.node(reader_).cluster().ring().in_motion());
   for (const int node : {reader_, in_zone_}) {
     reader_ = node;
     Begin(5);

@@ -27,7 +27,7 @@ class ForgedFramesTest : public testing::Test {
       const int from = (to + 1) % kForgedNodes;
       std::string frame;
       Encode(MergeRequest{.request = 0,
-                          .epoch = ring_.world.node(from).state().epoch,
+                          .epoch = ring_.world.node(from).cluster().state().epoch,
                           .stamp = ring_.world.StampOf(from),
                           .key = key,
                           .object = encoded},
@@ -46,7 +46,7 @@ TEST_F(ForgedFramesTest, ACounterThatNobodyReachesIsRefusedAndTheNextSetStays) {
   forged.context.Add({forged.siblings[0].dot.actor, UINT64_MAX});
   TellAll("k", forged);
   for (int node = 0; node < kForgedNodes; ++node) {
-    EXPECT_EQ(ring_.world.node(node).counters().messages_bad, 1U);
+    EXPECT_EQ(ring_.world.node(node).status().counters().messages_bad, 1U);
     const std::string value = "after" + std::to_string(node);
     ASSERT_TRUE(ring_.Set(node, "k", value));
     EXPECT_EQ(ring_.Get((node + 1) % kForgedNodes, "k"), value);

@@ -60,15 +60,15 @@ TEST(AForgedClusterState, LosesNothingAndStopsNobodyAlsoAfterARestart) {
   SmallWorld ring(3, true);
   for (int i = 0; i < kForgedKeys; ++i)
     ASSERT_TRUE(ring.Set(i % 3, KeyOf(i), "v" + std::to_string(i)));
-  const ClusterState before = ring.world.node(0).state();
+  const ClusterState before = ring.world.node(0).cluster().state();
   for (const std::string& frame : Forgeries(before)) {
     for (const int to : {0, 2}) {
       ring.world.network().Send(ring.world.now_us(), 1, to, false, frame);
     }
   }
   ring.Run(10'000);
-  EXPECT_GT(ring.world.node(0).counters().states_refused, 6U);
-  for (int node = 0; node < 3; ++node) EXPECT_EQ(ring.world.node(node).state(), before);
+  EXPECT_GT(ring.world.node(0).status().counters().states_refused, 6U);
+  for (int node = 0; node < 3; ++node) EXPECT_EQ(ring.world.node(node).cluster().state(), before);
   ExpectAllThere(ring);
   for (int node = 0; node < 3; ++node) {
     ring.world.Crash(node, Loss::kNothing);

@@ -22,11 +22,11 @@ TEST(NodeBehindAName, FoundsItsRingInATick) {
   now.mono_us = kSecond;
   now.wall_ms = kWall;
   const auto node = Node::Start(options, &engine, "", now, &effects).value();
-  ASSERT_FALSE(node->ready());
-  node->NoteLookUp(now, {"ring.example", {"10.0.0.1"}});
+  ASSERT_FALSE(node->cluster().ready());
+  node->Tell(LookedUp{now, {"ring.example", {"10.0.0.1"}}});
   node->Step(now, Tick{}, &effects);
-  ASSERT_TRUE(node->ready());
-  EXPECT_EQ(node->ring().Replicas(0).size(), 1);
+  ASSERT_TRUE(node->cluster().ready());
+  EXPECT_EQ(node->cluster().ring().Replicas(0).size(), 1);
 }
 
 }  // namespace

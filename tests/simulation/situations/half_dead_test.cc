@@ -23,7 +23,7 @@ class SickRing {
   }
   explicit SickRing(const WorldOptions& options = Options(true)) : small_(options) {
     const Node& first = world().node(0);
-    for (const NodeId id : first.ring().PreferenceList(first.SlotOf({kDb, {}})))
+    for (const NodeId id : first.cluster().ring().PreferenceList(first.keys().SlotOf({kDb, {}})))
       order_.push_back(world().IndexOf(id));
   }
 
@@ -31,10 +31,10 @@ class SickRing {
   int at(size_t node) const { return order_.at(node); }
   NodeId id(size_t node) const { return World::IdOf(at(node)); }
   const Node& node(size_t node) { return world().node(at(node)); }
-  StrictStatus StatusAt(size_t one) { return node(one).StrictDatabases().at(0); }
+  StrictStatus StatusAt(size_t one) { return node(one).status().StrictDatabases().at(0); }
   uint64_t Elections() {
     uint64_t count = 0;
-    for (const int one : order_) count += world().node(one).counters().strict_elections;
+    for (const int one : order_) count += world().node(one).status().counters().strict_elections;
     return count;
   }
 
@@ -108,8 +108,8 @@ TEST(HungSyncs, AFollowerThatStoresNothingIsBehind) {
   EXPECT_EQ(ring.Incr(2), "1");
   ring.Run(2500);
   EXPECT_EQ(ring.StatusAt(2).behind, std::vector{ring.id(1)});
-  EXPECT_NE(ring.node(2).JudgeHealth().why_not_safe, "");
-  EXPECT_EQ(ring.node(1).JudgeHealth().why_not_safe, "");
+  EXPECT_NE(ring.node(2).status().JudgeHealth().why_not_safe, "");
+  EXPECT_EQ(ring.node(1).status().JudgeHealth().why_not_safe, "");
   EXPECT_PRED2(NamesCause, ring.Move(2, ring.id(1)), "is behind");
 }
 
@@ -139,11 +139,11 @@ TEST(HungSyncs, AnotherHomeOrMinterGivesWayAndReturns) {
     EXPECT_EQ(ring.Set(2), "OK");
   }
   EXPECT_LT(ring.world().now_us() - began_us, 400'000);
-  EXPECT_NE(ring.node(2).JudgeHealth().why_not_safe, "");
-  EXPECT_PRED2(NamesCause, ring.node(0).JudgeHealth().why_not_ready, "disk stalls");
+  EXPECT_NE(ring.node(2).status().JudgeHealth().why_not_safe, "");
+  EXPECT_PRED2(NamesCause, ring.node(0).status().JudgeHealth().why_not_ready, "disk stalls");
   ring.world().ResumeAll();
   ring.Run(5000);
-  EXPECT_EQ(ring.node(0).JudgeHealth().why_not_ready, "");
+  EXPECT_EQ(ring.node(0).status().JudgeHealth().why_not_ready, "");
   EXPECT_EQ(ring.Incr(0), "5");
 }
 

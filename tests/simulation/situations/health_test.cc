@@ -8,7 +8,9 @@
 namespace cartwheel::sim {
 namespace {
 
-Health HealthAt(const SmallWorld& ring, int node) { return ring.world.node(node).JudgeHealth(); }
+Health HealthAt(const SmallWorld& ring, int node) {
+  return ring.world.node(node).status().JudgeHealth();
+}
 
 bool IsSafeAt(const SmallWorld& ring, int node) {
   return HealthAt(ring, node).why_not_safe.empty();
@@ -87,7 +89,7 @@ TEST(RingHealth, NobodyIsSafeToStopUntilARestartedNodeHasItsWrites) {
     uint64_t copies = 0;
     for (int node = 0; node < nodes; ++node) {
       copies += ring.world.engine(node).CountKeys(0, 0, kSlotCount - 1).keys;
-      EXPECT_EQ(ring.world.node(node).counters().hints_pending, 0);
+      EXPECT_EQ(ring.world.node(node).status().counters().hints_pending, 0);
     }
     EXPECT_EQ(copies, 3 * 200);
   }

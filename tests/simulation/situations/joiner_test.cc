@@ -31,15 +31,15 @@ TEST(Joiner, StaysBehindUntilReadsHaveSwitchedToIt) {
   ASSERT_TRUE(ring.Set(0, keys.at(*damaged), "meets the damage"));
   ring.Run(10'000);
   const Node& joiner = ring.world.node(kJoiner);
-  ASSERT_TRUE(joiner.ring().in_motion());
-  EXPECT_TRUE(joiner.MayHaveLost());
+  ASSERT_TRUE(joiner.cluster().ring().in_motion());
+  EXPECT_TRUE(joiner.status().MayHaveLost());
 
   for (int node = 0; node <= kJoiner; ++node) {
     ring.world.Reconfigure(node, [](LiveOptions* live) { live->transfer_rate_bytes = 64 << 20; });
   }
   ring.Run(120'000);
-  EXPECT_FALSE(joiner.ring().in_motion());
-  EXPECT_FALSE(joiner.MayHaveLost());
+  EXPECT_FALSE(joiner.cluster().ring().in_motion());
+  EXPECT_FALSE(joiner.status().MayHaveLost());
 }
 
 }  // namespace

@@ -48,7 +48,8 @@ class ALateFlush : public testing::Test {
   const Key key_{0, "k"};
   SmallWorld ring_;
   World& world_ = ring_.world;
-  const int home_ = world_.IndexOf(world_.node(0).ring().Replicas(world_.node(0).SlotOf(key_))[0]);
+  const int home_ = world_.IndexOf(
+      world_.node(0).cluster().ring().Replicas(world_.node(0).keys().SlotOf(key_))[0]);
   const int peer_ = (home_ + 1) % 3;
 };
 

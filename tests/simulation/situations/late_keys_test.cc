@@ -75,7 +75,7 @@ TEST(LateKeys, EqualSumsOfTheSlotSpareTheirQuestions) {
   SmallWorld ring(options);
   const Key key = {1, "a"};
   const uint16_t slot = PositionOf(key.db, key.bytes, ring.world.keys()).slot;
-  const int home = ring.world.IndexOf(ring.world.node(0).ring().Replicas(slot)[0]);
+  const int home = ring.world.IndexOf(ring.world.node(0).cluster().ring().Replicas(slot)[0]);
   int questions = 0;
   ring.world.set_trace(
       [&](const std::string& line) { questions += line.find(" confirm a") != std::string::npos; });

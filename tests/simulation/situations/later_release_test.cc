@@ -25,8 +25,8 @@ TEST(LaterRelease, HearsThatItsRequestIsUnsupported) {
     });
     ring.Run(5000);
     EXPECT_EQ(std::count(answers.begin(), answers.end(), EncodeControl(Unsupported{head})), 1);
-    EXPECT_EQ(ring.world.node(1).counters().messages_unknown, 1);
-    EXPECT_EQ(ring.world.node(0).counters().messages_unknown, 0);
+    EXPECT_EQ(ring.world.node(1).status().counters().messages_unknown, 1);
+    EXPECT_EQ(ring.world.node(0).status().counters().messages_unknown, 0);
   }
 }
 

@@ -20,7 +20,7 @@ class AListing : public testing::Test {
 
   int ReplicaAt(size_t rank) const {
     const Node& node = world_.node(0);
-    return world_.IndexOf(node.ring().PreferenceList(node.SlotOf(key_))[rank]);
+    return world_.IndexOf(node.cluster().ring().PreferenceList(node.keys().SlotOf(key_))[rank]);
   }
   // The node `deaf` gets no message meanwhile.
   void Write(const std::vector<std::string_view>& words, int deaf = -1) {
@@ -108,9 +108,9 @@ TEST_F(AListing, HasTheNewTypeOfAKeyWithoutARead) {
   Write({"hset", "k", "a", "1"});
   Write({"del", "k"}, second_);
   Write({"sadd", "k", "a"}, second_);
-  const uint64_t reads = world_.node(second_).counters().reads;
+  const uint64_t reads = world_.node(second_).status().counters().reads;
   EXPECT_EQ(List(second_), "k:set");
-  EXPECT_EQ(world_.node(second_).counters().reads, reads);
+  EXPECT_EQ(world_.node(second_).status().counters().reads, reads);
 }
 
 TEST_F(AListing, LacksAHashWhoseFlushOneReplicaMissed) {

@@ -29,7 +29,7 @@ class LongPrograms : public testing::Test {
   }
   explicit LongPrograms(bool anti_entropy = true) : ring_(Options(anti_entropy)) {
     const Node& node = ring_.world.node(0);
-    home_ = ring_.world.IndexOf(node.ring().PreferenceList(node.SlotOf(key_))[0]);
+    home_ = ring_.world.IndexOf(node.cluster().ring().PreferenceList(node.keys().SlotOf(key_))[0]);
     other_ = (home_ + 1) % 3;
     CHECK(ring_.Set(0, "k", "old"));
   }
@@ -103,7 +103,7 @@ class LongProgramsAfterAStart : public LongPrograms {
 
 TEST_F(LongProgramsAfterAStart, APlainSetWaits) {
   ExpectThatASetWaits();
-  EXPECT_GT(ring_.world.node(home_).counters().mints_passed_on, 0U);
+  EXPECT_GT(ring_.world.node(home_).status().counters().mints_passed_on, 0U);
 }
 
 TEST_F(LongPrograms, AChainOfThemStarvesNoSet) {
@@ -159,7 +159,7 @@ TEST_F(LongPrograms, ABusyScriptIsKilledWithoutATrace) {
   EXPECT_TRUE(Kill(ScriptKind::kScript).killed);
   EXPECT_TRUE(Await(script).starts_with("Script killed"));
   EXPECT_EQ(Await(Begin(other_, {"get", "k"})), "old");
-  EXPECT_TRUE(ring_.world.node(home_).slicer()->empty());
+  EXPECT_TRUE(ring_.world.node(home_).services().slicer->empty());
 }
 
 TEST_F(LongPrograms, AScriptLeavesAHomeThatStops) {
@@ -182,8 +182,8 @@ TEST_F(LongPrograms, AScriptMakesWayForAJoin) {
   const uint64_t script = Eval(kEndless);
   ring_.world.Start(3);
   EXPECT_EQ(Await(script, 8000), "waits");
-  EXPECT_EQ(ring_.world.node(home_).state().members.size(), 4U);
-  EXPECT_FALSE(ring_.world.node(home_).ring().in_motion());
+  EXPECT_EQ(ring_.world.node(home_).cluster().state().members.size(), 4U);
+  EXPECT_FALSE(ring_.world.node(home_).cluster().ring().in_motion());
   EXPECT_LT(Kill(ScriptKind::kNone).oldest.duration_us, 8'000'000) << "it has begun again";
 }
 

@@ -14,7 +14,7 @@ class AFirstReplicaReturns : public testing::Test {
  protected:
   AFirstReplicaReturns() {
     const Node& node = ring_.world.node(0);
-    first_ = ring_.world.IndexOf(node.ring().PreferenceList(node.SlotOf(key_))[0]);
+    first_ = ring_.world.IndexOf(node.cluster().ring().PreferenceList(node.keys().SlotOf(key_))[0]);
     other_ = (first_ + 1) % 3;
     EXPECT_EQ(Ask("incr"), "1");
     ring_.world.set_anti_entropy(false);
@@ -30,7 +30,7 @@ class AFirstReplicaReturns : public testing::Test {
     for (; ring_.world.now_us() < until_us; ring_.Run(20)) counted += Ask("incr") != "failed";
     EXPECT_GT(counted, 5);
   }
-  uint64_t PassedOn() const { return ring_.world.node(first_).counters().mints_passed_on; }
+  uint64_t PassedOn() const { return ring_.world.node(first_).status().counters().mints_passed_on; }
 
   void ExpectThatASetResets() {
     ASSERT_TRUE(ring_.Set(first_, key_.bytes, "0"));

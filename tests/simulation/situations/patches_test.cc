@@ -28,7 +28,8 @@ class Patches : public testing::TestWithParam<size_t> {
   }
 
   int NodeAt(size_t rank) {
-    return ring_.world.IndexOf(ring_.world.node(0).ring().PreferenceList(position_.slot)[rank]);
+    return ring_.world.IndexOf(
+        ring_.world.node(0).cluster().ring().PreferenceList(position_.slot)[rank]);
   }
   void Append(size_t rank, const std::string& text, uint8_t quorum = 2) {
     ProgramOperation program = MakeProgram(key_, {"append", "k", text});
@@ -48,7 +49,7 @@ class Patches : public testing::TestWithParam<size_t> {
   }
   bool HasModel(size_t rank) { return StoredAt(rank, position_).siblings[0].bytes == model_; }
   const StatusCounters& CountersAt(size_t rank) {
-    return ring_.world.node(NodeAt(rank)).counters();
+    return ring_.world.node(NodeAt(rank)).status().counters();
   }
 
   SmallWorld ring_{Options()};
@@ -77,7 +78,7 @@ TEST_P(Patches, AReplicaThatMissedOneCatchesUpWithTheNext) {
 
 TEST_P(Patches, AFallbackKeepsThemInOneHint) {
   const Position hint =
-      HintPosition(ring_.world.node(0).ring().Replicas(position_.slot)[2], position_);
+      HintPosition(ring_.world.node(0).cluster().ring().Replicas(position_.slot)[2], position_);
   for (const size_t rank : {0U, 1U, 3U}) Cut(rank, 2);
   ring_.Run(5000);
   for (int i = 0; i < 3; ++i) Append(0, "hinted");

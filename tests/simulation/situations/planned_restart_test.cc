@@ -66,7 +66,7 @@ TEST_F(APlannedRestart, KeepsTheOrderOfProgramsThatComeBack) {
   const Key key{0, "counter"};
   const uint16_t slot = PositionOf(key.db, key.bytes, ring_.world.keys()).slot;
   const auto replica = [&](size_t rank) {
-    return ring_.world.IndexOf(ring_.world.node(0).ring().Replicas(slot)[rank]);
+    return ring_.world.IndexOf(ring_.world.node(0).cluster().ring().Replicas(slot)[rank]);
   };
   const int home = replica(0);
   const int coordinator = replica(2);
@@ -99,7 +99,7 @@ TEST(AReturningHome, HasItsHintsBeforeItRunsPrograms) {
   SmallWorld ring(options);
   const Key key{0, "counter"};
   const uint16_t slot = PositionOf(key.db, key.bytes, ring.world.keys()).slot;
-  const int home = ring.world.IndexOf(ring.world.node(0).ring().Replicas(slot).front());
+  const int home = ring.world.IndexOf(ring.world.node(0).cluster().ring().Replicas(slot).front());
   const int other = (home + 1) % options.nodes;
   for (int count = 1; count <= 5; ++count) {
     ring.world.Crash(home, Loss::kNothing);

@@ -51,7 +51,7 @@ class ChangingRing : public SmallWorld {
     const auto* const program = std::get_if<ProgramAnswer>(&answer.result);
     return program != nullptr ? TextOf(program->outcome.reply) : "";
   }
-  const StatusCounters& CountersOf(int node) const { return world.node(node).counters(); }
+  const StatusCounters& CountersOf(int node) const { return world.node(node).status().counters(); }
 };
 
 TEST(Reconfigure, ChangesTheReplicaTimeout) {
@@ -79,7 +79,7 @@ TEST(Reconfigure, LetsTheProgramOfALostHomeRunAgain) {
     ChangingRing ring;
     if (changes) ring.Change([](LiveOptions* options) { options->at_least_once = true; });
     const Node& first = ring.world.node(0);
-    const auto replicas = first.ring().Replicas(first.SlotOf(Key{0, "key"}));
+    const auto replicas = first.cluster().ring().Replicas(first.keys().SlotOf(Key{0, "key"}));
     const int home = ring.world.IndexOf(replicas[0]);
     const int asked = ring.world.IndexOf(replicas[2]);
     // The witnesses hear of the program, but the home never hears their answers.
@@ -137,8 +137,8 @@ TEST(Reconfigure, ChangesTheRateOfTransfer) {
     if (changes) ring.Change([](LiveOptions* options) { options->transfer_rate_bytes = 100; });
     ring.world.Start(3);
     ring.Run(15'000);
-    ASSERT_EQ(ring.world.node(0).state().members.size(), 4U);
-    EXPECT_EQ(ring.world.node(0).ring().in_motion(), changes);
+    ASSERT_EQ(ring.world.node(0).cluster().state().members.size(), 4U);
+    EXPECT_EQ(ring.world.node(0).cluster().ring().in_motion(), changes);
   }
 }
 
@@ -149,10 +149,10 @@ TEST(Reconfigure, SpeedsUpATransferThatHasBegun) {
   ring.world.Start(3);
   ring.world.Reconfigure(3, [](LiveOptions* options) { options->transfer_rate_bytes = 1; });
   ring.Run(15'000);
-  EXPECT_TRUE(ring.world.node(0).ring().in_motion());
+  EXPECT_TRUE(ring.world.node(0).cluster().ring().in_motion());
   ring.world.Reconfigure(3, [](LiveOptions* options) { options->transfer_rate_bytes = 64 << 20; });
   ring.Run(15'000);
-  EXPECT_FALSE(ring.world.node(0).ring().in_motion());
+  EXPECT_FALSE(ring.world.node(0).cluster().ring().in_motion());
 }
 
 TEST(Reconfigure, ChangesTheUpgradeDelay) {
@@ -166,10 +166,10 @@ TEST(Reconfigure, ChangesTheUpgradeDelay) {
     ring.Run(5000);
   }
   ring.Run(15'000);
-  EXPECT_EQ(ring.world.node(0).state().level, kOldestLevel);
+  EXPECT_EQ(ring.world.node(0).cluster().state().level, kOldestLevel);
   ring.Change([](LiveOptions* options) { options->upgrade_delay_ms = 1000; });
   ring.Run(15'000);
-  EXPECT_EQ(ring.world.node(0).state().level, kHighestLevel);
+  EXPECT_EQ(ring.world.node(0).cluster().state().level, kHighestLevel);
 }
 
 TEST(Reconfigure, MakesARingACache) {
@@ -195,9 +195,9 @@ TEST(Reconfigure, ChangesTheSettingsOfProgramsAndKeepsTheirScripts) {
 
 TEST(Reconfigure, ChangesTheKeyspaceEvents) {
   ChangingRing ring;
-  EXPECT_EQ(ring.world.node(0).audience()->event_flags(), 0U);
+  EXPECT_EQ(ring.world.node(0).services().audience->event_flags(), 0U);
   ring.Change([](LiveOptions* options) { options->notifications = kNotifyKeyevent; });
-  EXPECT_EQ(ring.world.node(0).audience()->event_flags(), kNotifyKeyevent);
+  EXPECT_EQ(ring.world.node(0).services().audience->event_flags(), kNotifyKeyevent);
 }
 
 // The World drops the log, so this test drives a node itself.

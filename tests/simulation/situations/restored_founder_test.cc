@@ -26,7 +26,7 @@ TEST(ARestoredFounder, ServesNoStrictDatabaseBeforeItHearsItsGainer) {
   };
   ASSERT_EQ(count(), "1");
   world.Start(1);
-  while (world.node(0).state().members.size() == 1) ASSERT_TRUE(world.RunOne());
+  while (world.node(0).cluster().state().members.size() == 1) ASSERT_TRUE(world.RunOne());
   world.CopyDisk(0);
   ring.Run(10'000);
   ASSERT_EQ(count(), "2");

@@ -49,7 +49,8 @@ class RoundRepair : public testing::Test {
   SmallWorld ring_{Options()};
   const Key key_ = {0, "k"};
   const Position position_ = PositionOf(key_.db, key_.bytes, ring_.world.keys());
-  const int home_ = ring_.world.IndexOf(ring_.world.node(0).ring().Replicas(position_.slot)[0]);
+  const int home_ =
+      ring_.world.IndexOf(ring_.world.node(0).cluster().ring().Replicas(position_.slot)[0]);
 };
 
 TEST_F(RoundRepair, AnAcknowledgedWriteBringsTheEventsBeforeIt) {

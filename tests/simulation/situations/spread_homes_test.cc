@@ -28,7 +28,7 @@ class SpreadRing : public SmallWorld {
 
   HomesByNode Homes() const { return strict::CountHomes(world); }
   int HomeOf(uint32_t db) const {
-    return world.IndexOf(world.node(0).StrictDatabases().at(db - 1).home);
+    return world.IndexOf(world.node(0).status().StrictDatabases().at(db - 1).home);
   }
   void Restart(int node) {
     world.End(node);
@@ -81,9 +81,9 @@ TEST(SpreadHomes, AnOperatorsChoiceLastsUntilThatNodeRestarts) {
   const int wanted = ring.RestartHomeOf(1);
   const int chosen = ring.HomeOf(1);
   for (uint32_t db = 1; db <= 3; ++db) EXPECT_TRUE(ring.Choose(db, chosen));
-  const uint64_t elections = ring.world.node(chosen).counters().strict_elections;
+  const uint64_t elections = ring.world.node(chosen).status().counters().strict_elections;
   ring.Run(15'000);
-  EXPECT_EQ(ring.world.node(chosen).counters().strict_elections, elections);
+  EXPECT_EQ(ring.world.node(chosen).status().counters().strict_elections, elections);
   EXPECT_EQ(ring.Homes(), (HomesByNode{3, 0, 0}));
   for (const int node : {wanted, 3 - wanted - chosen}) ring.world.Crash(node, Loss::kNothing);
   ring.Run(3000);
@@ -166,7 +166,7 @@ TEST_F(SpreadHomesInSites, AHomeStaysWhileWritesWaitForOtherSites) {
     ASSERT_EQ(Order(kA, {SiteChange::kHome, "a", {}, db}), "done");
     ASSERT_EQ(Await(kA, {0, StrictOperation{db, true}}), "done");
   }
-  const int wanted = world_.IndexOf(world_.node(kA).StrictDatabases().at(0).home);
+  const int wanted = world_.IndexOf(world_.node(kA).status().StrictDatabases().at(0).home);
   world_.Crash(wanted, Loss::kNothing);
   ring_.Run(1000);
   world_.Start(wanted);

@@ -23,7 +23,7 @@ TEST(StandIn, AWriteOutlivesOneDiskAfterTheOther) {
   for (int i = 0; key.empty(); ++i) {
     const std::string name = "key" + std::to_string(i);
     position = PositionOf(0, name, world.keys());
-    if (!world.node(0).ring().Holds(position.slot, World::IdOf(kGainer))) key = name;
+    if (!world.node(0).cluster().ring().Holds(position.slot, World::IdOf(kGainer))) key = name;
   }
   for (const int node : {kLeaver, kOther}) {
     world.network().Cut(node, kGainer, FaultKind::kTwoWayCut);
@@ -32,7 +32,7 @@ TEST(StandIn, AWriteOutlivesOneDiskAfterTheOther) {
   ring.Run(5000);
   ring.Begin(kLeaver, {0, LeaveOperation{}});
   ring.Run(5000);
-  const Ring& known = world.node(kGainer).ring();
+  const Ring& known = world.node(kGainer).cluster().ring();
   ASSERT_EQ(known.phase(), MotionPhase::kFetch);
   ASSERT_TRUE(known.Holds(position.slot, World::IdOf(kGainer)));
   ASSERT_FALSE(known.HasFetched(position.slot, World::IdOf(kGainer)));

@@ -18,7 +18,7 @@ class RingWithUsers : public SmallWorld {
  public:
   explicit RingWithUsers(uint64_t seed = 1, int nodes = 3) : SmallWorld(OptionsFor(seed, nodes)) {}
 
-  RingUsers& At(int node) const { return *world.node(node).users(); }
+  RingUsers& At(int node) const { return *world.node(node).services().users; }
   void Change(int node, const std::string& name, std::optional<std::string> rules) {
     At(node).Change({{name, std::move(rules)}}, world.NowOf(node).wall_ms);
     Ask(node, {0, UsersOperation{}});

@@ -59,7 +59,7 @@ class WaitingClients : public testing::Test {
   // The nodes of the queue's slot, its home first.
   std::vector<int> Nodes() {
     std::vector<int> nodes;
-    const Ring& ring = ring_.world.node(0).ring();
+    const Ring& ring = ring_.world.node(0).cluster().ring();
     const uint16_t slot = PositionOf(0, kQueue.bytes, ring_.world.keys()).slot;
     for (const NodeId id : ring.PreferenceList(slot)) nodes.push_back(ring_.world.IndexOf(id));
     return nodes;
@@ -181,7 +181,9 @@ TEST_F(WaitingClients, AClientThatGoesWhileItPopsLeavesAllInItsPlace) {
 TEST(WokenClients, AGateOpensAlthoughAnotherTryHasTakenItsTicket) {
   SmallWorld ring(3);
   const Node& node = ring.world.node(0);
-  const auto home_of = [&](const Key& key) { return node.ring().Replicas(node.SlotOf(key))[0]; };
+  const auto home_of = [&](const Key& key) {
+    return node.cluster().ring().Replicas(node.keys().SlotOf(key))[0];
+  };
   const auto ask = [&](const Key& key, const std::vector<std::string_view>& words) {
     const Answer answer = ring.Ask(0, {0, MakeProgram(key, words)});
     const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
@@ -202,7 +204,7 @@ TEST(WokenClients, AGateOpensAlthoughAnotherTryHasTakenItsTicket) {
       if constexpr (std::is_same_v<decltype(message), const ProgramRequest&>) {
         if (message.ticket.number == 0) return;
         ProgramRequest request = message;
-        request.slot = node.SlotOf(other);
+        request.slot = node.keys().SlotOf(other);
         request.call = detour.call;
         delivery->frame.clear();
         Encode(request, &delivery->frame);

@@ -43,9 +43,9 @@ TEST_P(AWrongClock, ChangesNoExpiry) {
 TEST_P(AWrongClock, IsSeenFromEveryNode) {
   for (int node = 0; node < 3; ++node) {
     const Node& n = ring_.world.node(node);
-    EXPECT_NEAR(static_cast<double>(n.ClockSkewMs(World::IdOf(0))),
+    EXPECT_NEAR(static_cast<double>(n.cluster().ClockSkewMs(World::IdOf(0))),
                 static_cast<double>(GetParam()) / 1000, 5);
-    EXPECT_NEAR(static_cast<double>(n.ClockSkewMs(World::IdOf(1))), 0, 5);
+    EXPECT_NEAR(static_cast<double>(n.cluster().ClockSkewMs(World::IdOf(1))), 0, 5);
   }
 }
 
@@ -69,7 +69,7 @@ TEST_P(AWrongClock, IsForgottenOnceItIsSetRight) {
   EXPECT_NEAR(static_cast<double>(ring_.Ttl(0, "k")), kMinuteMs, 1000);
   ring_.Run(2'000);
   EXPECT_NEAR(static_cast<double>(ring_.Ttl(0, "k")), kMinuteMs - 2'000, 1000);
-  EXPECT_NEAR(static_cast<double>(ring_.world.node(1).ClockSkewMs(World::IdOf(0))), 0, 5);
+  EXPECT_NEAR(static_cast<double>(ring_.world.node(1).cluster().ClockSkewMs(World::IdOf(0))), 0, 5);
 }
 
 TEST_P(AWrongClock, IsKnownWithinMomentsOfARestart) {
@@ -140,8 +140,8 @@ TEST(AClockThatWasNeverSet, KeepsNoNodeFromJoiningAndChangesNoExpiry) {
   ring.world.clock(3).JumpWall(ring.world.now_us(), -kFirstWallMs * 1000);
   ring.world.Start(3);
   ring.Run(20'000);
-  ASSERT_TRUE(ring.world.node(3).ready());
-  EXPECT_EQ(ring.world.node(3).state(), ring.world.node(0).state());
+  ASSERT_TRUE(ring.world.node(3).cluster().ready());
+  EXPECT_EQ(ring.world.node(3).cluster().state(), ring.world.node(0).cluster().state());
   ASSERT_TRUE(ring.Set(3, "k", "v", kMinuteMs));
   for (int node = 0; node < 4; ++node) {
     EXPECT_NEAR(static_cast<double>(ring.Ttl(node, "k")), kMinuteMs, 1000);

@@ -120,7 +120,7 @@ Finding BackupClient::JudgeFile(bool warns) {
   }
   if (*keys != right) return "has keys of different moments";
   // FORCE does not wait for a disk, so the only replica may still lose these writes.
-  if (kind_ == Kind::kPlain || world_->node(node_).ring().Replicas(0).size() > 1)
+  if (kind_ == Kind::kPlain || world_->node(node_).cluster().ring().Replicas(0).size() > 1)
     journals_.push_back(journal);
   return std::nullopt;
 }

@@ -75,8 +75,8 @@ void ClockFaults::Restart(int node) {
 
 void ClockFaults::RestartHome() {
   for (const int node : members_) {
-    if (!world_->IsUp(node) || !world_->node(node).serves()) continue;
-    for (const StrictStatus& status : world_->node(node).StrictDatabases()) {
+    if (!world_->IsUp(node) || !world_->node(node).cluster().serves()) continue;
+    for (const StrictStatus& status : world_->node(node).status().StrictDatabases()) {
       if (status.db == db_ && status.home == World::IdOf(node)) return Restart(node);
     }
   }
@@ -99,7 +99,7 @@ void ClockFaults::ChooseNodes() {
   if (world_->hits().Of(FaultKind::kFlippedRecord) > 0) return;
   // A small home site has no replica to spare.
   if (world_->IsUp(members_.front())) {
-    const ClusterState& whole = world_->node(members_.front()).whole_state();
+    const ClusterState& whole = world_->node(members_.front()).cluster().whole_state();
     const Site* const home = SiteNumbered(whole, VotingSiteOf(whole, db_));
     if (home != nullptr && IsSmallSite(whole, *home)) return;
   }
@@ -121,7 +121,7 @@ void ClockFaults::CheckSkews(int64_t wrong_ms) {
   for (const int node : members_) {
     for (const int other : members_) {
       if (node == absent_ || other == absent_) continue;
-      const int64_t skew_ms = world_->node(node).ClockSkewMs(World::IdOf(other));
+      const int64_t skew_ms = world_->node(node).cluster().ClockSkewMs(World::IdOf(other));
       if (std::abs(skew_ms - std::ranges::count(wrong_, other) * wrong_ms) <= kTimingSlackMs)
         continue;
       Fail(fmt::format("node {} takes node {} for {} ms ahead", node + 1, other + 1, skew_ms));

@@ -25,7 +25,9 @@ class HalfDeadPhase {
   void RunFor(int64_t us) { world_->RunUntil(world_->now_us() + us); }
   int AnyOf(const std::vector<int>& nodes) { return nodes[random_.Below(nodes.size())]; }
   uint64_t Elections() const;
-  StrictStatus StatusAt(int node) const { return world_->node(node).StrictDatabases().front(); }
+  StrictStatus StatusAt(int node) const {
+    return world_->node(node).status().StrictDatabases().front();
+  }
   void Ask(int sick);
   void AwaitReplies();
   void Serve(int sick);
@@ -48,7 +50,7 @@ class HalfDeadPhase {
 
 uint64_t HalfDeadPhase::Elections() const {
   uint64_t count = 0;
-  for (const int node : members_) count += world_->node(node).counters().strict_elections;
+  for (const int node : members_) count += world_->node(node).status().counters().strict_elections;
   return count;
 }
 
@@ -70,7 +72,7 @@ void HalfDeadPhase::AwaitReplies() {
 
 // This outlasts node-timeout, after which the nodes give up their silent links.
 void HalfDeadPhase::Serve(int sick) {
-  const uint64_t most = Elections() + world_->node(sick).StrictDatabases().size();
+  const uint64_t most = Elections() + world_->node(sick).status().StrictDatabases().size();
   const int64_t end_us = world_->now_us() + 3 * timeout_us_ / 2;
   while (IsWell() && world_->now_us() < end_us) {
     Ask(sick);
@@ -87,7 +89,7 @@ void HalfDeadPhase::HangSyncs(int sick) {
   for (const int node : replicas_) {
     if (node == sick || !IsWell()) continue;
     if (!Contains(StatusAt(node).behind, World::IdOf(sick))) Fail("it is not behind");
-    if (replicas_.size() == 3 && world_->node(node).JudgeHealth().why_not_safe.empty())
+    if (replicas_.size() == 3 && world_->node(node).status().JudgeHealth().why_not_safe.empty())
       Fail("another replica is safe to stop");
   }
   world_->ResumeAll();

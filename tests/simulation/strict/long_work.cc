@@ -26,7 +26,8 @@ void AwaitDemands(World* world, Requests* requests) {
 
 uint64_t CountElections(const World& world) {
   uint64_t count = 0;
-  for (const int node : MembersOf(world)) count += world.node(node).counters().strict_elections;
+  for (const int node : MembersOf(world))
+    count += world.node(node).status().counters().strict_elections;
   return count;
 }
 
@@ -84,7 +85,7 @@ void PlaySlowCopy(World* world, Requests* requests) {
     const int64_t takes_us = std::min(static_cast<int64_t>(delivery.frame.size()) * 2, kSecond);
     world->Call(world->now_us(), [=] { world->Pause(follower, world->now_us() + takes_us); });
   });
-  const auto copies = [&] { return world->node(follower).counters().strict_copies; };
+  const auto copies = [&] { return world->node(follower).status().counters().strict_copies; };
   const uint64_t before = copies();
   world->ResumeAll();
   for (int writes = 0; writes < 2000 && copies() == before; ++writes) {
@@ -108,7 +109,7 @@ void PlayBusyHoles(World* world, Requests* requests) {
     const std::string list = "busy list " + std::to_string(hole);
     Demand(requests, home, {"rpush", list, "a", "b", "c", "d"});
     world->RunUntil(world->now_us() + kSecond);
-    world->FlipRecordAt(follower, world->node(follower).Place({kMainDb, list}));
+    world->FlipRecordAt(follower, world->node(follower).keys().Place({kMainDb, list}));
     // Batches take another connection than the record, and overtake it.
     for (int writes = 0; writes < 100; ++writes) {
       Demand(requests, home, {"rpoplpush", list, list});

@@ -16,9 +16,10 @@ void MessageClients::AddScript() {
   std::vector<uint64_t> listeners;
   for (const int node : members) {
     const auto reaches_node = [&](int other) {
-      if (!world_->IsUp(other) || !world_->node(other).ready()) return other != node;
+      if (!world_->IsUp(other) || !world_->node(other).cluster().ready()) return other != node;
       const Node& peer = world_->node(other);
-      return peer.state().Find(World::IdOf(node)) != nullptr && peer.IsAlive(World::IdOf(node));
+      return peer.cluster().state().Find(World::IdOf(node)) != nullptr &&
+             peer.cluster().IsAlive(World::IdOf(node));
     };
     if (std::ranges::all_of(members, reaches_node)) listeners.push_back(requests_->LaneOf(node));
   }

@@ -14,7 +14,7 @@ namespace cartwheel::sim::strict {
 namespace {
 
 bool ReportsOutage(const World& world, int node) {
-  const Health health = world.node(node).JudgeHealth();
+  const Health health = world.node(node).status().JudgeHealth();
   return std::ranges::count(health.outages, kMainDb, &Outage::db) > 0;
 }
 
@@ -26,9 +26,9 @@ std::string HidesOutage(int node) {
 
 Finding UnreportedRefusal(const World& world, int node, const Answer& answer) {
   const auto* const refusal = std::get_if<NoQuorum>(&answer.result);
-  if (refusal == nullptr || refusal->which != kOfMajority || !world.node(node).ready())
+  if (refusal == nullptr || refusal->which != kOfMajority || !world.node(node).cluster().ready())
     return std::nullopt;
-  return world.node(node).JudgeHealth().outages.empty() ? HidesOutage(node) : Finding();
+  return world.node(node).status().JudgeHealth().outages.empty() ? HidesOutage(node) : Finding();
 }
 
 bool Outages::SubmitAndAwait(int node) {
@@ -87,7 +87,7 @@ void Outages::LoseCalls() {
   ExpectOutage(replicas.back());
   // The calls of FORCE fail meanwhile.
   world_->RunUntil(world_->now_us() + NodeOptions().node_timeout_ms * kMs + kSecond);
-  if (!world_->node(replicas.front()).VitalsOf(World::IdOf(replicas.back())).has_outage)
+  if (!world_->node(replicas.front()).status().VitalsOf(World::IdOf(replicas.back())).has_outage)
     requests_->Fail("the home does not learn of another node's outage");
   world_->set_tamper(nullptr);
   AwaitNoOutage();

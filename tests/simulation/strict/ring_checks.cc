@@ -50,8 +50,9 @@ std::vector<int> ReplicasOf(const World& world, uint32_t db) {
   const Node& first = world.node(MembersOf(world).front());
   const uint16_t slot = world.keys().SlotOf(db, {});
   std::vector<int> replicas;
-  for (const NodeId id : first.ring().Replicas(slot)) replicas.push_back(world.IndexOf(id));
-  for (const StrictStatus& status : first.StrictDatabases()) {
+  for (const NodeId id : first.cluster().ring().Replicas(slot))
+    replicas.push_back(world.IndexOf(id));
+  for (const StrictStatus& status : first.status().StrictDatabases()) {
     const auto home = std::ranges::find(replicas, world.IndexOf(status.home));
     if (status.db == db && home != replicas.end()) std::iter_swap(home, replicas.begin());
   }
@@ -81,10 +82,11 @@ Finding UnequalCopies(const World& world, uint32_t db) {
 Finding Unsettled(const World& world) {
   const std::vector<int> members = MembersOf(world);
   for (const int node : members) {
-    if (!world.IsUp(node) || !world.node(node).ready())
+    if (!world.IsUp(node) || !world.node(node).cluster().ready())
       return fmt::format("node {} is not ready", node + 1);
-    const ClusterState& state = world.node(node).state();
-    if (state.epoch != world.node(members[0]).state().epoch) return "the members' states differ";
+    const ClusterState& state = world.node(node).cluster().state();
+    if (state.epoch != world.node(members[0]).cluster().state().epoch)
+      return "the members' states differ";
     if (state.in_motion()) return "the ring is in motion";
     const auto stay = std::ranges::count_if(state.members, [](const Member& member) {
       return member.status != MemberStatus::kLeaving;
@@ -97,13 +99,14 @@ Finding Unsettled(const World& world) {
 
 Finding Unsound(const World& world) {
   for (const int node : MembersOf(world)) {
-    if (!world.IsUp(node) || !world.node(node).ready())
+    if (!world.IsUp(node) || !world.node(node).cluster().ready())
       return fmt::format("node {} is not ready", node + 1);
     if (world.engine(node).HasDamaged())
       return fmt::format("node {} has a damaged record", node + 1);
-    for (const StrictStatus& status : world.node(node).StrictDatabases()) {
+    for (const StrictStatus& status : world.node(node).status().StrictDatabases()) {
       const NodeId id = World::IdOf(node);
-      if (!world.node(node).ring().Holds(world.keys().SlotOf(status.db, {}), id)) continue;
+      if (!world.node(node).cluster().ring().Holds(world.keys().SlotOf(status.db, {}), id))
+        continue;
       if (status.state == StrictStatus::State::kOn && Contains(status.counting, id) &&
           !StillRecovers(world, node, status.db))
         continue;

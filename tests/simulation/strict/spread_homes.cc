@@ -46,7 +46,7 @@ void RestartInOrder(World* world, Requests* requests, const std::vector<int>& no
 Finding UnevenHomes(const World& world) {
   if (auto unsound = Unsound(world)) return unsound;
   const std::vector<size_t> counts = CountHomes(world);
-  const size_t databases = world.node(MembersOf(world)[0]).StrictDatabases().size();
+  const size_t databases = world.node(MembersOf(world)[0]).status().StrictDatabases().size();
   const size_t voters = ReplicasOf(world, kMainDb).size();
   const size_t most = voters == counts.size() ? counts.back() + 1 : (databases - 1) / voters + 1;
   if (counts.front() <= most) return std::nullopt;
@@ -86,7 +86,7 @@ void CutBeside(World* world, int last, int peer) {
 std::vector<size_t> CountHomes(const World& world) {
   std::vector<size_t> counts;
   for (const int node : MembersOf(world)) {
-    const std::vector<StrictStatus> rows = world.node(node).StrictDatabases();
+    const std::vector<StrictStatus> rows = world.node(node).status().StrictDatabases();
     counts.push_back(
         static_cast<size_t>(std::ranges::count(rows, World::IdOf(node), &StrictStatus::home)));
   }
@@ -122,11 +122,11 @@ void SpreadAfterRestarts(World* world, Requests* requests, TransactionClients* c
 
 void KeepHomes(World* world, Requests* requests) {
   const int node = MembersOf(*world)[0];
-  const size_t count = world->node(node).StrictDatabases().size();
+  const size_t count = world->node(node).status().StrictDatabases().size();
   const auto kept = std::make_shared<size_t>(0);
   RunPast(world, requests, [&]() -> Finding {
     if (count == 1 || *kept == count) return std::nullopt;
-    const StrictStatus status = world->node(node).StrictDatabases().at(*kept);
+    const StrictStatus status = world->node(node).status().StrictDatabases().at(*kept);
     if (requests->OldestOpen() == 0 && status.home != 0) {
       requests->Add(StrictOperation{.db = status.db, .home = status.home},
                     [kept](const Span& span, const auto&) { *kept += span.is_done() ? 1 : 0; });

@@ -49,7 +49,7 @@ class StrictRun : public SeedRun {
   }
   void OnStep(int node, const CausalContext*) override {
     RenewCopy(node);
-    if (world_.node(node).counters().strict_mismatches == 0 || !IsWell()) return;
+    if (world_.node(node).status().counters().strict_mismatches == 0 || !IsWell()) return;
     requests_.Fail(fmt::format("a batch does not fit the copy of node {}", node + 1));
   }
 
@@ -120,8 +120,8 @@ void StrictRun::OnNodeDown(int node) {
 // The manual forbids two kinds of old directories: one from before an OFF, and that of a ring of
 // one which has grown since. So the operator copies the disk again.
 void StrictRun::RenewCopy(int node) {
-  if (!world_.node(node).ready()) return;
-  const ClusterState& state = world_.node(node).state();
+  if (!world_.node(node).cluster().ready()) return;
+  const ClusterState& state = world_.node(node).cluster().state();
   const std::pair now(state.IsStrict(kMainDb), state.members.size() == 1);
   const auto before = std::exchange(modes_[node], now);
   if (before.first <= now.first && before.second <= now.second) return;
@@ -159,14 +159,18 @@ int StrictRun::AnyMember() {
 // One disk at a time may lose data, if another has it.
 bool StrictRun::MayLose() const {
   return !Unsound(world_) && std::ranges::all_of(MembersOf(world_), [this](int node) {
-    return world_.node(node).ring().ServingSeats(world_.keys().SlotOf(kMainDb, {})).nodes.size() >
-           1;
+    return world_.node(node)
+               .cluster()
+               .ring()
+               .ServingSeats(world_.keys().SlotOf(kMainDb, {}))
+               .nodes.size() > 1;
   });
 }
 
 bool StrictRun::IsOnEverywhere() const {
   return !Unsettled(world_) &&
-         world_.node(MembersOf(world_)[0]).state().StrictModeOf(kMainDb) == StrictMode::kOn;
+         world_.node(MembersOf(world_)[0]).cluster().state().StrictModeOf(kMainDb) ==
+             StrictMode::kOn;
 }
 
 void StrictRun::AddOperation() {

@@ -9,9 +9,9 @@ namespace cartwheel::sim {
 void ReadOrderWatch::Begin(const Node& node, const ClientOp& op) {
   const auto* const read = std::get_if<ReadOperation>(&op.operation);
   if (read == nullptr || read->explain) return;
-  if (node.PlaceOfRuns(read->key.db, op.sites) != RunPlace::kInBatches) return;
-  const Position position = node.Place(read->key);
-  const Ring& ring = node.ring();
+  if (node.keys().PlaceOfRuns(read->key.db, op.sites) != RunPlace::kInBatches) return;
+  const Position position = node.keys().Place(read->key);
+  const Ring& ring = node.cluster().ring();
   if (Contains(ring.Replicas(position.slot), node.id())) return;
   open_.push_back({op.id, position, read->r != 0 ? std::min(read->r, ring.n()) : ring.r()});
 }

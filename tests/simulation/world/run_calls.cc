@@ -10,7 +10,7 @@ namespace cartwheel::sim {
 CommandRun::Command& AddCall(const Node& node, uint32_t db, const CallWords& call,
                              bool is_transaction, CommandRun* run) {
   CommandRun::Command& command = run->commands.emplace_back();
-  run->layout_epoch = node.state().layouts.epoch;
+  run->layout_epoch = node.cluster().state().layouts.epoch;
   command.db = db;
   command.first_word = static_cast<uint32_t>(run->words.size());
   if (is_transaction) command.flags = CommandRun::kTransaction;
@@ -25,7 +25,7 @@ CommandRun::Command& AddCall(const Node& node, uint32_t db, const CallWords& cal
     command.row = row;
     command.words = static_cast<uint32_t>(words.size());
     command.keys = KeysOf(*row, run->WordsOf(command));
-    command.at = node.Place({db, run->KeyOf(command)});
+    command.at = node.keys().Place({db, run->KeyOf(command)});
   }
   return command;
 }
@@ -39,16 +39,16 @@ CommandRun::Way OwnWayOfCall(const CommandRun::Command& command) {
 
 bool CallOnlyReads(const Node& node, const CommandRun& run, const CommandRun::Command& command) {
   return !run.AnyPart(command, [&node](const CommandRow& row, CommandRun::Words words) {
-    return !OnlyReads(row, words, node.scripts());
+    return !OnlyReads(row, words, node.services().scripts);
   });
 }
 
 void NameScriptBySha(const Node& node, std::vector<std::string>* words) {
   std::string& name = words->front();
   if (name != "eval" && name != "eval_ro") return;
-  const auto script = node.scripts()->Load((*words)[1]);
+  const auto script = node.services().scripts->Load((*words)[1]);
   if (!script) return;
-  node.scripts()->Pin(**script);
+  node.services().scripts->Pin(**script);
   name = std::string(name == "eval" ? "evalsha" : "evalsha_ro");
   (*words)[1] = (*script)->sha;
 }

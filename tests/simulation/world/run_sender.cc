@@ -37,7 +37,7 @@ bool SuitsRun(const Key& key, const ProgramCall::Command& command, bool is_queue
 
 size_t RunSender::Begin(const Turn& turn, std::span<const ClientOp> ops) {
   const RunPlace place =
-      in_four_ == 0 ? RunPlace::kNowhere : turn.node->PlaceOfRuns(DatabaseOf(ops.front()));
+      in_four_ == 0 ? RunPlace::kNowhere : turn.node->keys().PlaceOfRuns(DatabaseOf(ops.front()));
   if (place == RunPlace::kNowhere || place == RunPlace::kSingly) return 0;
   std::vector<Asked> commands;
   for (const ClientOp& op : ops.first(std::min(ops.size(), CommandRun::kMostCommands))) {
@@ -79,7 +79,8 @@ void RunSender::SendWave(const Turn& turn, RunPlace place, std::span<Asked> comm
 std::optional<RunSender::Asked> RunSender::CommandOf(const Turn& turn, const ClientOp& op) {
   Asked asked{.id = op.id, .key = {}};
   // The node's own copy says nothing about a reply from a strict database.
-  const bool is_strict = turn.node->state().StrictModeOf(DatabaseOf(op)) != StrictMode::kOff;
+  const bool is_strict =
+      turn.node->cluster().state().StrictModeOf(DatabaseOf(op)) != StrictMode::kOff;
   asked.is_program = std::holds_alternative<ProgramOperation>(op.operation);
   if (is_strict && !asked.is_program) return std::nullopt;
   bool is_made = false;
@@ -97,17 +98,17 @@ std::optional<RunSender::Asked> RunSender::CommandOf(const Turn& turn, const Cli
     for (const std::string& word : words) bytes += word.size() + 1;
   }
   if (!is_made || bytes > CommandRun::kMostCommandBytes) return std::nullopt;
-  asked.at = turn.node->Place({asked.key.db, asked.key.bytes});
+  asked.at = turn.node->keys().Place({asked.key.db, asked.key.bytes});
   return asked;
 }
 
 bool RunSender::MakeRead(const Turn& turn, const ReadOperation& read, Asked* asked) {
-  const Position at = turn.node->Place({read.key.db, read.key.bytes});
+  const Position at = turn.node->keys().Place({read.key.db, read.key.bytes});
   if (read.explain || read.peeks || turn.engine->IsDamaged(at)) return false;
   asked->way = CommandRun::Way::kGet;
   asked->key = read.key;
   asked->r = read.r;
-  const View view = turn.node->ViewOf(read.key.db, turn.now);
+  const View view = turn.node->keys().ViewOf(read.key.db, turn.now);
   Object& copy = asked->copy;
   if (const std::string_view image = turn.engine->Written(at); !image.empty()) {
     copy = DecodeObject(ParseRecord(image).value().object).value();
@@ -150,7 +151,7 @@ bool RunSender::MakeDelete(const Turn& turn, const DeleteOperation& removal, Ask
   asked->r = removal.r;
   asked->w = removal.w;
   asked->call.emplace_back() = {"del", removal.key.bytes};
-  return turn.node->PlaceOfRuns(removal.key.db) == RunPlace::kInBatches;
+  return turn.node->keys().PlaceOfRuns(removal.key.db) == RunPlace::kInBatches;
 }
 
 bool RunSender::MakeProgram(const Turn& turn, const ProgramOperation& program, Asked* asked) {
@@ -164,9 +165,10 @@ bool RunSender::MakeProgram(const Turn& turn, const ProgramOperation& program, A
   asked->key = program.key;
   asked->r = program.r;
   asked->w = program.w;
-  const uint16_t slot = turn.node->Place(program.key).slot;
+  const uint16_t slot = turn.node->keys().Place(program.key).slot;
   bool stays = !call.commands.empty();
-  call.ForEachKey([&](const KeyName& key) { stays = stays && turn.node->Place(key).slot == slot; });
+  call.ForEachKey(
+      [&](const KeyName& key) { stays = stays && turn.node->keys().Place(key).slot == slot; });
   return stays;
 }
 

@@ -80,7 +80,7 @@ class SmallWorld : public WorldObserver {
     Answer answer = Ask(node, {0, ReadOperation{{0, key}}});
     CHECK(std::holds_alternative<ReadAnswer>(answer.result));
     read_ = std::get<ReadAnswer>(std::move(answer.result)).object;
-    return read_.Newest(world.node(node).ViewOf(0, world.NowOf(node)));
+    return read_.Newest(world.node(node).keys().ViewOf(0, world.NowOf(node)));
   }
 
   void OnAnswer(int, const Answer& answer) override { answers_[answer.id] = answer; }

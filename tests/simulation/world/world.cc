@@ -121,8 +121,8 @@ int World::IndexOf(NodeId id) const {
 }
 
 std::optional<uint32_t> World::LeftOver(int node) const {
-  if (!at(node).node->ready()) return std::nullopt;
-  const Ring& ring = at(node).node->ring();
+  if (!at(node).node->cluster().ready()) return std::nullopt;
+  const Ring& ring = at(node).node->cluster().ring();
   for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
     const uint16_t slot = ring.FirstSlot(partition);
     if (ring.Holds(slot, IdOf(node))) continue;
@@ -364,7 +364,7 @@ void World::Apply(int node, Deferred input) {
     if (link->up) {
       Feed(node, LinkUp{IdOf(link->peer)});
     } else {
-      if (link->refused) n.node->NoteRefusal(NowOf(node), BusAddress(link->peer));
+      if (link->refused) n.node->Tell(DialRefused{NowOf(node), BusAddress(link->peer)});
       Feed(node, LinkLost{IdOf(link->peer)});
     }
     return;
@@ -380,10 +380,11 @@ void World::Apply(int node, Deferred input) {
     if (!broken_) broken_ = "a frame that does not parse: " + delivery.frame;
     return;
   }
-  const KeyPlacement& placement = at(node).node->state().settings.keys;
+  const KeyPlacement& placement = at(node).node->cluster().state().settings.keys;
   // The receiver may keep a batch until it knows the sender's layout.
   if (!tamper_ && delivery.Is(BatchRequest::kType) && IsUp(delivery.from))
-    slot_watch_.Note(delivery.from, node, fields, at(delivery.from).node->state().settings.keys);
+    slot_watch_.Note(delivery.from, node, fields,
+                     at(delivery.from).node->cluster().state().settings.keys);
   if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields, placement) && !broken_) {
     broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
   }

@@ -145,7 +145,7 @@ class World {
   bool IsUp(int node) const { return at(node).node != nullptr; }
   const Node& node(int node) const { return *at(node).node; }
   // Makes the node act as if one of its clients tracked keys, until the node stops.
-  void Follow(int node) { at(node).node->SetFollowing(true); }
+  void Follow(int node) { at(node).node->Tell(Following{true}); }
   // CONFIG SET, with CONFIG REWRITE: the change also holds after a restart.
   void Reconfigure(int node, const std::function<void(LiveOptions*)>& change) {
     change(&at(node).options);
@@ -154,7 +154,7 @@ class World {
   }
   // Whether the node may have lost data, now or when it died, that its peers have not given back.
   bool MayHaveLost(int node) const {
-    return IsUp(node) ? at(node).node->MayHaveLost() : at(node).went_with_losses;
+    return IsUp(node) ? at(node).node->status().MayHaveLost() : at(node).went_with_losses;
   }
   std::string_view control(int node) const { return at(node).control; }
   const SimEngine& engine(int node) const { return at(node).engine; }

@@ -29,7 +29,7 @@ std::vector<Address> World::RingAddresses() const {
 
 AtAddress World::Finds(int dialler, int peer) const {
   if (!IsUp(dialler)) return AtAddress::kUnknown;
-  const std::optional<Address> address = node(dialler).AddressOf(IdOf(peer));
+  const std::optional<Address> address = node(dialler).cluster().AddressOf(IdOf(peer));
   if (!address) return AtAddress::kUnknown;
   const int there = NodeAt(*address);
   if (there == peer) return AtAddress::kPeer;
@@ -65,13 +65,13 @@ void World::UpdateSeeds() {
 
 std::optional<std::string> World::Unreached() const {
   for (int knower = 0; knower < size(); ++knower) {
-    if (!IsUp(knower) || !node(knower).ready()) continue;
-    for (const Member& member : node(knower).state().members) {
+    if (!IsUp(knower) || !node(knower).cluster().ready()) continue;
+    for (const Member& member : node(knower).cluster().state().members) {
       const int index = IndexOf(member.id);
       const Member& real = at(index).options.self;
       const bool is_outdated =
           member.host != real.host || member.port != real.port || member.bus_port != real.bus_port;
-      if (!is_outdated && node(knower).IsAlive(member.id)) continue;
+      if (!is_outdated && node(knower).cluster().IsAlive(member.id)) continue;
       return "node " + std::to_string(knower + 1) +
              (is_outdated ? " has an old address of node " : " does not reach node ") +
              std::to_string(index + 1);

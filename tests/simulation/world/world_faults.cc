@@ -38,11 +38,11 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
         std::string(kLost[static_cast<size_t>(loss)]));
   Note(7, static_cast<uint64_t>(node), static_cast<uint64_t>(loss), 0);
   if (loss != Loss::kNothing) last_loss_us_ = now_us_;
-  const bool was_behind = n.node->MayHaveLost();
-  pops_repeated_ += n.node->counters().pops_repeated;
+  const bool was_behind = n.node->status().MayHaveLost();
+  pops_repeated_ += n.node->status().counters().pops_repeated;
   last_end_us_ = now_us_;
   std::optional<Ring> ring;
-  if (n.node->ready() && loss != Loss::kNothing) ring = n.node->ring();
+  if (n.node->cluster().ready() && loss != Loss::kNothing) ring = n.node->cluster().ring();
   n.node.reset();
   std::vector<std::string> lost_for_others = n.engine.Crash(
       loss, [&](uint16_t slot) { return ring && !WillHold(*ring, slot, IdOf(node)); });
@@ -95,7 +95,7 @@ void World::FlipRecordAt(int node, const Position& position) {
 
 uint64_t World::PopsRepeated() const {
   uint64_t pops = pops_repeated_;
-  for (int i = 0; i < size(); ++i) pops += IsUp(i) ? node(i).counters().pops_repeated : 0;
+  for (int i = 0; i < size(); ++i) pops += IsUp(i) ? node(i).status().counters().pops_repeated : 0;
   return pops;
 }
 

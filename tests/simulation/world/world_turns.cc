@@ -30,12 +30,12 @@ void World::EndTurn(int node) {
   if (effects_.stop && !broken_) {
     broken_ = "node " + std::to_string(node + 1) + " stops: " + *effects_.stop;
   }
-  if (n.node->counters().states_refused > 0 && !options_.expects_forgeries && !broken_) {
+  if (n.node->status().counters().states_refused > 0 && !options_.expects_forgeries && !broken_) {
     broken_ = "node " + std::to_string(node + 1) + " refuses a cluster state of its ring";
     for (const LogLine& line : effects_.log) *broken_ += line.peer != 0 ? ": " + line.text : "";
   }
   const bool departs = effects_.departed;
-  const uint64_t refused = n.node->counters().disk_full_refusals;
+  const uint64_t refused = n.node->status().counters().disk_full_refusals;
   if (refused != n.refused_for_room) hits_.Count(FaultKind::kDiskFull);
   n.refused_for_room = refused;
   const bool dies = CrashesAt(node, 0) || CrashesAt(node, 1) || CrashesAt(node, 2);

@@ -102,7 +102,7 @@ class FormatOfAnswers : public testing::Test {
       if (send.response) answers += effects.outbox.CopyFrame(send);
     }
     EXPECT_NE(answers, "") << "no answer to type " << int{Request::kType};
-    EXPECT_EQ(node_->counters().messages_bad, 0U) << "after type " << int{Request::kType};
+    EXPECT_EQ(node_->status().counters().messages_bad, 0U) << "after type " << int{Request::kType};
     return answers;
   }
 

@@ -91,7 +91,7 @@ TEST(FormatOfExchanges, ActorsOfAReapingStayAsFrozen) {
     ring.Store(kNodeA, {0, std::to_string(counter)}, object);
   }
   ring.Start({kNodeA, kNodeB});
-  const StatusCounters& counters = ring.node(kNodeA).counters();
+  const StatusCounters& counters = ring.node(kNodeA).status().counters();
   for (int second = 0; second < 600 && counters.tombstones_dropped == 0; ++second) ring.Run(1000);
   ASSERT_EQ(counters.tombstones_dropped, 2U);
   Samples(2, "reaped_actors").Check("two_keys", ring.Received<ReapRequest>(kNodeB).back().actors);
@@ -242,7 +242,7 @@ TEST_F(FormatOfStrictExchanges, PutBacksStayAsFrozen) {
   }
   Samples(2, "strict_put_backs").Check("three_pops", put_backs);
   ring_.Run(10'000);
-  EXPECT_EQ(ring_.node(home_).counters().pops_put_back, 3U);
+  EXPECT_EQ(ring_.node(home_).status().counters().pops_put_back, 3U);
   EXPECT_EQ(ReplyAt(&ring_, home_, range), whole);
   EXPECT_EQ(ReplyAt(&ring_, home_, {"zscore", "zset", "m"}), "$3\r\n1.5\r\n");
 }

@@ -146,7 +146,8 @@ std::string ImageAfterStart(const std::string& image, NodeId id, const ClusterSt
   EXPECT_TRUE(node) << node.error().message;
   std::string written = effects.control.value_or("");
   const size_t births = 2;  // the offset, behind the format and the level
-  if (!node || (*node)->state() != state || written.size() < births + sizeof(uint64_t)) return {};
+  if (!node || (*node)->cluster().state() != state || written.size() < births + sizeof(uint64_t))
+    return {};
   if (GetFixed64(&written[births]) < GetFixed64(&image[births])) return {};
   return written.replace(births, sizeof(uint64_t), image, births, sizeof(uint64_t));
 }

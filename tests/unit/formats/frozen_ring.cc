@@ -71,9 +71,9 @@ void FrozenRing::Deliver() {
     if (!nodes_.contains(frame.to)) continue;
     const FrameReader reader(frame.bytes);
     frame.type = FrameType(reader.fields());
-    const uint64_t bad = node(frame.to).counters().messages_bad;
+    const uint64_t bad = node(frame.to).status().counters().messages_bad;
     Give(frame.to, FrameReceived{frame.from, reader.fields()});
-    EXPECT_EQ(node(frame.to).counters().messages_bad, bad) << "type " << int{frame.type};
+    EXPECT_EQ(node(frame.to).status().counters().messages_bad, bad) << "type " << int{frame.type};
     arrived_.push_back(std::move(frame));
   }
 }

@@ -133,7 +133,7 @@ TEST(FirstControlTest, DamageGivesAnErrorOrAnImageThatStarts) {
       std::string bad = good;
       bad[at] = byte;
       const auto image = ConvertFirstControl(bad, kSecret);
-      EXPECT_TRUE(!image || Node::CheckControl(*image)) << at;
+      EXPECT_TRUE(!image || CheckControl(*image)) << at;
     }
   }
 }

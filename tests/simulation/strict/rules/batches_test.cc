@@ -13,7 +13,7 @@ TEST(StrictBatches, NoMergeChangesARecord) {
   std::string encoded;
   EncodeObject(object, &encoded);
   MergeRequest merge;
-  merge.epoch = ring.node(0).state().epoch;
+  merge.epoch = ring.node(0).cluster().state().epoch;
   merge.stamp = ring.StampOf(1);
   merge.key = "k";
   merge.object = encoded;

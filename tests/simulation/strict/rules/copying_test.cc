@@ -163,7 +163,7 @@ TEST(StrictCopying, AKeyThatAllHaveLostDelaysNoLaterElection) {
 TEST(StrictCopying, AListingWaitsForAKeyWithADamagedHead) {
   HandRing ring;
   ASSERT_EQ(ring.Ask(0, {"set", "k", "v"}), "OK");
-  ring.disk(0).Flip(ring.node(0).Place({HandRing::kDb, "k"}), kRecordFlagsAt, 1);
+  ring.disk(0).Flip(ring.node(0).keys().Place({HandRing::kDb, "k"}), kRecordFlagsAt, 1);
   ring.Await(ring.Submit(0, ScanOperation{.db = HandRing::kDb, .count = 10}));
   EXPECT_FALSE(ring.disk(0).HasDamaged());
   EXPECT_TRUE(ring.Has(0, "k"));

@@ -31,13 +31,13 @@ HandRing::HandRing(size_t nodes, uint8_t replicas) {
     Start(id - 1);
   }
   Run(10'000);
-  CHECK(node(0).serves() && node(0).state().members.size() == nodes);
-  const auto order = node(0).ring().Replicas(node(0).SlotOf({kDb, {}}));
+  CHECK(node(0).cluster().serves() && node(0).cluster().state().members.size() == nodes);
+  const auto order = node(0).cluster().ring().Replicas(node(0).keys().SlotOf({kDb, {}}));
   std::ranges::sort(machines_, {}, [&order](const auto& machine) {
     const NodeId id = machine->options.id;
     return std::pair(std::ranges::find(order, id), id);
   });
-  const StrictStatus status = node(0).StrictDatabases().at(0);
+  const StrictStatus status = node(0).status().StrictDatabases().at(0);
   CHECK(status.home == node(0).id() && status.behind.empty());
 }
 
@@ -64,7 +64,7 @@ bool HandRing::RunUntil(const std::function<bool()>& holds) {
 }
 
 bool HandRing::RunUntilElected(size_t node) {
-  const auto won = [&] { return machines_[node]->node->counters().strict_elections; };
+  const auto won = [&] { return machines_[node]->node->status().counters().strict_elections; };
   return RunUntil([&, before = won()] { return won() > before; });
 }
 
@@ -75,7 +75,7 @@ uint64_t HandRing::Begin(size_t node, const Command& words) {
 }
 
 uint64_t HandRing::Submit(size_t node, Operation operation) {
-  CHECK(machines_[node]->runs && machines_[node]->node->serves());
+  CHECK(machines_[node]->runs && machines_[node]->node->cluster().serves());
   machines_[node]->node->Step(now_, ClientOp{++last_id_, std::move(operation)}, &effects_);
   EndTurn(node);
   DeliverMail();
@@ -116,7 +116,7 @@ void HandRing::CopyDisk(size_t node) {
 
 void HandRing::Damage(size_t node, std::string_view key) {
   constexpr uint64_t kInTheObject = 40;
-  disk(node).Flip(machines_[node]->node->Place({kDb, key}), kInTheObject, 0);
+  disk(node).Flip(machines_[node]->node->keys().Place({kDb, key}), kInTheObject, 0);
 }
 
 void HandRing::Restart(size_t node, Loss loss) {
@@ -137,12 +137,12 @@ Stamp HandRing::StampOf(size_t node) {
 
 bool HandRing::Has(size_t node, std::string_view key, uint32_t db) const {
   const Machine& machine = *machines_[node];
-  return !machine.disk.Written(machine.node->Place({db, key})).empty();
+  return !machine.disk.Written(machine.node->keys().Place({db, key})).empty();
 }
 
 uint64_t HandRing::Sum(size_t node) const {
   const Machine& machine = *machines_[node];
-  const uint32_t slot = machine.node->SlotOf({kDb, {}});
+  const uint32_t slot = machine.node->keys().SlotOf({kDb, {}});
   return machine.disk.SumOfLeaves(slot * kBucketsPerSlot, (slot + 1) * kBucketsPerSlot);
 }
 
@@ -165,7 +165,7 @@ void HandRing::Start(size_t node) {
   auto started = Node::Start(machine.options, &machine.disk, machine.control, now_, &effects_);
   CHECK(started.has_value());
   machine.node = *std::move(started);
-  machine.node->SetActiveExpire(false);  // a sweep would add batches to the schedule
+  machine.node->Tell(ActiveExpiry{false});  // a sweep would add batches to the schedule
   EndTurn(node);
 }
 

@@ -35,11 +35,11 @@ class WorkingRing : public WorldObserver {
     }
   }
   uint64_t CopiesAtItsReturn() {
-    const uint64_t before = world.node(2).counters().strict_copies;
+    const uint64_t before = world.node(2).status().counters().strict_copies;
     world.ResumeAll();
     Run(5000);
     EXPECT_EQ(UnequalCopies(world, kMainDb), std::nullopt);
-    return world.node(2).counters().strict_copies - before;
+    return world.node(2).status().counters().strict_copies - before;
   }
 
   PutHook on_put;
@@ -77,14 +77,14 @@ TEST(StrictLongWork, AHomeThatFreezesAfterALongCallIsReplacedAsSoonAsEver) {
   const std::vector<int> replicas = ReplicasOf(ring.world, kMainDb);
   ring.world.Pause(replicas[0], ring.world.now_us() + 60 * kSecond);
   ring.Run(900);
-  const NodeId home = ring.world.node(replicas[1]).StrictDatabases().at(0).home;
+  const NodeId home = ring.world.node(replicas[1]).status().StrictDatabases().at(0).home;
   EXPECT_TRUE(home == World::IdOf(replicas[1]) || home == World::IdOf(replicas[2]));
 }
 
 TEST(StrictLongWork, AnAllowanceEnds) {
   HandRing ring;
   for (const size_t node : {1U, 2U})
-    ring.Tell(0, node, LongTurnNotice{ring.node(0).state().epoch, 1, 1, 10 * kSecond});
+    ring.Tell(0, node, LongTurnNotice{ring.node(0).cluster().state().epoch, 1, 1, 10 * kSecond});
   ring.Only({1, 2});
   const uint64_t id = ring.Begin(1, {"set", "k", "v"});
   ring.Run(9000);
@@ -99,7 +99,8 @@ std::string PlaySurprise(int64_t turn_ms, int* tries) {
   HandRing ring(4);
   const auto elections = [&ring] {
     uint64_t count = 0;
-    for (size_t node = 0; node < 3; ++node) count += ring.node(node).counters().strict_elections;
+    for (size_t node = 0; node < 3; ++node)
+      count += ring.node(node).status().counters().strict_elections;
     return count;
   };
   const uint64_t id = ring.Submit(

@@ -10,7 +10,7 @@ class StrictPlacements : public testing::Test {
  protected:
   void Grow() { ring_.Submit(0, SettingsOperation{{5, 3, 3}}); }
   bool Switches(size_t node) const {
-    return ring_.node(node).state().phase == MotionPhase::kSwitch;
+    return ring_.node(node).cluster().state().phase == MotionPhase::kSwitch;
   }
   // In the switch, only node 1 gets the batches of node 0. The two are a majority of three.
   void SwitchWithTwo() {
@@ -42,7 +42,7 @@ TEST_F(StrictPlacements, DuringTheSwitchABatchNeedsBothMajorities) {
 
 TEST_F(StrictPlacements, TheSwitchLastsUntilTheTargetHoldsABatch) {
   SwitchWithTwo();
-  const auto rests = [this] { return !ring_.node(0).state().in_motion(); };
+  const auto rests = [this] { return !ring_.node(0).cluster().state().in_motion(); };
   EXPECT_FALSE(ring_.RunUntil(rests));
   ring_.LoseNothing();
   EXPECT_TRUE(ring_.RunUntil(rests));
@@ -55,8 +55,10 @@ TEST_F(StrictPlacements, ABallotEndsWithItsPlacement) {
   // Nobody stands, so no higher promise refuses the late batch.
   ring_.Lose([](const HandFrame& frame) { return frame.Feeds() || frame.Is<SerialRequest>(); });
   Grow();
-  ASSERT_TRUE(ring_.RunUntil(
-      [this] { return ring_.node(0).state().in_motion() && ring_.node(1).state().in_motion(); }));
+  ASSERT_TRUE(ring_.RunUntil([this] {
+    return ring_.node(0).cluster().state().in_motion() &&
+           ring_.node(1).cluster().state().in_motion();
+  }));
   ring_.Deliver(late);
   EXPECT_FALSE(ring_.Has(1, "k"));
 

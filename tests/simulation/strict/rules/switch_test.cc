@@ -11,7 +11,7 @@ namespace {
 // Returns whether the database has the mode afterwards.
 bool Switches(HandRing* ring, bool on, bool force = false) {
   ring->Await(ring->Submit(0, StrictOperation{HandRing::kDb, on, force}));
-  return ring->node(0).state().StrictModeOf(HandRing::kDb) ==
+  return ring->node(0).cluster().state().StrictModeOf(HandRing::kDb) ==
          (on ? StrictMode::kOn : StrictMode::kOff);
 }
 
@@ -90,11 +90,11 @@ TEST(StrictSwitch, OnDropsAHintThatCameAfterTheHandOver) {
   ASSERT_TRUE(ring.RunUntil([&] { return !ring.lost().empty(); }));
   const std::vector<HandFrame> comparison = ring.lost();
   ring.Deliver(hint);
-  ASSERT_EQ(ring.node(3).counters().hints_pending, 1U);
+  ASSERT_EQ(ring.node(3).status().counters().hints_pending, 1U);
   ring.Deliver(comparison);
   ring.Await(on);
   ring.Run(10 * HandRing::kTimeoutMs);
-  EXPECT_EQ(ring.node(3).counters().hints_pending, 0U);
+  EXPECT_EQ(ring.node(3).status().counters().hints_pending, 0U);
   EXPECT_EQ(ring.Ask(3, {"get", "k"}), "v");
 }
 
@@ -114,7 +114,7 @@ TEST(StrictSwitch, ItWaitsForAMemberThatSeemsDownAndStillAnswers) {
   }
   ring.LoseNothing();
   ring.Await(on);
-  EXPECT_EQ(ring.node(0).state().StrictModeOf(HandRing::kDb), StrictMode::kOn);
+  EXPECT_EQ(ring.node(0).cluster().state().StrictModeOf(HandRing::kDb), StrictMode::kOn);
 }
 
 TEST(StrictSwitch, ReplicasThatLosePowerBeforeTheFirstBatchNeedNoForce) {

@@ -40,15 +40,15 @@ TEST(ControlImages, BelowTheOldestLevelNeedTheConversion) {
 
 TEST(ControlImages, OfALaterReleaseAreRefusedWithBothVersions) {
   std::string bytes = EncodeControlImage({6, 7, false, "of a form that we cannot know"});
-  EXPECT_EQ(Node::CheckControl(bytes).error().message,
+  EXPECT_EQ(CheckControl(bytes).error().message,
             "the node's data is at level 6, and Cartwheel 0.6.0 supports levels up to 5: start the "
             "release that wrote it, or a later one");
   bytes[0] = 6;
-  EXPECT_EQ(Node::CheckControl(bytes).error().message,
+  EXPECT_EQ(CheckControl(bytes).error().message,
             "the node's control image has format 6, and Cartwheel 0.6.0 reads format 5: "
             "start the release that wrote it");
-  EXPECT_TRUE(Node::CheckControl(""));
-  EXPECT_FALSE(Node::CheckControl(EncodeControlImage({4, 7, false, "damaged"})));
+  EXPECT_TRUE(CheckControl(""));
+  EXPECT_FALSE(CheckControl(EncodeControlImage({4, 7, false, "damaged"})));
 }
 
 }  // namespace

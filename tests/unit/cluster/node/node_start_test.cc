@@ -23,7 +23,7 @@ TEST(NodeStart, GoesOnFromItsOwnControlImage) {
   const std::string control = *effects.control;
   const auto again = Node::Start(OptionsOfOne(), &engine, control, {}, &effects);
   ASSERT_TRUE(again.has_value()) << again.error().message;
-  EXPECT_TRUE((*again)->ready());
+  EXPECT_TRUE((*again)->cluster().ready());
 }
 
 TEST(NodeStart, SaysWhichVersionAnOlderControlImageHas) {

@@ -54,7 +54,7 @@ class NodeTest : public testing::Test {
 };
 
 TEST_F(NodeTest, AnswersAStrangerWhoLooksForARingButGivesItNoData) {
-  const uint64_t epoch = node_->state().epoch;
+  const uint64_t epoch = node_->cluster().state().epoch;
   ReadRequest read;
   read.epoch = epoch;
   read.key = "k";
@@ -62,7 +62,7 @@ TEST_F(NodeTest, AnswersAStrangerWhoLooksForARingButGivesItNoData) {
   merge.epoch = epoch;
   merge.key = "k";
   Prepare prepare;
-  prepare.name = node_->state().ring_id;
+  prepare.name = node_->cluster().state().ring_id;
   prepare.epoch = epoch + 1;
   prepare.ballot = {1, kStranger};
   ASSERT_EQ(Answers(kNode, read), 1u);
@@ -70,19 +70,19 @@ TEST_F(NodeTest, AnswersAStrangerWhoLooksForARingButGivesItNoData) {
   EXPECT_EQ(Answers(kStranger, merge), 0u);
   EXPECT_EQ(Answers(kStranger, EncodeControl(StateAsk{})), 0u);
   EXPECT_EQ(Answers(kStranger, EncodeControl(prepare)), 0u);
-  EXPECT_EQ(node_->counters().messages_bad, 4u);
+  EXPECT_EQ(node_->status().counters().messages_bad, 4u);
 
   Ping ping;
   ping.epoch = epoch;
   EXPECT_EQ(Answers(kStranger, ping), 1u);
   EXPECT_EQ(Answers(kStranger, EncodeControl(SeedProbe())), 1u);
-  EXPECT_EQ(node_->counters().messages_bad, 4u);
+  EXPECT_EQ(node_->status().counters().messages_bad, 4u);
 }
 
 // A stranger that names an old epoch is not a member that was away.
 TEST_F(NodeTest, ShowsTheStateOfItsRingToNoStranger) {
   Digest digest;
-  digest.ring = node_->state().ring_id;
+  digest.ring = node_->cluster().state().ring_id;
   EXPECT_EQ(Answers(kStranger, EncodeControl(digest)), 0u);
   Ping ping;
   ping.epoch = 1'000'000;
@@ -101,7 +101,7 @@ TEST_F(NodeTest, TakesWritesOnlyOfKeysThatClientsCanName) {
     PutAppended(&writes, [&](std::string* out) { out->append(encoded); });
     WritesRequest request;
     request.request = 1;
-    request.epoch = node_->state().epoch;
+    request.epoch = node_->cluster().state().epoch;
     request.stamp.sent_us = kNow.mono_us;
     request.writes = writes;
     EXPECT_EQ(Answers(kNode, request), 1u);

@@ -27,7 +27,8 @@ class FakeCore {
     NodeOptions options;
     options.id = options.self.id = 1;
     options.bootstrap = true;
-    for (Now now{1, 1}; node_ == nullptr || !node_->ready(); now.mono_us = node_->NextDeadline()) {
+    for (Now now{1, 1}; node_ == nullptr || !node_->cluster().ready();
+         now.mono_us = node_->NextDeadline()) {
       if (node_ == nullptr) {
         node_ = *Node::Start(options, &engine_, {}, now, &effects_);
       } else {

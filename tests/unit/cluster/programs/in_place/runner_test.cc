@@ -25,13 +25,13 @@ class OnlyMember {
     options.id = options.self.id = 1;
     options.bootstrap = true;
     node_ = *Node::Start(options, engine, {}, now_, &effects_);
-    while (!node_->ready()) {
+    while (!node_->cluster().ready()) {
       now_.mono_us = node_->NextDeadline();
       node_->Step(now_, Tick{}, &effects_);
     }
   }
 
-  Position Place(std::string_view key) const { return node_->Place({0, key}); }
+  Position Place(std::string_view key) const { return node_->keys().Place({0, key}); }
 
   // Returns the replies of the commands that have run.
   Texts InRun(const std::vector<Line>& lines) {
@@ -50,7 +50,7 @@ class OnlyMember {
       replies.push_back(outcome->reply);
       return true;
     };
-    EXPECT_EQ(node_->PlaceOfRuns(0), RunPlace::kHere);
+    EXPECT_EQ(node_->keys().PlaceOfRuns(0), RunPlace::kHere);
     const Ran ran = node_->RunHere(now_, run, keep, &effects_);
     EXPECT_EQ(ran.commands, replies.size());
     EXPECT_TRUE(engine_->Flush());
