@@ -39,6 +39,7 @@
 #include "base/feature.h"
 #include "commands/command_row.h"
 #include "commands/notification.h"
+#include "commands/value_options.h"
 #include "commands/workspace.h"
 #include "protocol/reply_writer.h"
 #include "values/index_range.h"
@@ -53,24 +54,9 @@ struct ProgramSettings {
   uint64_t max_value_bytes = 512ULL << 20;  // proto-max-bulk-len
   uint64_t max_key_bytes = 1ULL << 30;      // object-max-bytes
   uint64_t max_write_bytes = UINT64_MAX;    // of a key or a program, under maxmemory
-  uint64_t hll_sparse_max_bytes = 3000;
-  // Of a Bloom filter that BF.ADD makes.
-  double bf_error_rate = 0.01;
-  uint64_t bf_initial_size = 100;
-  uint32_t bf_expansion_factor = 2;
+  ValueOptions values = {};
   uint32_t siblings_max = 100;
   uint32_t databases = 16;
-  // Redis keeps collections with more or longer elements in another encoding. Here only OBJECT
-  // ENCODING uses these limits. The options have the same names.
-  uint64_t hash_max_listpack_entries = 512;
-  uint64_t hash_max_listpack_value = 64;
-  uint64_t set_max_intset_entries = 512;
-  uint64_t set_max_listpack_entries = 0;
-  uint64_t set_max_listpack_value = 64;
-  uint64_t zset_max_listpack_entries = 128;
-  uint64_t zset_max_listpack_value = 64;
-  // XTRIM with ~ removes this many entries at a time.
-  uint64_t stream_node_max_entries = 100;
   int64_t busy_reply_threshold_ms = 5000;
   bool in_memory = false;    // the memory engine runs, which knows when a key was used
   bool counts_uses = false;  // and how often: the policy is an LFU one

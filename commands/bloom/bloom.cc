@@ -29,9 +29,9 @@ BloomFilter OpenFilter(Execution& x) {
 // The arguments for a new filter. Each setter returns whether its number is in range.
 struct FilterOptions {
   explicit FilterOptions(const ProgramSettings& settings)
-      : error(settings.bf_error_rate),
-        capacity(settings.bf_initial_size),
-        expansion(settings.bf_expansion_factor),
+      : error(settings.values.bf_error_rate),
+        capacity(settings.values.bf_initial_size),
+        expansion(settings.values.bf_expansion_factor),
         scales(expansion != 0) {}
 
   bool SetError(double rate) {

@@ -41,14 +41,14 @@ Cursors ListCompact(const ProgramSettings& settings, WorkMeter* meter, Collectio
   const auto is_small = [&](ElementKind kind, uint64_t most) {
     return elements.kind() == kind && elements.Count() <= most;
   };
-  if (is_small(ElementKind::kHash, settings.hash_max_listpack_entries)) {
+  if (is_small(ElementKind::kHash, settings.values.hash_max_listpack_entries)) {
     return ListByRank<Insertion>(meter, elements, [](auto& at) { return at.inserted(); });
   }
-  if (is_small(ElementKind::kSet, settings.set_max_intset_entries)) {
+  if (is_small(ElementKind::kSet, settings.values.set_max_intset_entries)) {
     return ListByRank<int64_t>(meter, elements, [](auto& at) { return ParseInteger(at.name()); });
   }
   Cursors listed;
-  if (is_small(ElementKind::kSortedSet, settings.zset_max_listpack_entries)) {
+  if (is_small(ElementKind::kSortedSet, settings.values.zset_max_listpack_entries)) {
     for (auto at = elements.First(Collection::Order::kScore); !at.AtEnd(); at.Next()) {
       listed.push_back(at);
     }
@@ -57,7 +57,7 @@ Cursors ListCompact(const ProgramSettings& settings, WorkMeter* meter, Collectio
 }
 
 void OrderAsSet(const Execution& x, std::vector<std::string>* members) {
-  if (members->size() > x.settings().set_max_intset_entries) return;
+  if (members->size() > x.settings().values.set_max_intset_entries) return;
   std::vector<int64_t> numbers;
   for (const std::string& member : *members) {
     const auto number = ParseInteger(member);

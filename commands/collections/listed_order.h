@@ -30,7 +30,8 @@ void VisitListed(const Execution& x, Collection& elements, const Visit& visit) {
 template <typename Visit>
 void VisitFields(const Execution& x, Collection& hash, const Visit& visit) {
   Collection::Fields fields;
-  if (hash.Count() > x.settings().hash_max_listpack_entries || !hash.ListByInsertion(&fields))
+  if (hash.Count() > x.settings().values.hash_max_listpack_entries ||
+      !hash.ListByInsertion(&fields))
     return VisitListed(x, hash, [&](Collection::Cursor& at) { visit(at.name(), at.value()); });
   for (const Collection::Field& field : fields) visit(field.name, field.value);
 }

@@ -57,17 +57,17 @@ std::string_view EncodingOf(Collection* elements, const ProgramSettings& setting
   if (IsRooted(elements->kind())) return "raw";
   const size_t count = elements->Count();
   if (elements->kind() == ElementKind::kSet) {
-    const bool is_small = count <= settings.set_max_intset_entries;
+    const bool is_small = count <= settings.values.set_max_intset_entries;
     if (is_small && HasOnlyIntegers(elements)) return "intset";
-    const bool is_packed = count <= settings.set_max_listpack_entries &&
-                           HasOnlyShort(elements, settings.set_max_listpack_value);
+    const bool is_packed = count <= settings.values.set_max_listpack_entries &&
+                           HasOnlyShort(elements, settings.values.set_max_listpack_value);
     return is_packed ? "listpack" : "hashtable";
   }
   const bool is_hash = elements->kind() == ElementKind::kHash;
-  const uint64_t most =
-      is_hash ? settings.hash_max_listpack_entries : settings.zset_max_listpack_entries;
+  const uint64_t most = is_hash ? settings.values.hash_max_listpack_entries
+                                : settings.values.zset_max_listpack_entries;
   const uint64_t most_bytes =
-      is_hash ? settings.hash_max_listpack_value : settings.zset_max_listpack_value;
+      is_hash ? settings.values.hash_max_listpack_value : settings.values.zset_max_listpack_value;
   if (count <= most && HasOnlyShort(elements, most_bytes)) {
     return elements->FirstDeadline() != 0 ? "listpackex" : "listpack";
   }

@@ -52,7 +52,7 @@ void ReplyOutline(Execution& x, Stream* stream) {
   Facts facts(x);
   const StreamHead head = stream->ReadHead();
   const uint64_t length = stream->Length();
-  const uint64_t node = std::max<uint64_t>(x.settings().stream_node_max_entries, 1);
+  const uint64_t node = std::max<uint64_t>(x.settings().values.stream_node_max_entries, 1);
   const uint64_t nodes = length / node + (length % node != 0 ? 1 : 0);
   facts.Add("length", length);
   facts.Add("radix-tree-keys", nodes);

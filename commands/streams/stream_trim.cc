@@ -120,7 +120,7 @@ class TrimParser {
       return Fail("ERR syntax error, LIMIT cannot be used without the special ~ option");
     }
     // Without a LIMIT Redis stops after a hundred nodes.
-    const uint64_t nodes = 100 * x_.settings().stream_node_max_entries;
+    const uint64_t nodes = 100 * x_.settings().values.stream_node_max_entries;
     const uint64_t usual = nodes == 0 ? 10000 : std::min<uint64_t>(nodes, 1000000);
     if (trim.roughly) trim.most_removed = most_removed_.value_or(usual);
     return true;
@@ -182,7 +182,7 @@ bool AffordsTrim(Execution& x, const StreamTrim& trim, Stream* stream) {
   if (trim.by == StreamTrim::Limit::kNone) return true;
   if (stream->elements().Count() <= trim.most + kFewEntries) return true;
   if (trim.references != References::kKeep) return x.Affords(WorkWithReferences(trim, stream));
-  return x.Affords(CountTrimmed(trim, x.settings().stream_node_max_entries, stream) *
+  return x.Affords(CountTrimmed(trim, x.settings().values.stream_node_max_entries, stream) *
                    kWriteElementWork);
 }
 

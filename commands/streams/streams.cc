@@ -91,7 +91,8 @@ void XAdd(Execution& x) {
   stream.PutHead(head);
   x.reply().Bulk(FormatStreamId(*id));
   x.Note(kNotifyStream, "xadd", x.Key(1));
-  const uint64_t removed = TrimStream(options->trim, x.settings().stream_node_max_entries, &stream);
+  const uint64_t removed =
+      TrimStream(options->trim, x.settings().values.stream_node_max_entries, &stream);
   if (removed > 0) x.Note(kNotifyStream, "xtrim", x.Key(1));
 }
 
@@ -100,7 +101,8 @@ void XTrim(Execution& x) {
   if (!options) return;
   Stream stream = OpenStream(x, x.Key(1));
   if (!AffordsTrim(x, options->trim, &stream)) return;
-  const uint64_t removed = TrimStream(options->trim, x.settings().stream_node_max_entries, &stream);
+  const uint64_t removed =
+      TrimStream(options->trim, x.settings().values.stream_node_max_entries, &stream);
   if (removed > 0) x.Note(kNotifyStream, "xtrim", x.Key(1));
   x.reply().Integer(static_cast<int64_t>(removed));
 }

@@ -27,8 +27,10 @@ std::optional<HyperLogLogRead> Read(Execution& x, const KeyName& key, HyperLogLo
 void Write(Execution& x, const KeyName& key, const HyperLogLogUnion& all,
            const HyperLogLogRead& old) {
   const uint64_t count = StaleCount(old.newest ? RawCount(old.newest->bytes) : 0);
-  x.Put(key, EncodeHyperLogLog(all.registers, all.dense, x.settings().hll_sparse_max_bytes, count),
-        old.newest ? old.newest->expires_at_ms : 0);
+  x.Put(
+      key,
+      EncodeHyperLogLog(all.registers, all.dense, x.settings().values.hll_sparse_max_bytes, count),
+      old.newest ? old.newest->expires_at_ms : 0);
   x.Note(kNotifyString, "pfadd", key);
 }
 

@@ -351,11 +351,11 @@ std::string ReadBloomError(Options* options, Words words) {
   if (words.size() != 1) return std::string(kWrongCount);
   const double error = ParseDouble(words[0]).value_or(0);
   if (error <= 0 || error >= 1) return "argument must be a number above 0 and below 1";
-  options->bf_error_rate = std::min(error, kMostBloomError);
+  options->values.bf_error_rate = std::min(error, kMostBloomError);
   return {};
 }
 std::string PrintBloomError(const Options& options) {
-  return fmt::format("{}", options.bf_error_rate);
+  return fmt::format("{}", options.values.bf_error_rate);
 }
 
 std::string ReadWeight(Options* options, Words words) {

@@ -19,8 +19,18 @@ namespace cartwheel::option {
 
 using Words = std::span<const std::string>;
 
+// The field that a row names: a member of Options, or of its ValueOptions.
 template <auto kMember>
-using Field = std::remove_reference_t<decltype(std::declval<Options&>().*kMember)>;
+auto& FieldOf(auto& options) {
+  if constexpr (std::is_invocable_v<decltype(kMember), ValueOptions>) {
+    return options.values.*kMember;
+  } else {
+    return options.*kMember;
+  }
+}
+
+template <auto kMember>
+using Field = std::remove_reference_t<decltype(FieldOf<kMember>(std::declval<Options&>()))>;
 
 inline constexpr std::string_view kWrongCount = "wrong number of arguments";
 inline constexpr std::string_view kNoInteger = "argument couldn't be parsed into an integer";
@@ -37,13 +47,13 @@ std::string ReadInteger(Options* options, Words words) {
   const std::optional<int64_t> value = ParseInteger(words[0]);
   if (!value) return std::string(kNoInteger);
   if (*value < kLeast || *value > kMost) return OutOfRange(kLeast, kMost);
-  options->*kMember = static_cast<Field<kMember>>(*value);
+  FieldOf<kMember>(*options) = static_cast<Field<kMember>>(*value);
   return {};
 }
 
 template <auto kMember>
 std::string PrintInteger(const Options& options) {
-  return std::to_string(options.*kMember);
+  return std::to_string(FieldOf<kMember>(options));
 }
 
 template <auto kMember, uint64_t kLeast>
@@ -52,7 +62,7 @@ std::string ReadBytes(Options* options, Words words) {
   const std::optional<uint64_t> value = ParseBytes(words[0]);
   if (!value) return std::string(kNoMemoryValue);
   if (*value < kLeast) return OutOfRange(kLeast, INT64_MAX);
-  options->*kMember = *value;
+  FieldOf<kMember>(*options) = *value;
   return {};
 }
 

@@ -19,6 +19,7 @@
 #include "cluster/ring/node_options.h"
 #include "cluster/ring/placement.h"
 #include "commands/execution.h"
+#include "commands/value_options.h"
 #include "io/network/tls_contexts.h"
 #include "server/options/command_names.h"
 #include "server/options/memory_budgets.h"
@@ -166,19 +167,8 @@ struct Options : PlainOptions {
   bool convert = false;
   bool reset_users = false;
   uint64_t proto_max_bulk_bytes = 512ULL << 20;
-  uint64_t hll_sparse_max_bytes = 3000;
-  double bf_error_rate = 0.01;
-  uint64_t bf_initial_size = 100;
-  uint32_t bf_expansion_factor = 2;
+  ValueOptions values;
   uint32_t search_default_dialect = 1;
-  uint64_t hash_max_listpack_entries = 512;
-  uint64_t hash_max_listpack_value = 64;
-  uint64_t set_max_intset_entries = 512;
-  uint64_t set_max_listpack_entries = 0;
-  uint64_t set_max_listpack_value = 64;
-  uint64_t zset_max_listpack_entries = 128;
-  uint64_t zset_max_listpack_value = 64;
-  uint64_t stream_node_max_entries = 100;
   int64_t busy_reply_threshold_ms = 5000;
   std::optional<LogLevel> loglevel = LogLevel::kNotice;  // nothing: no log
   std::string logfile;                                   // empty: stdout
@@ -213,20 +203,9 @@ struct Options : PlainOptions {
     return {.max_value_bytes = proto_max_bulk_bytes,
             .max_key_bytes = object_max_bytes,
             .max_write_bytes = BoundsProcess() ? MostWriteBytes() : UINT64_MAX,
-            .hll_sparse_max_bytes = hll_sparse_max_bytes,
-            .bf_error_rate = bf_error_rate,
-            .bf_initial_size = bf_initial_size,
-            .bf_expansion_factor = bf_expansion_factor,
+            .values = values,
             .siblings_max = siblings_max,
             .databases = databases,
-            .hash_max_listpack_entries = hash_max_listpack_entries,
-            .hash_max_listpack_value = hash_max_listpack_value,
-            .set_max_intset_entries = set_max_intset_entries,
-            .set_max_listpack_entries = set_max_listpack_entries,
-            .set_max_listpack_value = set_max_listpack_value,
-            .zset_max_listpack_entries = zset_max_listpack_entries,
-            .zset_max_listpack_value = zset_max_listpack_value,
-            .stream_node_max_entries = stream_node_max_entries,
             .busy_reply_threshold_ms = busy_reply_threshold_ms,
             .in_memory = engine == EngineKind::kMemory,
             .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent};

@@ -38,7 +38,7 @@ TEST_F(ObjectTest, SetsOfIntegers) {
   EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "-9223372036854775808"}), Bulk("intset"));
   EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "01"}), Bulk("hashtable"));
   EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "9223372036854775808"}), Bulk("hashtable"));
-  keys_.settings.set_max_intset_entries = 1;
+  keys_.settings.values.set_max_intset_entries = 1;
   EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "2"}), Bulk("hashtable"));
   EXPECT_EQ(EncodingOf(kDumpedSet, {"1"}), Bulk("intset"));
 }
@@ -49,18 +49,18 @@ TEST_F(ObjectTest, SmallHashes) {
   EXPECT_EQ(EncodingOf(kDumpedHash, {"a", most}, most), Bulk("listpack"));
   EXPECT_EQ(EncodingOf(kDumpedHash, {"a", more}), Bulk("hashtable"));
   EXPECT_EQ(EncodingOf(kDumpedHash, {"a"}, more), Bulk("hashtable"));
-  keys_.settings.hash_max_listpack_value = 65;
+  keys_.settings.values.hash_max_listpack_value = 65;
   EXPECT_EQ(EncodingOf(kDumpedHash, {"a", "b"}, more), Bulk("listpack"));
-  keys_.settings.hash_max_listpack_entries = 1;
+  keys_.settings.values.hash_max_listpack_entries = 1;
   EXPECT_EQ(EncodingOf(kDumpedHash, {"a", "b"}), Bulk("hashtable"));
 }
 
 TEST_F(ObjectTest, SmallSortedSets) {
   EXPECT_EQ(EncodingOf(kDumpedSortedSet, {"a", std::string(64, 'x')}), Bulk("listpack"));
   EXPECT_EQ(EncodingOf(kDumpedSortedSet, {"a", std::string(65, 'x')}), Bulk("skiplist"));
-  keys_.settings.zset_max_listpack_entries = 1;
+  keys_.settings.values.zset_max_listpack_entries = 1;
   EXPECT_EQ(EncodingOf(kDumpedSortedSet, {"a", "b"}), Bulk("skiplist"));
-  keys_.settings.zset_max_listpack_value = 0;
+  keys_.settings.values.zset_max_listpack_value = 0;
   EXPECT_EQ(EncodingOf(kDumpedSortedSet, {"a"}), Bulk("skiplist"));
 }
 

@@ -66,7 +66,7 @@ TEST_F(StreamsTest, RangesHaveOpenEnds) {
 }
 
 TEST_F(StreamsTest, TrimsExactlyOrByNodes) {
-  keys_.settings.stream_node_max_entries = 4;
+  keys_.settings.values.stream_node_max_entries = 4;
   for (int i = 1; i <= 10; ++i) Add({std::to_string(i)});
   EXPECT_EQ(Run({"xtrim", "s", "MAXLEN", "~", "7"}), Number(0));
   EXPECT_EQ(Run({"xtrim", "s", "MAXLEN", "~", "5", "LIMIT", "3"}), Number(0));

@@ -16,7 +16,7 @@ const std::string kCorrupted = ErrorLine("INVALIDOBJ Corrupted HLL object detect
 std::string With(const std::vector<std::string>& elements, bool dense = false) {
   HllRegisters registers{};
   for (const std::string& element : elements) Raise(&registers, MarkOf(element));
-  return EncodeHyperLogLog(registers, dense, kSettings.hll_sparse_max_bytes, StaleCount(0));
+  return EncodeHyperLogLog(registers, dense, kSettings.values.hll_sparse_max_bytes, StaleCount(0));
 }
 
 TEST(HyperLogLogProgramsTest, AddMakesOneAndSaysWhetherItChanged) {
@@ -30,7 +30,7 @@ TEST(HyperLogLogProgramsTest, AddMakesOneAndSaysWhetherItChanged) {
 TEST(HyperLogLogProgramsTest, ASparseOneIsBoundedByTheSetting) {
   for (const uint64_t most : {3000, 20}) {
     KeyRunner runner({{"k", Holding(With({"a"}))}});
-    runner.settings.hll_sparse_max_bytes = most;
+    runner.settings.values.hll_sparse_max_bytes = most;
     EXPECT_EQ(runner.Run({"pfadd", "k", "b"}), Number(1));
     EXPECT_EQ(IsDense(runner.WrittenTo("k")->front().bytes), most == 20);
   }
