@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
-#include <iterator>
 
 #include "base/check.h"
-#include "base/whole_number.h"
+#include "protocol/double_text.h"
 
 namespace cartwheel {
 namespace {
@@ -65,18 +63,6 @@ void AppendShortBulk(std::string_view bytes, std::string* out) {
 }
 
 }  // namespace
-
-std::string FormatDouble(double value) {
-  if (const auto whole = AsWholeNumber(value)) return std::to_string(*whole);
-  if (std::isnan(value)) return "nan";
-  if (std::isinf(value)) return value > 0 ? "inf" : "-inf";
-  constexpr int kDigits = 17;
-  char text[kDigits + 8];
-  char* const end =
-      std::to_chars(std::begin(text), std::end(text), value, std::chars_format::general, kDigits)
-          .ptr;
-  return {text, end};
-}
 
 void ReplyWriter::Simple(std::string_view text) {
   out_->push_back('+');

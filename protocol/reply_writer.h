@@ -13,9 +13,6 @@ namespace cartwheel {
 
 enum class Resp : uint8_t { k2 = 2, k3 = 3 };
 
-// Prints 17 digits, as Redis 7.0 does. The text parses back to the same double.
-std::string FormatDouble(double value);
-
 class ReplyWriter {
  public:
   ReplyWriter(std::string* out, Resp version) : out_(out), version_(version) {}

@@ -35,7 +35,8 @@ GeoPoint PointOfScore(double score) {
 }
 
 void ReplyDistance(ReplyWriter reply, double distance) {
-  reply.Bulk(fmt::format("{:.4f}", distance));
+  // Redis rounds the product, and not the exact number.
+  reply.Bulk(fmt::format("{:.4f}", std::rint(distance * 1e4) / 1e4));
 }
 
 void ReplyPoint(ReplyWriter reply, const GeoPoint& point) {

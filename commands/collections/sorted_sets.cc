@@ -8,6 +8,7 @@
 #include "commands/collections/sorted_set.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
+#include "protocol/double_text.h"
 #include "values/float_text.h"
 
 namespace cartwheel {
@@ -125,7 +126,7 @@ constexpr CommandRow kSortedSetPrograms[] = {
     {"zadd", -4, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyUpdate), ZAdd, "1.2.0",
      "Adds elements to a sorted set, or changes their scores.",
      "key condition:[NX | XX] comparison:[GT | LT] change:[CH] increment:[INCR] "
-     "(score:double member) ...",
+     "data:(score:double member) ...",
      "with INCR, the increments of both sides of a network partition add up"},
     {"zcard", 2, kFastRead, OneKey(kKeyRead), ZCard, "1.2.0", "How many elements a sorted set has.",
      "key"},

@@ -13,6 +13,7 @@
 #include "cluster/api/hybrid_clock.h"
 #include "commands/siblings/dyn_programs.h"
 #include "commands/siblings/sibling_host.h"
+#include "protocol/double_text.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/programs.h"

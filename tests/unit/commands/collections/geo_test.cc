@@ -84,7 +84,7 @@ TEST(GeoCommandsTest, TheFoundPlacesAreStored) {
   EXPECT_EQ(run.Run({"geosearchstore", "dist", "p", "fromlonlat", "15", "37", "byradius", "100",
                      "km", "storedist"}),
             Number(1));
-  EXPECT_EQ(run.Run({"zscore", "dist", "Catania"}), Bulk("56.441257870158204"));
+  EXPECT_EQ(run.Run({"zscore", "dist", "Catania"}), Bulk("56.4412578701582"));
   EXPECT_EQ(run.Run({"georadius", "p", "0", "0", "1", "m", "storedist", "out"}), Number(0));
   EXPECT_EQ(run.Run({"exists", "out"}), Number(0));
   EXPECT_EQ(run.Run({"georadius_ro", "p", "0", "0", "1", "m", "store", "out"}),
