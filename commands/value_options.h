@@ -11,8 +11,9 @@ struct ValueOptions {
   // decide only OBJECT ENCODING, and the order of listing (commands/collections/listed_order.h).
   uint64_t hash_max_listpack_entries = 512;
   uint64_t hash_max_listpack_value = 64;
+  int32_t list_max_listpack_size = -2;  // elements; -1 to -5: 4, 8, 16, 32 or 64 KiB
   uint64_t set_max_intset_entries = 512;
-  uint64_t set_max_listpack_entries = 0;
+  uint64_t set_max_listpack_entries = 128;
   uint64_t set_max_listpack_value = 64;
   uint64_t zset_max_listpack_entries = 128;
   uint64_t zset_max_listpack_value = 64;

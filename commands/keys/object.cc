@@ -1,10 +1,14 @@
 // OBJECT and MEMORY USAGE: the internals of a value, as Redis would report them for the same data.
 // Cartwheel itself keeps a string as its bytes and a collection in blocks, and shares nothing. Only
 // the memory engine records accesses.
+#include <algorithm>
+#include <utility>
+
 #include "base/decimal.h"
 #include "base/text.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
+#include "values/rdb/listpack_writer.h"
 
 namespace cartwheel {
 namespace {
@@ -51,8 +55,22 @@ bool HasOnlyShort(Collection* elements, uint64_t most_bytes) {
   return true;
 }
 
+// A limit of 0 or more counts elements, which may then take 8 KiB.
+bool FitsOneListpack(Collection* list, int64_t limit) {
+  if (limit >= 0 && std::cmp_greater(list->Count(), std::max<int64_t>(limit, 1))) return false;
+  const size_t most_bytes = size_t{2048} << (limit >= 0 ? 2 : std::min<int64_t>(-limit, 5));
+  size_t bytes = kEmptyListpackBytes;
+  for (auto at = list->First(); !at.AtEnd() && bytes <= most_bytes; at.Next()) {
+    bytes += ListpackBytesOf(at.value());
+  }
+  return bytes <= most_bytes;
+}
+
 std::string_view EncodingOf(Collection* elements, const ProgramSettings& settings) {
-  if (elements->kind() == ElementKind::kList) return "quicklist";
+  if (elements->kind() == ElementKind::kList) {
+    const bool is_packed = FitsOneListpack(elements, settings.values.list_max_listpack_size);
+    return is_packed ? "listpack" : "quicklist";
+  }
   if (elements->kind() == ElementKind::kStream) return "stream";
   if (IsRooted(elements->kind())) return "raw";
   const size_t count = elements->Count();
@@ -120,7 +138,7 @@ constexpr CommandRow kObjectTable[] = {
     {"object|encoding", 3, kReadonly | kPeeks, kSecondArgument, Encoding, "2.2.3",
      "How Redis would keep the value.", "key",
      "depends only on the current value: a short string is embstr even after APPEND, and a "
-     "collection that shrinks gets its compact encoding back; a list is always a quicklist"},
+     "collection that shrinks gets its compact encoding back"},
     {"object|freq", 3, kReadonly | kPeeks, kSecondArgument, Frequency, "4.0.0",
      "How often a key is used, under an LFU policy.", "key"},
     {"object|idletime", 3, kReadonly | kPeeks, kSecondArgument, IdleTime, "2.2.3",

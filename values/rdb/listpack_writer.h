@@ -9,6 +9,10 @@
 
 namespace cartwheel {
 
+inline constexpr size_t kEmptyListpackBytes = 7;
+// The bytes that Redis needs for the text in a listpack. It packs an integer's text as a number.
+size_t ListpackBytesOf(std::string_view text);
+
 class ListpackWriter {
  public:
   void Number(uint64_t number);

@@ -36,11 +36,54 @@ class ObjectTest : public testing::Test {
 
 TEST_F(ObjectTest, SetsOfIntegers) {
   EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "-9223372036854775808"}), Bulk("intset"));
-  EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "01"}), Bulk("hashtable"));
-  EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "9223372036854775808"}), Bulk("hashtable"));
+  EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "01"}), Bulk("listpack"));
+  EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "9223372036854775808"}), Bulk("listpack"));
   keys_.settings.values.set_max_intset_entries = 1;
-  EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "2"}), Bulk("hashtable"));
+  EXPECT_EQ(EncodingOf(kDumpedSet, {"1", "2"}), Bulk("listpack"));
   EXPECT_EQ(EncodingOf(kDumpedSet, {"1"}), Bulk("intset"));
+}
+
+TEST_F(ObjectTest, SmallSetsOfTexts) {
+  std::vector<std::string> names = {std::string(64, 'x')};
+  while (names.size() < 128) names.push_back(std::to_string(names.size()));
+  EXPECT_EQ(EncodingOf(kDumpedSet, names), Bulk("listpack"));
+  names.emplace_back("more");
+  EXPECT_EQ(EncodingOf(kDumpedSet, names), Bulk("hashtable"));
+  EXPECT_EQ(EncodingOf(kDumpedSet, {std::string(65, 'x')}), Bulk("hashtable"));
+}
+
+TEST_F(ObjectTest, AListIsAListpackUpToItsBytes) {
+  keys_.settings.max_value_bytes = 1 << 20;
+  const std::pair<std::string, size_t> most_of_each[] = {{"127", 4092},
+                                                         {"-4096", 2728},
+                                                         {"4096", 2046},
+                                                         {"32768", 1637},
+                                                         {"-8388609", 1364},
+                                                         {"2147483648", 818},
+                                                         {"a", 2728},
+                                                         {std::string(64, 'x'), 122},
+                                                         {std::string(126, 'x'), 62},
+                                                         {std::string(8178, 'x'), 1}};
+  for (const auto& [element, most] : most_of_each) {
+    EXPECT_EQ(EncodingOf(kDumpedList, std::vector(most, element)), Bulk("listpack")) << element;
+    EXPECT_EQ(EncodingOf(kDumpedList, std::vector(most + 1, element)), Bulk("quicklist"))
+        << element;
+  }
+  keys_.settings.values.list_max_listpack_size = -1;
+  EXPECT_EQ(EncodingOf(kDumpedList, {std::string(4090, 'x')}), Bulk("quicklist"));
+  keys_.settings.values.list_max_listpack_size = INT32_MIN;
+  EXPECT_EQ(EncodingOf(kDumpedList, {std::string(65000, 'x')}), Bulk("listpack"));
+  EXPECT_EQ(EncodingOf(kDumpedList, {std::string(66000, 'x')}), Bulk("quicklist"));
+}
+
+TEST_F(ObjectTest, APositiveSizeCountsTheElementsOfAList) {
+  keys_.settings.max_value_bytes = 1 << 20;
+  keys_.settings.values.list_max_listpack_size = 2;
+  EXPECT_EQ(EncodingOf(kDumpedList, {"a", "b"}), Bulk("listpack"));
+  EXPECT_EQ(EncodingOf(kDumpedList, {"a", "b", "c"}), Bulk("quicklist"));
+  EXPECT_EQ(EncodingOf(kDumpedList, {std::string(8192, 'x')}), Bulk("quicklist"));
+  keys_.settings.values.list_max_listpack_size = 0;
+  EXPECT_EQ(EncodingOf(kDumpedList, {"a"}), Bulk("listpack"));
 }
 
 TEST_F(ObjectTest, SmallHashes) {
