@@ -6,8 +6,8 @@ export const lacksRight = (problem) => problem instanceof ReplyError && problem.
 
 const SENTENCES = [
   [/^NOPERM .* run the '(.*)' command/, (name) => `This user may not run ${name.toUpperCase().replace("|", " ")}.`],
-  [/^NOPERM .* keys/, () => "This user may not do that with this key."],
-  [/user executing the script/, () => "This user may not make this change."],
+  [/^NOPERM .* key/, () => "This user may not do that with this key."],
+  [/ACL failure in script/, () => "This user may not make this change."],
   [/^WRONGTYPE/, () => "The key has changed its type."],
   [/^WRONGPASS/, () => "The node does not accept this user's password."],
   [/^NOQUORUM/, () => "Too few nodes have answered."],

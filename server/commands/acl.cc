@@ -255,7 +255,6 @@ void AclDelUser(Call& call) {
   });
 }
 
-// As in Redis, all clients of this node but those of `default` must log in again.
 void AclLoad(Call& call) {
   Server& server = call.server();
   if (server.options.aclfile.empty()) return call.Error(kNoFile);
@@ -275,8 +274,6 @@ void AclLoad(Call& call) {
   if (const std::string why = server.users.ReplaceAll(*read); !why.empty()) {
     return call.Error("ERR " + why);
   }
-  server.sessions.Close(
-      &call.session(), [](const Session& session) { return session.user->name() != kDefaultUser; });
   SpreadUsers(call, ReplySpread);
 }
 
@@ -285,7 +282,7 @@ bool FitsFile(const User& user) {
   const RuleSettings settings{.is_stored = true};
   User read(user.name(), settings);
   return !user.name().empty() && !read.Apply(SplitAt(rules, " "), settings) &&
-         read.Stored() == user.Stored();
+         read.HasRulesOf(user);
 }
 
 void AclSave(Call& call) {
@@ -315,7 +312,7 @@ constexpr std::string_view kOnAllNodes = "holds on all nodes, and outlasts a res
 
 constexpr CommandRow kAclTable[] = {
     {"acl|cat", -2, kOpenFlags, kNoKeys, AclCat, "6.0.0",
-     "The categories of commands, or the commands of one.", "[categoryname]"},
+     "The categories of commands, or the commands of one.", "[category]"},
     {"acl|deluser", -3, kAclFlags, kNoKeys, AclDelUser, "6.0.0",
      "Removes users, and closes their connections.", "username ...", kOnAllNodes},
     {"acl|dryrun", -4, kAclFlags, kNoKeys, AclDryRun, "7.0.0", "Whether a user may run a command.",

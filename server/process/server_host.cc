@@ -51,9 +51,9 @@ class ServerHost final : public ScriptHost {
                                    uint32_t db) override {
     const Command* const command = FindCommand(words);
     CHECK(command != nullptr);
-    const std::optional<Denial> denial =
-        server_->users.WithRights(rights).Check(*command, words, db);
-    return denial ? std::optional(DenialInScript(*denial)) : std::nullopt;
+    const User& user = server_->users.WithRights(rights);
+    const std::optional<Denial> denial = user.Check(*command, words, db);
+    return denial ? std::optional(DenialInScript(user, *denial)) : std::nullopt;
   }
 
   bool Run(std::span<const std::string_view> words, uint32_t db, ReplyWriter reply) override {

@@ -14,20 +14,15 @@ namespace {
 struct DenialTexts {
   std::string_view reason;
   std::string_view verb;
-  std::string_view direct;
   std::string_view in_exec;
-  std::string_view in_script;
 };
 
 // By Denial::Kind.
 constexpr DenialTexts kDenialTexts[] = {
-    {"database", "", "", "access the database", ""},
-    {"command", "run", "", "execute the command or subcommand", "run this command or subcommand"},
-    {"key", "access", "access one of the keys used as arguments", "touch the specified keys",
-     "access at least one of the keys mentioned in the command arguments"},
-    {"channel", "access", "access one of the channels used as arguments",
-     "access one of the channels used as arguments",
-     "publish to the channel mentioned in the command"},
+    {"database", "access", "access the database"},
+    {"command", "run", "execute the command or subcommand"},
+    {"key", "access", "touch the specified keys"},
+    {"channel", "access", "access one of the channels used as arguments"},
 };
 
 const DenialTexts& TextsOf(const Denial& denial) {
@@ -38,7 +33,13 @@ bool IsOfSort(const Denial& denial) { return denial.kind == Denial::Kind::kSortP
 
 // Valkey has its own words for these.
 bool IsOfDatabase(const Denial& denial) { return denial.kind == Denial::Kind::kDatabase; }
-constexpr std::string_view kNoDatabaseAccess = "No permissions to access database";
+
+// As in Redis, it names neither a key nor a channel, because errors may reach logs.
+std::string ShortDenial(const User& user, const Denial& denial) {
+  if (denial.kind == Denial::Kind::kCommand) return ExplainDenial(user, denial);
+  if (IsOfDatabase(denial)) return "No permissions to access database";
+  return fmt::format("No permissions to access a {}", TextsOf(denial).reason);
+}
 
 std::string SortError(const Denial& denial) {
   return fmt::format("ERR {} option of SORT denied due to insufficient ACL permissions.",
@@ -83,10 +84,7 @@ std::string Denials::DenyCommand(const Session& session, const Command& command,
     if (!named) return named.error().message;
   }
   LogDenial(session, *denial);
-  if (IsOfDatabase(*denial)) return fmt::format("NOPERM {}", kNoDatabaseAccess);
-  const std::string_view direct = TextsOf(*denial).direct;
-  return "NOPERM this user has no permissions to " +
-         (direct.empty() ? fmt::format("run the '{}' command", command.name) : std::string(direct));
+  return "NOPERM " + ShortDenial(*session.user, *denial);
 }
 
 std::string Denials::DenyQueued(const Session& session) {
@@ -108,14 +106,10 @@ std::string Denials::DenyQueued(const Session& session) {
       TextsOf(*denial).in_exec);
 }
 
-ScriptDenial DenialInScript(const Denial& denial) {
+ScriptDenial DenialInScript(const User& user, const Denial& denial) {
   if (IsOfSort(denial)) return {.error = SortError(denial)};
-  if (IsOfDatabase(denial)) {
-    return {fmt::format("ERR ACL failure in script: {}", kNoDatabaseAccess), TextsOf(denial).reason,
-            denial.object};
-  }
-  return {fmt::format("ERR The user executing the script can't {}", TextsOf(denial).in_script),
-          TextsOf(denial).reason, denial.object};
+  return {"ERR ACL failure in script: " + ShortDenial(user, denial), TextsOf(denial).reason,
+          denial.object};
 }
 
 void Denials::LogScriptDenial(const Session& session, const KeyspaceEvent& event) {
@@ -139,7 +133,9 @@ std::string ExplainDenial(const User& user, const Denial& denial) {
                        denial.object);
   }
   if (IsOfSort(denial)) return SortError(denial).substr(std::string_view("ERR ").size());
-  return fmt::format("This user has no permissions to {} the '{}' {}", TextsOf(denial).verb,
+  // A script's home does not get the name.
+  const std::string who = user.name().empty() ? "This user" : "User " + user.name();
+  return fmt::format("{} has no permissions to {} the '{}' {}", who, TextsOf(denial).verb,
                      denial.object, TextsOf(denial).reason);
 }
 

@@ -46,7 +46,7 @@ class Denials {
 };
 
 // For a script's home, which refuses the command.
-ScriptDenial DenialInScript(const Denial& denial);
+ScriptDenial DenialInScript(const User& user, const Denial& denial);
 
 // The reply of ACL DRYRUN.
 std::string ExplainDenial(const User& user, const Denial& denial);

@@ -207,7 +207,9 @@ void Users::LogDifferences(const UserRules& of_ring) const {
   std::vector<std::string_view> names;
   for (const auto& [name, rules] : of_options_) {
     const auto same = of_ring.find(name);
-    if (same == of_ring.end() || same->second != rules) names.push_back(name);
+    if (same == of_ring.end() ||
+        !User::FromStored(name, same->second).HasRulesOf(User::FromStored(name, rules)))
+      names.push_back(name);
   }
   for (const auto& [name, rules] : of_ring) {
     if (!of_options_.contains(name)) names.push_back(name);

@@ -172,13 +172,24 @@ bool User::Accepts(std::string_view password_hash) const {
 std::vector<std::string_view> User::Flags() const {
   std::vector<std::string_view> flags = {is_on_ ? "on" : "off"};
   if (no_password_) flags.emplace_back("nopass");
-  if (!payload_flag_.empty()) flags.push_back(payload_flag_);
+  flags.push_back(payload_flag_.empty() ? kPayloadFlags[0] : payload_flag_);
   return flags;
 }
 
-std::string User::LoginRules(char separator) const {
+std::string User::Stored() const {
+  std::vector<std::string_view> flags = Flags();
+  if (payload_flag_.empty()) flags.pop_back();  // the text stays that of earlier releases
+  return LoginRules(flags, '\n') + '\n' + Rights('\n');
+}
+
+bool User::HasRulesOf(const User& other) const {
+  return Flags() == other.Flags() && password_hashes_ == other.password_hashes_ &&
+         Rights('\n') == other.Rights('\n');
+}
+
+std::string User::LoginRules(std::span<const std::string_view> flags, char separator) const {
   std::string text;
-  for (const std::string_view flag : Flags()) text.append(flag).push_back(separator);
+  for (const std::string_view flag : flags) text.append(flag).push_back(separator);
   for (const std::string& hash : password_hashes_) text.append("#" + hash).push_back(separator);
   text.pop_back();
   return text;
@@ -193,6 +204,6 @@ std::string User::Rights(char separator) const {
   return text;
 }
 
-std::string User::Describe() const { return LoginRules(' ') + ' ' + Rights(' '); }
+std::string User::Describe() const { return LoginRules(Flags(), ' ') + ' ' + Rights(' '); }
 
 }  // namespace cartwheel

@@ -72,13 +72,15 @@ class User {
   // The rules, as ACL LIST shows them.
   std::string Describe() const;
   // The same with a rule on each line. So no pattern can be taken for the end of a selector.
-  std::string Stored() const { return LoginRules('\n') + '\n' + Rights('\n'); }
+  std::string Stored() const;
+  // Whether the rules say the same. Stored() also tells whether `sanitize-payload` was given.
+  bool HasRulesOf(const User& other) const;
 
  private:
   std::string_view ApplyRule(std::string_view rule, const RuleSettings& settings);
   std::string_view ChangePasswords(std::string_view rule, const RuleSettings& settings);
   std::string_view AddSelector(std::string_view rules, const RuleSettings& settings);
-  std::string LoginRules(char separator) const;
+  std::string LoginRules(std::span<const std::string_view> flags, char separator) const;
   std::string Rights(char separator) const;
 
   std::string name_;

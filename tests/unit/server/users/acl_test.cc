@@ -73,11 +73,11 @@ TEST(AclTest, AKeyThatLooksLikeAnOptionHidesNoOtherKey) {
 }
 
 TEST(AclTest, ALaterRuleReplacesThoseThatItCovers) {
-  EXPECT_EQ(UserWith("+get +set -get").Describe(), "off resetchannels -@all +set");
+  EXPECT_EQ(UserWith("+get +set -get").Describe(), "off sanitize-payload resetchannels -@all +set");
   EXPECT_EQ(UserWith("+config|get +select|0 +@all -config +config|get").Describe(),
-            "off resetchannels +@all -config +config|get");
+            "off sanitize-payload resetchannels +@all -config +config|get");
   const User user = UserWith("+select|0 +sync -@connection");
-  EXPECT_EQ(user.Describe(), "off resetchannels -@all +sync -@connection");
+  EXPECT_EQ(user.Describe(), "off sanitize-payload resetchannels -@all +sync -@connection");
   EXPECT_EQ(RefusedIn(user, "SELECT 0"), "select");
 }
 
@@ -91,11 +91,22 @@ TEST(AclTest, StoredRulesMakeTheSameUser) {
   EXPECT_FALSE(User::FromStored("u", user.script_rights()).Accepts(HashOfPassword("a")));
 }
 
+TEST(AclTest, SanitizePayloadIsStoredOnlyIfItWasGiven) {
+  const User plain = UserWith("on");
+  const User flagged = UserWith("on sanitize-payload");
+  EXPECT_EQ(plain.Stored(), "on\nresetchannels\n-@all");
+  EXPECT_EQ(flagged.Stored(), "on\nsanitize-payload\nresetchannels\n-@all");
+  EXPECT_TRUE(plain.HasRulesOf(flagged));
+  for (const char* other : {"on skip-sanitize-payload", "off", "on >a", "on +get"}) {
+    EXPECT_FALSE(plain.HasRulesOf(UserWith(other))) << other;
+  }
+}
+
 TEST(AclTest, ALaterReleasesRulesGiveNoRights) {
   EXPECT_EQ(User::FromStored("u", "on\n+later\n+@later\n+get").Describe(),
-            "on resetchannels -@all +later +@later +get");
+            "on sanitize-payload resetchannels -@all +later +@later +get");
   EXPECT_EQ(User::FromStored("u", "on\nnopass\n+@all\nlater").Describe(),
-            "off resetchannels -@all");
+            "off sanitize-payload resetchannels -@all");
 }
 
 TEST(AclTest, AFileMayBeSavedByAnyEditor) {
