@@ -9,6 +9,10 @@
 
 namespace cartwheel {
 
+// For INT64_MIN, where a negative number has a meaning of its own.
+inline constexpr std::string_view kNoNegation =
+    "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
+
 inline tl::unexpected<Status> ErrorLine(std::string line) {
   return Error(ErrorCode::kInvalid, std::move(line));
 }

@@ -211,6 +211,8 @@ class Execution {
   Random* chance() const { return workspace_->chance(); }
   // Whether a script calls the command. A script should see the same order of elements each time.
   bool from_script() const { return setting_.from_script; }
+  // Whether the command comes from an import that follows a Redis.
+  bool imports() const { return setting_.imports; }
   const ProgramSettings& settings() const { return *setting_.settings; }
 
   // --- long work ---

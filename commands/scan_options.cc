@@ -1,5 +1,7 @@
 #include "commands/scan_options.h"
 
+#include <algorithm>
+
 #include "base/decimal.h"
 #include "base/text.h"
 #include "commands/argument_errors.h"
@@ -7,10 +9,13 @@
 
 namespace cartwheel {
 
-// Redis reads a cursor with C's strtoul. So a sign is allowed, and an empty text is 0.
+// Redis refuses a negative integer, and reads other texts with C's strtoull. So blanks and a sign
+// may come first.
 std::optional<uint64_t> ParseCursor(std::string_view text) {
-  if (text.empty()) return 0;
   if (const auto printed = ParseLuaCursor(text)) return printed;
+  if (text.starts_with('-') && ParseInteger(text)) return std::nullopt;
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\n\v\f\r"), text.size()));
+  if (text.empty()) return std::nullopt;
   const bool negative = text[0] == '-';
   if (negative || text[0] == '+') text.remove_prefix(1);
   // Leading zeros are not canonical, but a cursor may have them.
@@ -28,6 +33,9 @@ Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, Sc
         (scanned == Scanned::kScoredMembers && EqualsIgnoreCase(word, "NOSCORES"))) {
       options.no_values = true;
       continue;
+    }
+    if (EqualsIgnoreCase(word, "NOVALUES")) {
+      return ErrorLine("ERR NOVALUES option can only be used in HSCAN");
     }
     if (++index == words.size()) return SyntaxError();
     const std::string_view value = words[index];

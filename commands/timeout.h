@@ -4,10 +4,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "commands/execution.h"
 
 namespace cartwheel {
+
+// Reads a timeout in ms that begins at `now_ms`. An error has the line of the reply.
+Result<int64_t> ParseTimeoutMs(std::string_view word, int64_t now_ms);
 
 // Reads a word as a timeout in seconds, and returns it in ms. 0 means for ever. For a bad word,
 // writes the error reply and returns nothing.

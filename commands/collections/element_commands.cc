@@ -10,6 +10,7 @@
 #include "base/decimal.h"
 #include "base/glob.h"
 #include "base/text.h"
+#include "commands/argument_errors.h"
 #include "commands/programs.h"
 #include "commands/scan_cursor.h"
 #include "commands/scan_options.h"
@@ -171,9 +172,7 @@ void ReplyByChance(Execution& x, ElementKind kind, std::string_view with_values,
   const auto count = ParseInteger(x.word(2));
   if (!count) return x.Error(kNotAnInteger);
   if (*count == INT64_MIN) {
-    return x.Error(
-        "ERR value is out of range, value must between -9223372036854775807 and "
-        "9223372036854775807");
+    return x.Error(kNoNegation);
   }
   if (x.word_count() == 3) reply_value = nullptr;
   const bool is_known = x.word_count() == 3 || EqualsIgnoreCase(x.word(3), with_values);

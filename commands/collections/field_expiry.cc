@@ -226,19 +226,19 @@ void HSetEx(Execution& x) {
 }
 
 constexpr KeyRange kUpdatedHash = OneKey(kKeyReadWrite | kKeyUpdate);
-constexpr std::string_view kFieldList = "key fields:(FIELDS numfields:integer field ...)";
+constexpr std::string_view kFieldList = "key FIELDS fields:(numfields:integer field ...)";
 constexpr std::string_view kLastDeadline =
     "after a network partition, a field stays until the last expiry that a side gave it";
 
 constexpr CommandRow kFieldExpiryPrograms[] = {
     {"hexpire", -6, kFastWrite, kUpdatedHash, HExpire, "7.4.0",
      "Lets fields of a hash expire in some seconds.",
-     "key seconds condition:[NX | XX | GT | LT] fields:(FIELDS numfields:integer field ...)",
+     "key seconds condition:[NX | XX | GT | LT] FIELDS fields:(numfields:integer field ...)",
      kLastDeadline},
     {"hexpireat", -6, kFastWrite, kUpdatedHash, HExpireAt, "7.4.0",
      "Lets fields of a hash expire at a Unix time.",
      "key unix-time-seconds condition:[NX | XX | GT | LT] "
-     "fields:(FIELDS numfields:integer field ...)",
+     "FIELDS fields:(numfields:integer field ...)",
      kLastDeadline},
     {"hexpiretime", -5, kFastRead, OneKey(kReadsKey), HExpireTime, "7.4.0",
      "The Unix times at which fields of a hash expire.", kFieldList},
@@ -247,18 +247,18 @@ constexpr CommandRow kFieldExpiryPrograms[] = {
     {"hgetex", -5, kFastWrite, OneKey(kChangesKey), HGetEx, "8.0.0",
      "Reads fields of a hash, and changes when they expire.",
      "key expiration:[EX seconds | PX milliseconds | EXAT unix-time-seconds | "
-     "PXAT unix-time-milliseconds | PERSIST] fields:(FIELDS numfields:integer field ...)",
+     "PXAT unix-time-milliseconds | PERSIST] FIELDS fields:(numfields:integer field ...)",
      kLastDeadline},
     {"hpersist", -5, kFastWrite, kUpdatedHash, HPersist, "7.4.0",
      "Lets fields of a hash stay for ever.", kFieldList},
     {"hpexpire", -6, kFastWrite, kUpdatedHash, HPExpire, "7.4.0",
      "Lets fields of a hash expire in some milliseconds.",
-     "key milliseconds condition:[NX | XX | GT | LT] fields:(FIELDS numfields:integer field ...)",
+     "key milliseconds condition:[NX | XX | GT | LT] FIELDS fields:(numfields:integer field ...)",
      kLastDeadline},
     {"hpexpireat", -6, kFastWrite, kUpdatedHash, HPExpireAt, "7.4.0",
      "Lets fields of a hash expire at a Unix time in milliseconds.",
      "key unix-time-milliseconds condition:[NX | XX | GT | LT] "
-     "fields:(FIELDS numfields:integer field ...)",
+     "FIELDS fields:(numfields:integer field ...)",
      kLastDeadline},
     {"hpexpiretime", -5, kFastRead, OneKey(kReadsKey), HPExpireTime, "7.4.0",
      "The Unix times in milliseconds at which fields of a hash expire.", kFieldList},
@@ -268,7 +268,7 @@ constexpr CommandRow kFieldExpiryPrograms[] = {
      "Sets fields of a hash, and when they expire.",
      "key key-condition:[NX | XX] condition:[FNX | FXX] expiration:[EX seconds | PX milliseconds | "
      "EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] "
-     "fields:(FIELDS numfields:integer data:(field value) ...)",
+     "FIELDS fields:(numfields:integer data:(field value) ...)",
      kLastDeadline},
     {"httl", -5, kFastRead, OneKey(kReadsKey), HTtl, "7.4.0",
      "The seconds until fields of a hash expire.", kFieldList, kOwnClock},

@@ -80,7 +80,7 @@ void GeoDist(Execution& x) {
 constexpr CommandRow kGeoPrograms[] = {
     {"geoadd", -5, kValueWrite, OneKey(kKeyReadWrite | kKeyUpdate), GeoAdd, "3.2.0",
      "Adds members with their coordinates to a sorted set.",
-     "key condition:[NX | XX] change:[CH] (longitude:double latitude:double member) ..."},
+     "key condition:[NX | XX] change:[CH] data:(longitude:double latitude:double member) ..."},
     {"geodist", -4, kReadonly, OneKey(kReadsKey), GeoDist, "3.2.0",
      "How far two members are apart.", "key member1 member2 unit:[M | KM | FT | MI]"},
     {"geohash", -2, kReadonly, OneKey(kReadsKey), GeoHash, "3.2.0",

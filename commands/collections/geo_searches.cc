@@ -312,34 +312,36 @@ constexpr CommandRow kGeoSearchPrograms[] = {
     {"georadius", -6, kMayStore, KeyAndStores(6), GeoRadius, "3.2.0",
      "Finds or stores the members within a circle around a point.",
      "key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] "
-     "[WITHDIST] [WITHHASH] count:[COUNT count [ANY]] order:[ASC | DESC] [STORE key:key#1] "
-     "[STOREDIST key:key#2]",
+     "[WITHDIST] [WITHHASH] count-block:[COUNT count [ANY]] order:[ASC | DESC] store:[STORE "
+     "storekey=key:key#1 | STOREDIST storedistkey=key:key#2]",
      kManySlots},
     {"georadius_ro", -6, kReadonly, OneKey(kReadsKey), GeoRadiusRo, "3.2.10",
      "The members within a circle around a point.",
      "key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] "
-     "[WITHDIST] [WITHHASH] count:[COUNT count [ANY]] order:[ASC | DESC]"},
+     "[WITHDIST] [WITHHASH] count-block:[COUNT count [ANY]] order:[ASC | DESC]"},
     {"georadiusbymember", -5, kMayStore, KeyAndStores(5), GeoRadiusByMember, "3.2.0",
      "Finds or stores the members within a circle around a member.",
      "key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
-     "count:[COUNT count [ANY]] order:[ASC | DESC] [STORE key:key#1] [STOREDIST key:key#2]",
+     "count-block:[COUNT count [ANY]] order:[ASC | DESC] store:[STORE storekey=key:key#1 | "
+     "STOREDIST storedistkey=key:key#2]",
      kManySlots},
     {"georadiusbymember_ro", -5, kReadonly, OneKey(kReadsKey), GeoRadiusByMemberRo, "3.2.10",
      "The members within a circle around a member.",
      "key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
-     "count:[COUNT count [ANY]] order:[ASC | DESC]"},
+     "count-block:[COUNT count [ANY]] order:[ASC | DESC]"},
     {"geosearch", -7, kReadonly, OneKey(kReadsKey), GeoSearch, "6.2.0",
      "The members within a circle or a box.",
-     "key from:(FROMMEMBER member | FROMLONLAT longitude:double latitude:double) "
+     "key from:(FROMMEMBER member | FROMLONLAT fromlonlat:(longitude:double latitude:double)) "
      "by:(circle:((BYRADIUS radius:double) unit:(M | KM | FT | MI)) | "
      "box:((BYBOX width:double) height:double unit:(M | KM | FT | MI))) "
-     "order:[ASC | DESC] count:[COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]"},
+     "order:[ASC | DESC] count-block:[COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]"},
     {"geosearchstore", -8, kValueWrite, KeyRanges(OneKey(kFoundKey), KeyRange{2, 2, 1, kReadsKey}),
      GeoSearchStore, "6.2.0", "Stores the members within a circle or a box.",
-     "destination source from:(FROMMEMBER member | FROMLONLAT longitude:double latitude:double) "
+     "destination source from:(FROMMEMBER member | FROMLONLAT fromlonlat:(longitude:double "
+     "latitude:double)) "
      "by:(circle:((BYRADIUS radius:double) unit:(M | KM | FT | MI)) | "
      "box:((BYBOX width:double) height:double unit:(M | KM | FT | MI))) "
-     "order:[ASC | DESC] count:[COUNT count [ANY]] [STOREDIST]",
+     "order:[ASC | DESC] count-block:[COUNT count [ANY]] [STOREDIST]",
      kManySlots},
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/decimal.h"
 #include "base/text.h"
+#include "commands/argument_errors.h"
 #include "commands/collections/list.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
@@ -116,10 +117,10 @@ void RemovePlaces(Collection* list, const std::vector<std::string>& places) {
 void LRem(Execution& x) {
   const auto count = ParseInteger(x.word(2));
   if (!count) return x.Error(kNotAnInteger);
+  if (*count == INT64_MIN) return x.Error(kNoNegation);
   Collection& list = ListOf(x);
   const bool backwards = *count < 0;
-  const auto bits = static_cast<uint64_t>(*count);  // -INT64_MIN does not exist
-  const uint64_t most = *count == 0 ? UINT64_MAX : backwards ? 0 - bits : bits;
+  const uint64_t most = *count == 0 ? UINT64_MAX : static_cast<uint64_t>(std::abs(*count));
   std::vector<std::string> places;
   auto at = list.AtRank(backwards && list.Count() > 0 ? list.Count() - 1 : 0);
   while (!at.AtEnd() && places.size() < most) {
@@ -180,7 +181,7 @@ std::optional<PositionOptions> ReadPositionOptions(Execution& x) {
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
             "use negative to start from the end of the list");
       }
-      if (*number == INT64_MIN) return fail("ERR value is out of range");
+      if (*number == INT64_MIN) return fail(kNoNegation);
       options.rank = *number;
     } else if (EqualsIgnoreCase(word, "COUNT")) {
       if (!number || *number < 0) return fail("ERR COUNT can't be negative");

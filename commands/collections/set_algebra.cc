@@ -115,14 +115,13 @@ void SInterCard(Execution& x) {
   x.reply().Integer(static_cast<int64_t>(members.size()));
 }
 
-constexpr KeyRanges StoresInto(uint32_t flags) {
-  return {KeyRange{1, 1, 1, flags | kKeyUpdate}, KeyRange{2, -1, 1, kReadsKey}};
-}
+constexpr KeyRanges kStoresSet = {KeyRange{1, 1, 1, kKeyOverwrite | kKeyUpdate},
+                                  KeyRange{2, -1, 1, kReadsKey}};
 
 constexpr CommandRow kSetAlgebraPrograms[] = {
     {"sdiff", -2, kReadonly, AllKeys(kReadsKey), SDiff, "1.0.0",
      "The members of the first set that no other set has.", "key ...", kEachForItself},
-    {"sdiffstore", -3, kValueWrite, StoresInto(kKeyOverwrite), SDiffStore, "1.0.0",
+    {"sdiffstore", -3, kValueWrite, kStoresSet, SDiffStore, "1.0.0",
      "Stores the members of the first set that no other set has.", "destination key ...",
      kManySlots},
     {"sinter", -2, kReadonly, AllKeys(kReadsKey), SInter, "1.0.0", "The intersection of the sets.",
@@ -130,11 +129,11 @@ constexpr CommandRow kSetAlgebraPrograms[] = {
     {"sintercard", -3, kReadonly | kMovableKeys, CountedKeys(1, kReadsKey), SInterCard, "7.0.0",
      "How many members all sets have.", "numkeys:integer key ... [LIMIT limit:integer]",
      kEachForItself},
-    {"sinterstore", -3, kValueWrite, StoresInto(kKeyReadWrite), SInterStore, "1.0.0",
+    {"sinterstore", -3, kValueWrite, kStoresSet, SInterStore, "1.0.0",
      "Stores the intersection of the sets.", "destination key ...", kManySlots},
     {"sunion", -2, kReadonly, AllKeys(kReadsKey), SUnion, "1.0.0", "The union of the sets.",
      "key ...", kEachForItself},
-    {"sunionstore", -3, kValueWrite, StoresInto(kKeyOverwrite), SUnionStore, "1.0.0",
+    {"sunionstore", -3, kValueWrite, kStoresSet, SUnionStore, "1.0.0",
      "Stores the union of the sets.", "destination key ...", kManySlots},
 };
 

@@ -289,12 +289,14 @@ constexpr CommandRow kSortPrograms[] = {
     // STORE's key may be at any position, and the keys of patterns are not among the words.
     {"sort", -2, kValueWrite | kMovableKeys | kAllKeys | kDangerous, OneKey(kReadsKey), Sort,
      "1.0.0", "Sorts the elements of a key. BY and GET look up other keys.",
-     "key [BY pattern#1] [LIMIT offset count] [GET pattern#1] ... order:[ASC | DESC] "
+     "key [BY by-pattern=pattern#1] [LIMIT limit:(offset count)] [GET get-pattern=pattern#1] ... "
+     "order:[ASC | DESC] "
      "sorting:[ALPHA] [STORE destination:key#2]",
      "compares texts byte by byte, whatever the locale"},
     {"sort_ro", -2, kReadonly | kMovableKeys | kAllKeys | kDangerous, OneKey(kReadsKey), SortRo,
      "7.0.0", "Sorts the elements of a key. BY and GET look up other keys.",
-     "key [BY pattern#1] [LIMIT offset count] [GET pattern#1] ... order:[ASC | DESC] "
+     "key [BY by-pattern=pattern#1] [LIMIT limit:(offset count)] [GET get-pattern=pattern#1] ... "
+     "order:[ASC | DESC] "
      "sorting:[ALPHA]",
      "compares texts byte by byte, whatever the locale"},
 };

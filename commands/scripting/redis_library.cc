@@ -15,6 +15,7 @@
 #include "commands/redis_version.h"
 #include "commands/scripting/key_listing.h"
 #include "commands/scripting/lua_replies.h"
+#include "commands/timeout.h"
 
 namespace cartwheel {
 namespace {
@@ -60,14 +61,20 @@ std::optional<ScriptDenial> DenialOf(ScriptEngine* engine,
   return engine->host()->Deny(rights, words, engine->running().db);
 }
 
+// WAIT numreplicas timeout. The replicas get a script's writes only after its end.
+void ReplyNoReplicas(std::span<const std::string_view> words, int64_t now_ms, ReplyWriter reply) {
+  if (!ParseInteger(words[1])) return reply.Error(kNotAnInteger);
+  const auto timeout_ms = ParseTimeoutMs(words[2], now_ms);
+  timeout_ms ? reply.Integer(0) : reply.Error(timeout_ms.error().message);
+}
+
 // WAITAOF numlocal numreplicas timeout. No disk has a script's writes before the script ends.
 void ReplyNothingSynced(const ProgramSettings& settings, std::span<const std::string_view> words,
-                        ReplyWriter reply) {
+                        int64_t now_ms, ReplyWriter reply) {
   const auto wanted = ParseCopiesToSync(words[1], words[2]);
   if (!wanted) return reply.Error(wanted.error().message);
-  const auto timeout_ms = ParseInteger(words[3]);
-  if (!timeout_ms) return reply.Error("ERR timeout is not an integer or out of range");
-  if (*timeout_ms < 0) return reply.Error("ERR timeout is negative");
+  const auto timeout_ms = ParseTimeoutMs(words[3], now_ms);
+  if (!timeout_ms) return reply.Error(timeout_ms.error().message);
   if (wanted->local != 0 && settings.in_memory) return reply.Error(kNoDiskToSync);
   reply.Array(2);
   reply.Integer(0);
@@ -97,11 +104,9 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
     reply.Bulk(std::to_string(engine->TimeUs() / 1'000'000));
     reply.Bulk(std::to_string(engine->TimeUs() % 1'000'000));
   } else if (name == "wait") {
-    // The replicas get a script's writes only after its end.
-    ParseInteger(words[1]) && ParseInteger(words[2]) ? reply.Integer(0)
-                                                     : reply.Error(kNotAnInteger);
+    ReplyNoReplicas(words, x.now_ms(), reply);
   } else if (name == "waitaof") {
-    ReplyNothingSynced(x.settings(), words, reply);
+    ReplyNothingSynced(x.settings(), words, x.now_ms(), reply);
   } else if (name == "select") {
     const auto db = ParseDatabase(words[1], x.settings().databases);
     if (db) running.db = *db;
@@ -234,7 +239,7 @@ int RedisLibrary::Log(lua_State* lua) {
     Raise(lua, "ERR First argument must be a number (log level).");
   }
   const lua_Number level = lua_tonumber(lua, 1);
-  if (std::isnan(level) || level < 0 || level > 3) Raise(lua, "ERR Invalid debug level.");
+  if (std::isnan(level) || level < 0 || level > 3) Raise(lua, "ERR Invalid log level.");
   for (int i = 2; i <= count; ++i) {
     if (lua_isstring(lua, i) == 0)
       lua_pushliteral(lua, "");
@@ -260,7 +265,7 @@ int RedisLibrary::SetResp(lua_State* lua) {
 
 // All writes of a script reach all replicas.
 int RedisLibrary::SetReplication(lua_State* lua) {
-  if (lua_gettop(lua) != 1) Raise(lua, "ERR redis.set_repl() requires two arguments.");
+  if (lua_gettop(lua) != 1) Raise(lua, "ERR redis.set_repl() requires one argument.");
   const lua_Number flags = lua_tonumber(lua, 1);
   if (flags < 0 || flags > kAllReplicas) {
     Raise(lua,

@@ -331,7 +331,7 @@ constexpr CommandRow kStreamClaimPrograms[] = {
     {"xclaim", -6, kFastWrite, OneKey(kKeyReadWrite | kKeyUpdate), XClaim, "5.0.0",
      "Takes over entries from other consumers.",
      "key group consumer min-idle-time id ... [IDLE ms:integer] "
-     "[TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]"},
+     "[TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]"},
     {"xnack", -7, kFastWrite, OneKey(kKeyReadWrite | kKeyUpdate), XNack, "8.8.0",
      "Releases pending entries, so that any consumer can claim them at once.",
      "key group mode:(SILENT | FAIL | FATAL) ids:(IDS numids:integer id ...) [RETRYCOUNT count] "

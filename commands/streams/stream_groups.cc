@@ -248,17 +248,18 @@ constexpr KeyRange GroupKey(uint32_t flags) { return {2, 2, 1, kKeyReadWrite | f
 constexpr CommandRow kGroupTable[] = {
     {"xgroup|create", -5, kValueWrite, GroupKey(kKeyInsert), CreateGroup, "5.0.0",
      "Creates a group of consumers.",
-     "key groupname id:(id | new_id='$') [MKSTREAM] [ENTRIESREAD entries_read:integer]"},
+     "key group id-selector:(id | new-id='$') [MKSTREAM] [ENTRIESREAD "
+     "entriesread=entries-read:integer]"},
     {"xgroup|createconsumer", 5, kValueWrite, GroupKey(kKeyInsert), CreateConsumer, "6.2.0",
-     "Adds a consumer to a group.", "key groupname consumername"},
+     "Adds a consumer to a group.", "key group consumer"},
     {"xgroup|delconsumer", 5, kWrite, GroupKey(kKeyDelete), DeleteConsumer, "5.0.0",
-     "Removes a consumer, and forgets its pending entries.", "key groupname consumername"},
+     "Removes a consumer, and forgets its pending entries.", "key group consumer"},
     {"xgroup|destroy", 4, kWrite, GroupKey(kKeyDelete), DestroyGroup, "5.0.0", "Removes a group.",
-     "key groupname",
+     "key group",
      "the group returns if the other side of a network partition has used it meanwhile"},
     {"xgroup|setid", -5, kWrite, GroupKey(kKeyUpdate), SetGroupId, "5.0.0",
      "Sets the id after which a group continues to read.",
-     "key groupname id:(id | new_id='$') [ENTRIESREAD entries_read:integer]"},
+     "key group id-selector:(id | new-id='$') [ENTRIESREAD entriesread=entries-read:integer]"},
 };
 
 constexpr CommandRow kStreamGroupPrograms[] = {

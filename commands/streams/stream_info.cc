@@ -198,12 +198,12 @@ constexpr KeyRange kShownKey = {2, 2, 1, kReadsKey};
 
 constexpr CommandRow kInfoTable[] = {
     {"xinfo|consumers", 4, kReadonly, kShownKey, InfoConsumers, "5.0.0",
-     "The consumers of a group.", "key groupname",
+     "The consumers of a group.", "key group",
      "reads and claims that find nothing reset idle only once a second"},
     {"xinfo|groups", 3, kReadonly, kShownKey, InfoGroups, "5.0.0", "The groups of a stream.",
      "key"},
     {"xinfo|stream", -3, kReadonly, kShownKey, InfoStream, "5.0.0",
-     "Describes a stream. FULL adds its entries and groups.", "key [FULL full:([COUNT count])]",
+     "Describes a stream. FULL adds its entries and groups.", "key full-block:[FULL [COUNT count]]",
      "radix-tree-keys and -nodes are estimates"},
 };
 

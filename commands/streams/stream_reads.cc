@@ -68,8 +68,9 @@ class ReadOptionsParser {
       options_.streams = left / 2;
       if (left % 2 == 0) return true;
       return Fail(
-          "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
-          "specified.");
+          fmt::format("ERR Unbalanced '{}' list of streams: for each stream key an ID or '{}' must "
+                      "be specified.",
+                      x_.name(), groups_ ? '>' : '$'));
     }
     if (EqualsIgnoreCase(word, "GROUP") && left >= 2) {
       if (!groups_) return Fail(kGroupsOnly[0]);
@@ -326,14 +327,9 @@ void RemoveStrayConsumer(Execution& x, const KeyName& key, const ReadOptions& op
 // The group is not there, or is gone since the client began to wait.
 void RefuseReader(Execution& x, const KeyName& key, const ReadOptions& options) {
   RemoveStrayConsumer(x, key, options);
-  if (!x.has_waited()) {
-    return x.Error(fmt::format(
-        "NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
-        key.bytes, options.group));
-  }
-  x.Error(x.Peek(key) == KeyType::kStream
-              ? "NOGROUP the consumer group this client was blocked on no longer exists"
-              : "UNBLOCKED the stream key no longer exists");
+  x.Error(
+      fmt::format("NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
+                  key.bytes, options.group));
 }
 
 // About how many entries the consumer gets: new ones, or those that it has got before.
@@ -429,8 +425,9 @@ void XReadGroup(Execution& x) {
   uint64_t new_entries = 0;
   for (size_t i = options->first; i < options->first + options->streams; ++i) {
     const KeyName key = x.Key(i);
-    const bool is_gone = x.has_waited() && x.Peek(key) != KeyType::kStream;
-    if (is_gone) return RefuseReader(x, key, *options);
+    // Other commands that have waited pass over a key of another type.
+    if (x.has_waited() && x.Peek(key) != KeyType::kStream && x.Peek(key) != KeyType::kNone)
+      return x.Error(kWrongType);
     StreamGroup group = ReadGroup(x, key, options->group);
     if (!group.exists()) return RefuseReader(x, key, *options);
     const std::string_view word = x.word(i + options->streams);
@@ -460,7 +457,8 @@ constexpr CommandRow kStreamReadPrograms[] = {
     {"xreadgroup", -7, kWrite | kBlocking | kBarrier | kMovableKeys | kOneSlot,
      StreamKeys(4, kReadsKey), XReadGroup, "5.0.0",
      "Reads entries that no other consumer of the group has received.",
-     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer] "
+     "GROUP group-block:(group consumer) [COUNT count] [BLOCK milliseconds] [CLAIM "
+     "min-idle-time:integer] "
      "[NOACK] STREAMS streams:(key:key#0 ... id ...)",
      kDeliversAgain},
 };

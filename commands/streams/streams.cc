@@ -174,6 +174,11 @@ void XSetId(Execution& x) {
   if (!options) return;
   Stream stream = OpenStream(x, x.Key(1));
   if (!stream.exists()) return x.Error("ERR no such key");
+  StreamHead head = stream.ReadHead();
+  // An import may follow a Redis before 7.2, which takes such an id.
+  if (head.max_deleted > *last && !x.imports()) {
+    return x.Error("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  }
   const uint64_t length = stream.Length();
   if (length > 0 && *last < stream.LastId()) {
     return x.Error("ERR The ID specified in XSETID is smaller than the target stream top item");
@@ -182,7 +187,6 @@ void XSetId(Execution& x) {
     return x.Error(
         "ERR The entries_added specified in XSETID is smaller than the target stream length");
   }
-  StreamHead head = stream.ReadHead();
   head.last = *last;
   if (options->added) head.SetAdded(*options->added);
   if (options->max_deleted != StreamId()) head.max_deleted = options->max_deleted;
@@ -199,7 +203,7 @@ constexpr CommandRow kStreamPrograms[] = {
      "Appends an entry to a stream.",
      "key [NOMKSTREAM] condition:[KEEPREF | DELREF | ACKED] "
      "trim:[strategy:(MAXLEN | MINID) operator:[equal='=' | approximately='~'] threshold "
-     "[LIMIT count]] id_or_auto:(auto_id='*' | id) (field value) ...",
+     "[LIMIT count]] id-selector:(auto-id='*' | id) data:(field value) ...",
      kTwoWithOneId},
     {"xlen", 2, kFastRead, OneKey(kKeyRead), XLen, "5.0.0", "How many entries a stream has.",
      "key"},
@@ -210,8 +214,8 @@ constexpr CommandRow kStreamPrograms[] = {
      "key end:string start:string [COUNT count]"},
     {"xsetid", -3, kValueWrite | kFast, OneKey(kUpdatesKey), XSetId, "5.0.0",
      "Sets the last id of a stream.",
-     "key last-id [ENTRIESADDED entries_added:integer] "
-     "[MAXDELETEDID max_deleted_entry_id]"},
+     "key last-id [ENTRIESADDED entries-added:integer] "
+     "[MAXDELETEDID max-deleted-id]"},
     {"xtrim", -4, kWrite, OneKey(kThinsKey), XTrim, "5.0.0", "Removes the first entries.",
      "key trim:(strategy:(MAXLEN | MINID) operator:[equal='=' | approximately='~'] threshold "
      "[LIMIT count] condition:[KEEPREF | DELREF | ACKED])"},

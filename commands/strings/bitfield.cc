@@ -133,11 +133,13 @@ void BitFieldRo(Execution& x) {
 constexpr CommandRow kBitfieldPrograms[] = {
     {"bitfield", -2, kValueWrite, OneKey(kChangesKey | kKeyVariable), BitField, "3.2.0",
      "Reads and writes integers of any width in a value.",
-     "key operation:[GET encoding offset | write:([OVERFLOW (WRAP | SAT | FAIL)] "
-     "write_operation:(SET encoding offset value:integer | INCRBY encoding offset increment))] ...",
+     "key operation:[GET get-block:(encoding offset) | write:([OVERFLOW overflow-block:(WRAP | SAT "
+     "| FAIL)] "
+     "write-operation:(SET set-block:(encoding offset value:integer) | INCRBY "
+     "incrby-block:(encoding offset increment)))] ...",
      kConcurrentUpdates},
     {"bitfield_ro", -2, kFastRead, OneKey(kReadsKey), BitFieldRo, "6.0.0",
-     "Reads integers of any width in a value.", "key [GET encoding offset] ..."},
+     "Reads integers of any width in a value.", "key [GET get-block:(encoding offset)] ..."},
 };
 
 }  // namespace

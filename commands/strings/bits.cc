@@ -42,9 +42,8 @@ Result<BitSpan> ParseCountSpan(std::span<const std::string_view> words) {
   if (!first || !last) return NotAnInteger();
   span.first = *first;
   span.last = *last;
-  // Decide this before reading the unit, as Redis does.
   span.nothing = IsReversed(*first, *last);
-  if (words.size() == 2 || span.nothing) return span;
+  if (words.size() == 2) return span;
   const auto unit = ParseUnit(words[2]);
   if (!unit) return tl::unexpected(unit.error());
   span.in_bits = *unit;
@@ -116,9 +115,9 @@ char ByteOf(const std::optional<Execution::String>& string, uint64_t index) {
 // A missing key gives 0 even if the span is invalid.
 void BitCount(Execution& x) {
   const auto span = ParseCountSpan(x.words().subspan(2));
+  if (!span) return x.Error(span.error().message);
   const auto string = x.GetString(x.Key(1));
   if (!string) return x.reply().Integer(0);
-  if (!span) return x.Error(span.error().message);
   const IndexRange range = RangeOf(*span, string->size);
   if (!x.Affords(range.size() / 8)) return;
   uint64_t count = 0;
@@ -134,9 +133,9 @@ void BitPos(Execution& x) {
   if (!bit) return x.Error(kNotAnInteger);
   if (*bit != 0 && *bit != 1) return x.Error("ERR The bit argument must be 1 or 0.");
   const auto span = ParsePositionSpan(x.words().subspan(3));
+  if (!span) return x.Error(span.error().message);
   const auto string = x.GetString(x.Key(1));
   if (!string) return x.reply().Integer(*bit == 1 ? -1 : 0);
-  if (!span) return x.Error(span.error().message);
   const IndexRange range = RangeOf(*span, string->size);
   if (range.empty()) return x.reply().Integer(-1);
   std::optional<uint64_t> found;
@@ -224,14 +223,15 @@ void BitOp(Execution& x) {
 
 constexpr CommandRow kBitPrograms[] = {
     {"bitcount", -2, kReadonly, OneKey(kReadsKey), BitCount, "2.6.0",
-     "Counts the bits of a value that are set.", "key index:[start end index_unit:[BYTE | BIT]]"},
+     "Counts the bits of a value that are set.", "key range:[start end unit:[BYTE | BIT]]"},
     {"bitop", -4, kValueWrite,
      KeyRanges(KeyRange{2, 2, 1, kKeyOverwrite | kKeyUpdate}, KeyRange{3, -1, 1, kReadsKey}), BitOp,
-     "2.6.0", "Combines the bits of values into another key.", "operation destkey key ...",
+     "2.6.0", "Combines the bits of values into another key.",
+     "operation:(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey:key#0 key:key#1 ...",
      kManySlots},
     {"bitpos", -3, kReadonly, OneKey(kReadsKey), BitPos, "2.8.7",
      "Finds the first bit of a value that is set, or is not.",
-     "key bit index:[start end_index:[end index_unit:[BYTE | BIT]]]"},
+     "key bit range:[start end-unit-block:[end unit:[BYTE | BIT]]]"},
     {"getbit", 3, kFastRead, OneKey(kReadsKey), GetBit, "2.2.0", "Reads a bit of a value.",
      "key offset"},
     {"setbit", 4, kValueWrite, OneKey(kChangesKey), SetBit, "2.2.0", "Writes a bit of a value.",

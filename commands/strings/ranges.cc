@@ -130,7 +130,7 @@ constexpr CommandRow kRangePrograms[] = {
      "key start end"},
     {"lcs", -3, kReadonly, KeyRange{1, 2, 1, kReadsKey}, Lcs, "7.0.0",
      "Finds the longest subsequence that two values have in common.",
-     "key1 key2 [LEN] [IDX] [MINMATCHLEN len] [WITHMATCHLEN]"},
+     "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len:integer] [WITHMATCHLEN]"},
     {"setrange", 4, kValueWrite, OneKey(kKeyReadWrite | kKeyUpdate), SetRange, "2.2.0",
      "Writes over a part of a value.", "key offset value", kConcurrentUpdates},
     {"substr", 4, kReadonly, OneKey(kReadsKey), GetRange, "1.0.0", "The old name of GETRANGE.",

@@ -103,17 +103,21 @@ constexpr CommandRow kClientTable[] = {
     {"client|info", 2, kAboutClients, kNoKeys, ClientInfo, "6.2.0",
      "This connection, as a line of LIST."},
     {"client|kill", -3, kOverClients, kNoKeys, ClientKillCommand, "2.4.0", "Closes connections.",
-     "filter:(ip:port | new-format:([ID client-id] | [TYPE normal_master_slave_pubsub:(NORMAL | "
-     "MASTER | SLAVE | REPLICA | PUBSUB)] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | "
-     "[SKIPME yes/no] | [MAXAGE maxage:integer] | [NAME name] | [IDLE idle:integer] | [FLAGS "
+     "filter:(old-format=ip:port | new-format:([ID client-id] | [TYPE client-type:(NORMAL | "
+     "MASTER | SLAVE | REPLICA | PUBSUB)] | [USER username] | [ADDR addr=ip:port] | [LADDR "
+     "laddr=ip:port] | "
+     "[SKIPME skipme:(YES | NO)] | [MAXAGE maxage:integer] | [NAME name] | [IDLE idle:integer] | "
+     "[FLAGS "
      "flags] | [LIB-NAME lib-name] | [LIB-VER lib-ver] | [DB db:integer] | [CAPA capa] | [IP ip] | "
      "[NOT-TYPE not-type] | [NOT-ID not-client-id:integer ...] | [NOT-USER not-username] | "
      "[NOT-ADDR not-addr] | [NOT-LADDR not-laddr] | [NOT-NAME not-name] | [NOT-FLAGS not-flags] | "
      "[NOT-LIB-NAME not-lib-name] | [NOT-LIB-VER not-lib-ver] | [NOT-DB not-db:integer] | "
      "[NOT-CAPA not-capa] | [NOT-IP not-ip]) ...)"},
     {"client|list", -2, kOverClients, kNoKeys, ClientList, "2.4.0", "Connections, a line for each.",
-     "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id ...] [USER username] [ADDR addr] "
-     "[LADDR laddr] [SKIPME yes/no] [MAXAGE maxage:integer] [NAME name] [IDLE idle:integer] [FLAGS "
+     "[TYPE client-type:(NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id ...] [USER username] "
+     "[ADDR addr] "
+     "[LADDR laddr] [SKIPME skipme:(YES | NO)] [MAXAGE maxage:integer] [NAME name] [IDLE "
+     "idle:integer] [FLAGS "
      "flags] [LIB-NAME lib-name] [LIB-VER lib-ver] [DB db:integer] [CAPA capa] [IP ip] [NOT-TYPE "
      "not-type] [NOT-ID not-client-id:integer ...] [NOT-USER not-username] [NOT-ADDR not-addr] "
      "[NOT-LADDR not-laddr] [NOT-NAME not-name] [NOT-FLAGS not-flags] [NOT-LIB-NAME not-lib-name] "
@@ -123,13 +127,14 @@ constexpr CommandRow kClientTable[] = {
     {"client|no-touch", 3, kAboutClients, kNoKeys, ClientNoTouch, "7.2.0",
      "Keeps this client's reads from counting as use of a key. Its writes still count.",
      "enabled:(ON | OFF)", "a write still counts as use of its key"},
-    {"client|pause", -3, kOverClients, kNoKeys, ClientPauseCommand, "2.9.50",
+    {"client|pause", -3, kOverClients, kNoKeys, ClientPauseCommand, "3.0.0",
      "Holds up the commands of all clients of this node.", "timeout mode:[WRITE | ALL]",
      "holds up this node's clients, not those of others"},
     {"client|reply", 3, kAboutClients, kNoKeys, ClientReplyCommand, "3.2.0",
-     "Whether replies are sent.", "ON | OFF | SKIP"},
+     "Whether replies are sent.", "action:(ON | OFF | SKIP)"},
     {"client|setinfo", 4, kAboutClients, kNoKeys, ClientSetInfo, "7.2.0",
-     "Sets the name or version of this client's library.", "LIB-NAME libname | LIB-VER libver"},
+     "Sets the name or version of this client's library.",
+     "attr:(LIB-NAME libname | LIB-VER libver)"},
     {"client|setname", 3, kAboutClients, kNoKeys, ClientSetName, "2.6.9", "Names this connection.",
      "connection-name"},
     {"client|tracking", -3, kAboutClients | kBarrier, kNoKeys, ClientTrackingCommand, "6.0.0",
@@ -139,7 +144,7 @@ constexpr CommandRow kClientTable[] = {
     {"client|trackinginfo", 2, kAboutClients, kNoKeys, ClientTrackingInfoCommand, "6.2.0",
      "How this connection tracks keys."},
     {"client|unblock", -3, kOverClients, kNoKeys, ClientUnblockCommand, "5.0.0",
-     "Ends the wait of a connection.", "client-id [TIMEOUT | ERROR]"},
+     "Ends the wait of a connection.", "client-id unblock-type:[TIMEOUT | ERROR]"},
     {"client|unpause", 2, kOverClients, kNoKeys, ClientUnpauseCommand, "6.2.0", "Ends PAUSE."},
 };
 

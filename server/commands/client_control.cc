@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/text.h"
+#include "commands/timeout.h"
 #include "server/commands/client_filter.h"
 #include "server/execution/replies.h"
 
@@ -24,11 +25,8 @@ void ClientKillCommand(Call& call) {
 
 // A second PAUSE never shortens the first, and never releases commands that the first holds up.
 void ClientPauseCommand(Call& call) {
-  const auto timeout_ms = ParseInteger(call.arg(2));
-  if (!timeout_ms || *timeout_ms > INT64_MAX / 2000) {
-    return call.Error("ERR timeout is not an integer or out of range");
-  }
-  if (*timeout_ms < 0) return call.Error("ERR timeout is negative");
+  const auto timeout_ms = ParseTimeoutMs(call.arg(2), call.now().wall_ms);
+  if (!timeout_ms) return call.Error(timeout_ms.error().message);
   bool writes_only = false;
   if (call.arg_count() > 4) return ReplyWrongWords(call);
   if (call.arg_count() == 4) {

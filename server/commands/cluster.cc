@@ -334,7 +334,7 @@ constexpr CommandRow kClusterTable[] = {
     {"cluster|links", 2, kStale, kNoKeys, ClusterLinks, "7.0.0",
      "This node's connections to its peers."},
     {"cluster|meet", -4, kAdmin | kNoAsyncLoading | kStale, kNoKeys, ClusterMeet, "3.0.0",
-     "Joins this node, whose ring is empty, to that node's ring.", "ip port [cluster_bus_port]",
+     "Joins this node, whose ring is empty, to that node's ring.", "ip port [cluster-bus-port]",
      "joins this node, whose ring must be empty, to that node's ring; takes host names, too"},
     {"cluster|myid", 2, kStale, kNoKeys, ClusterMyId, "3.0.0", "The id of this node."},
     {"cluster|myshardid", 2, kStale, kNoKeys, ClusterMyId, "7.2.0", "The id of this node's shard.",

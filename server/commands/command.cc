@@ -209,7 +209,7 @@ void WriteArguments(ReplyWriter* reply, std::span<const Argument> arguments) {
                (flags.empty() ? 0 : 1));
     WriteWord(reply, "name", argument.name);
     WriteWord(reply, "type", argument.type);
-    if (argument.parts.empty()) WriteWord(reply, "display_text", argument.name);
+    if (argument.parts.empty()) WriteWord(reply, "display_text", argument.ShownName());
     if (argument.key_specification) {
       WriteNumber(reply, "key_spec_index", *argument.key_specification);
     }

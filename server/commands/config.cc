@@ -200,7 +200,7 @@ constexpr CommandRow kConfigTable[] = {
     {"config|rewrite", 2, kConfigFlags, kNoKeys, ConfigRewrite, "2.8.0",
      "Writes the options in force into the configuration file."},
     {"config|set", -4, kConfigFlags, kNoKeys, ConfigSet, "2.0.0", "Changes options of this node.",
-     "(parameter value) ...", "accepts a fixed option if the value does not change"},
+     "data:(parameter value) ...", "accepts a fixed option if the value does not change"},
 };
 
 constexpr CommandRow kConfigCommands[] = {

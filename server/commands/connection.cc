@@ -78,13 +78,11 @@ void FinishHello(Call& call) {
   if (call.server().NeedsAuth(call.session()) && call.server().options.sentinel_auth) {
     return call.Error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
-        "AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
+        "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
+        "RESP "
         "protocol version at the same time");
   }
-  if (hello.name) {
-    if (!IsClientName(*hello.name)) return call.Error(kBadClientName);
-    call.session().name = *hello.name;
-  }
+  if (hello.name) call.session().name = *hello.name;
   call.SwitchTo(hello.version);
   ReplyHello(call);
 }
@@ -110,6 +108,7 @@ void HelloCommand(Call& call) {
       index += 2;
     } else if (EqualsIgnoreCase(option, "SETNAME") && left >= 1) {
       hello->name = call.arg(++index);
+      if (!IsClientName(*hello->name)) return call.Error(kBadClientName);
     } else {
       return call.Error(
           fmt::format("ERR Syntax error in HELLO option '{}'", Shown(option, option.size())));
@@ -185,7 +184,7 @@ constexpr CommandRow kConnectionCommands[] = {
      "message"},
     {"hello", -1, kOpening | kBarrier, kNoKeys, HelloCommand, "6.0.0",
      "Greets the server and chooses the protocol version.",
-     "arguments:[protover [AUTH username password] [SETNAME clientname]]"},
+     "arguments:[protover [AUTH auth:(username password)] [SETNAME clientname]]"},
     {"ping", -1, kFast | kWhileSubscribed, kNoKeys, PingCommand, "1.0.0", "Answers PONG.",
      "[message]"},
     {"quit", -1, kOpening | kWhileSubscribed | kEndsMulti, kNoKeys, QuitCommand, "1.0.0",

@@ -87,7 +87,7 @@ void DebugHelp(Call& call) {
       "SLEEP <seconds>",
       "    Lets this node stand still, for its clients and for its peers.",
       "HELP",
-      "    Prints this help.",
+      "    Print this help.",
   };
   call.Reply().Array(std::size(kLines));
   for (const std::string_view line : kLines) call.Reply().Simple(line);

@@ -26,7 +26,7 @@ void HelpCommand(Call& call) {
     reply.Simple("    " + std::string(subcommand.summary));
   }
   reply.Simple("HELP");
-  reply.Simple("    Prints this help.");
+  reply.Simple("    Print this help.");
 }
 
 Handler HandlerOf(const CommandRow& row) {

@@ -468,7 +468,7 @@ constexpr CommandRow kFunctionTable[] = {
     {"function|dump", 2, kNoScript, kNoKeys, FunctionDump, "7.0.0",
      "All libraries, as bytes for FUNCTION RESTORE.", ""},
     {"function|flush", -2, kChanges, kNoKeys, FunctionFlush, "7.0.0", "Deletes all libraries.",
-     "async:[ASYNC | SYNC]", kWholeRing},
+     "flush-type:[ASYNC | SYNC]", kWholeRing},
     {"function|kill", 2, kNoScript | kAllowBusy, kNoKeys, KillScripts, "7.0.0",
      "Ends the functions that are past busy-reply-threshold.", "",
      "acts on all nodes; also ends a script that has written, and undoes its writes"},

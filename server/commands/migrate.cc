@@ -188,8 +188,9 @@ constexpr CommandRow kMigrateCommands[] = {
     {"migrate", -6, kWrite | kMovableKeys | kDangerous | kBarrier,
      KeyRanges({3, 3, 1, kMigratedKey}, MigratedKeys(kMigratedKey | kKeyIncomplete)),
      MigrateCommand, "2.6.0", "Moves keys to a Redis server or to another ring.",
-     "host port key_or_empty_string:(key | empty_string='\"\"') destination-db timeout [COPY] "
-     "[REPLACE] authentication:[[AUTH password] | [AUTH2 username password]] [KEYS key:key#1 ...]",
+     "host port key-selector:(key | empty-string='\"\"') destination-db timeout [COPY] "
+     "[REPLACE] authentication:[AUTH auth=password | AUTH2 auth2:(username password)] [KEYS "
+     "keys=key:key#1 ...]",
      "blocks no other client; if a key changes on the way, it stays and the reply is an error; "
      "scripts cannot call it"},
 };

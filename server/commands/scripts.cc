@@ -321,7 +321,7 @@ constexpr CommandRow kScriptTable[] = {
     {"script|exists", -3, kNoScript, kNoKeys, ScriptExists, "2.6.0",
      "Which of these scripts the ring knows.", "sha1 ..."},
     {"script|flush", -2, kNoScript | kBarrier, kNoKeys, ScriptFlush, "2.6.0",
-     "Forgets all scripts.", "async:[ASYNC | SYNC]", kMajority},
+     "Forgets all scripts.", "flush-type:[ASYNC | SYNC]", kMajority},
     {"script|kill", 2, kNoScript | kAllowBusy, kNoKeys, KillScripts, "2.6.0",
      "Ends the scripts that are past busy-reply-threshold.", "",
      "acts on all nodes; also ends a script that has written, and undoes its writes"},

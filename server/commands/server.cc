@@ -282,9 +282,9 @@ constexpr CommandRow kServerCommands[] = {
      "covers the whole ring, from any node; an expired key counts for a second or two, until the "
      "sweep reaches it"},
     {"flushall", -1, kWrite | kAllKeys | kDangerous, kNoKeys, FlushAllCommand, "1.0.0",
-     "Empties all databases, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
+     "Empties all databases, also on nodes that are away.", "flush-type:[ASYNC | SYNC]", kMajority},
     {"flushdb", -1, kWrite | kAllKeys | kDangerous, kNoKeys, FlushDbCommand, "1.0.0",
-     "Empties one database, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
+     "Empties one database, also on nodes that are away.", "flush-type:[ASYNC | SYNC]", kMajority},
     {"info", -1, kAnytime | kAllKeys | kDangerous, kNoKeys, InfoCommand, "1.0.0",
      "Facts and counters of this node.", "[section ...]",
      "describes only this node, but `keyspace` counts as DBSIZE does; fields of features that "
@@ -300,7 +300,8 @@ constexpr CommandRow kServerCommands[] = {
      "This node's role for tools: a master without replicas.", "",
      "every node is a master without replicas"},
     {"shutdown", -1, kAdmin | kNoScript | kAnytime | kNoMulti | kAllowBusy, kNoKeys,
-     ShutdownCommand, "1.0.0", "Ends this node cleanly.", "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
+     ShutdownCommand, "1.0.0", "Ends this node cleanly.",
+     "save-selector:[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
      "only a ring of one with the memory engine saves; the connection closes even if that fails"},
     {"time", 1, kFast | kAnytime, kNoKeys, TimeCommand, "2.6.0", "This node's clock."},
 };

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "commands/copies_to_sync.h"
 #include "commands/programs.h"
+#include "commands/timeout.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
@@ -20,13 +21,9 @@ constexpr int64_t kCountAgainUs = 20'000;
 
 // When the wait ends, in mono_us. For a bad word, replies with an error and returns nothing.
 std::optional<int64_t> ReadDeadline(Call& call, size_t index) {
-  const auto timeout_ms = ParseInteger(call.arg(index));
-  if (!timeout_ms || *timeout_ms > INT64_MAX / 2000) {
-    call.Error("ERR timeout is not an integer or out of range");
-    return std::nullopt;
-  }
-  if (*timeout_ms < 0) {
-    call.Error("ERR timeout is negative");
+  const auto timeout_ms = ParseTimeoutMs(call.arg(index), call.now().wall_ms);
+  if (!timeout_ms) {
+    call.Error(timeout_ms.error().message);
     return std::nullopt;
   }
   return *timeout_ms == 0 ? INT64_MAX : call.now().mono_us + *timeout_ms * 1000;
@@ -201,10 +198,10 @@ void WaitAofCommand(Call& call) {
 }
 
 constexpr CommandRow kWaitCommands[] = {
-    {"wait", 3, kBarrier, kNoKeys, WaitCommand, "3.0.0",
+    {"wait", 3, kBlocking | kBarrier, kNoKeys, WaitCommand, "3.0.0",
      "Waits until enough replicas hold this connection's last write.", "numreplicas timeout",
      "counts the replicas of the last written key, minus one; so the reply is at most N - 1"},
-    {"waitaof", 4, kBarrier, kNoKeys, WaitAofCommand, "7.2.0",
+    {"waitaof", 4, kBlocking | kBarrier, kNoKeys, WaitAofCommand, "7.2.0",
      "Waits until enough replicas have synced this connection's writes.",
      "numlocal:integer numreplicas timeout",
      "makes the nodes sync at once, under every fsync policy; the two counts add up to at most N"},

@@ -14,7 +14,7 @@ constexpr std::string_view kMarks = "[]()|";
 constexpr std::string_view kTypes[] = {"double",  "integer", "key",
                                        "pattern", "string",  "unix-time"};
 constexpr std::string_view kIntegers[] = {
-    "bit",       "bits",         "client-id", "cluster_bus_port", "count",
+    "bit",       "bits",         "client-id", "cluster-bus-port", "count",
     "cursor",    "db",           "decrement", "destination-db",   "end",
     "frequency", "increment",    "index",     "index1",           "index2",
     "len",       "milliseconds", "n",         "numreplicas",      "offset",
@@ -166,6 +166,15 @@ class SyntaxParser {
       specification = word.back() - '0';
       word = word.substr(0, mark);
     }
+    const size_t equals = word.find('=');
+    const std::string_view name = word.substr(0, equals == word.npos ? 0 : equals);
+    Argument value =
+        TypedValue(word.substr(name.empty() ? 0 : equals + 1), position, specification);
+    if (!name.empty()) value.shown_name = std::exchange(value.name, name);
+    return value;
+  }
+
+  Argument TypedValue(std::string_view word, int position, std::optional<int> specification) const {
     const size_t colon = word.rfind(':');
     if (colon != word.npos && Contains(kTypes, word.substr(colon + 1))) {
       return {std::string(word.substr(0, colon)), word.substr(colon + 1), "", specification};
@@ -197,7 +206,7 @@ std::string JoinedNames(std::span<const Argument> arguments, std::string_view be
 std::string PlainUsage(const Argument& argument) {
   if (argument.type == "pure-token") return std::string(argument.token);
   const std::string token = argument.token.empty() ? "" : std::string(argument.token) + " ";
-  if (argument.parts.empty()) return token + "<" + argument.name + ">";
+  if (argument.parts.empty()) return token + "<" + argument.ShownName() + ">";
   if (argument.type == "block") return token + JoinedNames(argument.parts, " ");
   const std::string choices = JoinedNames(argument.parts, " | ");
   return argument.optional && token.empty() ? choices : token + "(" + choices + ")";

@@ -5,6 +5,7 @@
 //
 //     seconds          a value; its name implies its type
 //     offset:string    a value with an explicit type
+//     auth=password    a value with a unique name, and the name that people see
 //     pattern#1        a value that belongs to the second of Redis's key specifications; for keys
 //                      at fixed places the row's key ranges decide
 //     EX seconds       a word that the client writes, and the values that belong to it
@@ -37,6 +38,9 @@ struct Argument {
   bool multiple = false;
   bool multiple_token = false;       // the token is repeated, too
   std::vector<Argument> parts = {};  // of a group
+  std::string shown_name = {};       // empty: as `name`
+
+  const std::string& ShownName() const { return shown_name.empty() ? name : shown_name; }
 };
 
 // Aborts when the row's syntax cannot be read.

@@ -79,8 +79,11 @@ TEST_F(WaitsTest, AnotherTypeIsAnErrorUnlessTheClientHasWaited) {
 TEST_F(WaitsTest, TimeoutsAreReadAsRedisDoes) {
   const std::string negative = ErrorLine("ERR timeout is negative");
   const std::string no_float = ErrorLine("ERR timeout is not a float or out of range");
-  for (const char* timeout : {"-1", "-inf", "inf", "1e400", "9223372036854775.9"}) {
+  for (const char* timeout : {"-1", "-inf"}) {
     EXPECT_EQ(Run({"blpop", "l", timeout}), negative) << timeout;
+  }
+  for (const char* timeout : {"inf", "1e400", "9223372036854775.9", "9223372036854775"}) {
+    EXPECT_EQ(Run({"blpop", "l", timeout}), ErrorLine("ERR timeout is out of range")) << timeout;
   }
   for (const char* timeout : {"", "a", "nan", " 1", "1 "}) {
     EXPECT_EQ(Run({"blpop", "l", timeout}), no_float) << timeout;
@@ -135,13 +138,17 @@ TEST_F(WaitsTest, ReadersOfAGroupWaitUntilItIsGone) {
   EXPECT_TRUE(keys_.outcome().changed);
   EXPECT_EQ(Wait(read, true), For(KeyType::kStream, {{0, "l"}}, 0));
   EXPECT_EQ(Wait(read), For(KeyType::kStream, {{0, "l"}}, 0));
+  const std::string no_group =
+      ErrorLine("NOGROUP No such key 'l' or consumer group 'g' in XREADGROUP with GROUP option");
   Run({"xgroup|destroy", "destroy", "l", "g"});
   EXPECT_EQ(Wait(read, true), std::nullopt);
-  EXPECT_EQ(reply_, ErrorLine("NOGROUP the consumer group this client was blocked on no longer "
-                              "exists"));
+  EXPECT_EQ(reply_, no_group);
   Run({"del", "l"});
   EXPECT_EQ(Wait(read, true), std::nullopt);
-  EXPECT_EQ(reply_, ErrorLine("UNBLOCKED the stream key no longer exists"));
+  EXPECT_EQ(reply_, no_group);
+  Run({"set", "l", "v"});
+  EXPECT_EQ(Wait(read, true), std::nullopt);
+  EXPECT_TRUE(reply_.starts_with("-WRONGTYPE")) << reply_;
 }
 
 }  // namespace

@@ -85,7 +85,6 @@ TEST(ElementCommandsTest, AnyCursorIsAPlace) {
   EXPECT_GT(behind, 200u);
   EXPECT_LT(behind, 400u);
   EXPECT_EQ(Scan(&keys, "18446744073709551615", "1000").cursor, "0");
-  EXPECT_EQ(Scan(&keys, "-1", "1000").cursor, "0");
 }
 
 TEST(ElementCommandsTest, ScanOptionsAreThoseOfRedis) {
@@ -94,9 +93,9 @@ TEST(ElementCommandsTest, ScanOptionsAreThoseOfRedis) {
   const std::string nothing = "*2\r\n$1\r\n0\r\n*0\r\n";
   const std::string found = "*2\r\n$1\r\n0\r\n*2\r\n$3\r\nabc\r\n$1\r\n1\r\n";
   EXPECT_EQ(keys.Run({"hscan", "h", "0", "match", "a*"}), found);
-  EXPECT_EQ(keys.Run({"hscan", "h", "", "match", "b", "MATCH", "a??"}), found);
+  EXPECT_EQ(keys.Run({"hscan", "h", " +00", "match", "b", "MATCH", "a??"}), found);
   EXPECT_EQ(keys.Run({"hscan", "h", "0", "match", "1"}), nothing);
-  for (const std::string_view cursor : {"x", " 1", "1x", "18446744073709551616"}) {
+  for (const std::string_view cursor : {"x", "", " ", "-1", "1x", "18446744073709551616"}) {
     EXPECT_EQ(keys.Run({"hscan", "h", cursor}), ErrorLine("ERR invalid cursor")) << cursor;
   }
   const std::string syntax = ErrorLine("ERR syntax error");

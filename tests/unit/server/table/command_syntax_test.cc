@@ -44,6 +44,11 @@ TEST(CommandSyntaxTest, AValueHasATypeByItsNameOrAsItSays) {
   EXPECT_EQ(ReadAndTold("increment:double start:string"), "increment:double start:string");
 }
 
+TEST(CommandSyntaxTest, AValueMayShowAnotherName) {
+  EXPECT_EQ(ReadAndTold("by=pattern#1 addr=ip:port"), "by:pattern#1 addr:string");
+  EXPECT_EQ(ReadAndShown("[BY by=pattern#1] addr=ip:port"), "[BY <pattern>] <ip:port>");
+}
+
 TEST(CommandSyntaxTest, KeysStandWhereTheRowSays) {
   EXPECT_EQ(ReadAndTold("key value", OneKey(kKeyRead)), "key:key#0 value:string");
   EXPECT_EQ(ReadAndTold("(key value) ...", EverySecondKey(kKeyRead)),
