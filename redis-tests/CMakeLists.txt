@@ -83,6 +83,15 @@ foreach(name late_readers strangers queues tls)
     LABELS "process;extended" TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "${environment};CARTWHEEL_IO_THREADS=4")
 endforeach()
+# These compare once more, with Redis 7.4 and without the allowances of older_replies.py.
+foreach(name hashes_and_sets introspection key_commands rights sorted_set_commands stream_commands
+    string_commands)
+  add_test(NAME process_${name}_beside_7_4 COMMAND /usr/bin/python3 ${script_of_process_${name}})
+  get_test_property(process_${name} ENVIRONMENT environment)
+  set_tests_properties(process_${name}_beside_7_4 PROPERTIES
+    LABELS "process;extended" TIMEOUT 600 SKIP_RETURN_CODE 77
+    ENVIRONMENT "${environment};REFERENCE_REDIS=7.4")
+endforeach()
 set_tests_properties(soak_bounds soak_cuts PROPERTIES LABELS "soak;extended" TIMEOUT 3600)
 if(TEST process_procedures)
   # The same program plays its whole table. Both run several rings at a time.

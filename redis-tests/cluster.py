@@ -20,6 +20,7 @@ import unittest
 
 import reference_redis
 import speed
+from older_replies import UpdatedConnection
 from resp_connection import Connection as Connection
 from resp_connection import ReplyError as ReplyError
 from resp_connection import encoded as encoded  # noqa: F401
@@ -320,9 +321,10 @@ class WithThreeNodes(unittest.TestCase):
 
 class RedisServer:
     """A redis-server without persistence, for comparison. Unless the test names a `program`, it
-    is skipped on a machine without Redis 7.0."""
+    is that of reference_redis.py, and has the replies of Redis 7.4."""
 
     def __init__(self, *options, program=None):
+        self.is_older = program is None and reference_redis.IS_OLDER
         program = program or reference_redis.require()
         self.directory = tempfile.mkdtemp(prefix="redis-test-")
         self.port = free_ports(1)[0]
@@ -348,7 +350,7 @@ class RedisServer:
         self.stop()
 
     def connect(self):
-        return Connection(self.port)
+        return (UpdatedConnection if self.is_older else Connection)(self.port)
 
     def stop(self):
         self.process.terminate()

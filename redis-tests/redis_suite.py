@@ -216,14 +216,14 @@ class Suite:
     def on_redis(self, unit, what="redis-server", options=(), **choice):
         """A run against a fresh redis-server."""
         if unit.starts_servers:
-            return self.on_own_servers(unit, "redis-server", what, **choice)
+            return self.on_own_servers(self.source, unit, "redis-server", what, **choice)
         with RedisServer("--enable-debug-command", "yes", "--enable-protected-configs", "yes",
                          "--enable-module-command", "yes", *options) as server:
             return suite_harness.run_unit(self.source, unit, server.port, self.log(unit, what),
                                           **choice)
 
-    def on_own_servers(self, unit, program, what, **choice):
-        with suite_harness.own_copy(self.source, program) as (copy, _):
+    def on_own_servers(self, source, unit, program, what, **choice):
+        with suite_harness.own_copy(source, program) as (copy, _):
             return suite_harness.run_unit(copy, unit, None, self.log(unit, what),
                                           tls=self.tls or unit.name == "tls", **choice)
 
@@ -257,12 +257,12 @@ class Suite:
         if unit.without:
             return suite_harness.Outcome()
         skips = self.slow | set(self.skips_of(unit)) - RUN_ANYWAY
+        source = suite_sources.for_cartwheel(self.source)
         if unit.starts_servers:
-            return self.on_own_servers(unit, os.path.join(HERE, "suite_server.py"), "cartwheel",
-                                       skip=skips)
+            return self.on_own_servers(source, unit, os.path.join(HERE, "suite_server.py"),
+                                       "cartwheel", skip=skips)
         nodes, options = (1, {"engine": "memory"}) if unit.cache else (3, dict(self.options))
         with contextlib.ExitStack() as stack:
-            source = self.source
             if self.tls:
                 source, authority = stack.enter_context(suite_harness.own_copy(source))
                 options.update(authority.options(), tls=authority.client())

@@ -6,6 +6,8 @@ import re
 import shlex
 import time
 
+from older_replies import creations_of_consumer, is_of_later_redis, text_of, with_older_scores
+
 
 def words_of(line):
     """Shell words, with \\xNN inside double quotes."""
@@ -20,10 +22,6 @@ def commands_of(table):
     """Parses one command a line. Skips blank lines and lines that begin with #."""
     return [words_of(line) for line in table.splitlines()
             if line.strip() and not line.startswith("#")]
-
-
-def text_of(word):
-    return word.decode("latin-1") if isinstance(word, bytes) else str(word)
 
 
 # Their replies have no order: Redis's follows from its encoding.
@@ -64,29 +62,8 @@ def is_same(command, expected, got, seconds):
         if all(ttls):
             return abs(int(ttls[0][1]) - int(ttls[1][1])) <= seconds + 0.5
     if text_of(command[0]).upper() not in UNORDERED:
-        return got == expected
+        return expected in (got, with_older_scores(command, got))
     return got[:2] == expected[:2] and sorted(got.splitlines()) == sorted(expected.splitlines())
-
-
-def is_of_later_redis(command):
-    """Whether later versions give a meaning to words that Redis 7.0 refuses. The replies then stand
-    in commands/tables/later_commands.py."""
-    name, *words = map(text_of, command)
-    return ((name.upper() in ("ZRANK", "ZREVRANK") and len(words) == 3) or
-            (name.upper() in ("XREAD", "XREADGROUP") and "+" in words))
-
-
-def creations_of_consumer(command):
-    """The commands that create the consumer of a read or claim. Redis 7.0 needs them where the
-    command finds nothing. Later versions then create the consumer by themselves."""
-    names = [text_of(word).upper() for word in command]
-    if names[0] in ("XCLAIM", "XAUTOCLAIM"):
-        return [["XGROUP", "CREATECONSUMER", *command[1:4]]]
-    if names[0] != "XREADGROUP":
-        return []
-    group, first = names.index("GROUP") + 1, names.index("STREAMS") + 1
-    keys = command[first:first + (len(command) - first) // 2]
-    return [["XGROUP", "CREATECONSUMER", key, *command[group:group + 2]] for key in keys]
 
 
 def differences(theirs, ours, commands, others=(), compared=lambda reply: reply):

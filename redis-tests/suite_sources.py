@@ -9,9 +9,12 @@ import contextlib
 import fcntl
 import glob
 import os
+import pathlib
 import re
 import shutil
 import subprocess
+
+from older_replies import SUITE_EDITS
 
 VERSION = "7.0.15"
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
@@ -81,10 +84,10 @@ def unpack(cache, log):
     os.rename(fresh, os.path.join(cache, "src"))
 
 
-def leave_out_list_sizes(source):
-    """Cartwheel has no options for how Redis packs lists. The tests of lists set them, but expect
+def leave_out_list_compression(source):
+    """Cartwheel has no option for how Redis compresses lists. The tests of lists set it, but expect
     the same results with any value."""
-    option = re.compile(r"list-(max-ziplist-size|compress-depth)")
+    option = re.compile(r"list-compress-depth")
     for name in ("type/list", "type/list-2", "type/list-3", "sort"):
         path = os.path.join(source, "tests", "unit", name + ".tcl")
         with open(path, encoding="utf-8") as file:
@@ -134,6 +137,28 @@ def let_readers_block(source):
             file.write(ordered)
 
 
+def for_cartwheel(source):
+    """Returns the directory of a copy of the suite, which expects the replies of Redis 7.4."""
+    return source + "-updated"
+
+
+def update_copy(source):
+    """Writes only files that differ, because another run may be reading them."""
+    tests = pathlib.Path(source, "tests")
+    copy = pathlib.Path(for_cartwheel(source), "tests")
+    if not copy.exists():
+        shutil.copytree(tests, copy)
+    for path in tests.rglob("*.tcl"):
+        text = path.read_text("latin-1")
+        for unit, pattern, new in SUITE_EDITS:
+            if path == tests / "unit" / (unit + ".tcl"):
+                text, count = re.subn(pattern, new, text)
+                assert count > 0, "%s has no %s" % (path, pattern)
+        copied = copy / path.relative_to(tests)
+        if copied.read_text("latin-1") != text:
+            copied.write_text(text, "latin-1")
+
+
 def fetch():
     """Returns the directory of the unpacked sources. The first call downloads them."""
     cache = os.path.abspath(cache_directory())
@@ -152,8 +177,9 @@ def fetch():
                 unpack(cache, log)
         if not os.path.exists(suite):
             raise SourcesMissing("%s is not there" % suite)
-        leave_out_list_sizes(source)
+        leave_out_list_compression(source)
         let_maxmemory_run(source)
         let_waits_stretch(source)
         let_readers_block(source)
+        update_copy(source)
     return source

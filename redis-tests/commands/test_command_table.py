@@ -1,5 +1,4 @@
-"""COMMAND INFO and COMMAND DOCS must match redis-server for every command that Redis 7.0.15 has
-too.
+"""COMMAND INFO and COMMAND DOCS must match Redis 7.4 for every command that it has too.
 
 That includes subcommands. The tests compare arity, flags, key positions, ACL categories, key
 specifications and arguments."""
@@ -7,29 +6,19 @@ specifications and arguments."""
 import unittest
 
 from cluster import Cluster, RedisServer
-from same_bytes import without_field
+from reference_redis import require_7_4
 
 FIELDS = {1: "arity", 2: "flags", 3: "first key", 4: "last key", 5: "step", 6: "ACL categories",
           8: "key specifications"}
 
-AS_IN_7_2 = "as in Redis 7.2"
-
 # (command, field): Cartwheel's value, and the reason.
 DIFFERENCES = {
-    **{(name, "flags"): (flags.split(), AS_IN_7_2) for name, flags in {
-        "blmove": "write denyoom blocking", "brpoplpush": "write denyoom blocking",
-        "blpop": "write blocking", "brpop": "write blocking",
-        "bzpopmax": "write blocking fast", "bzpopmin": "write blocking fast",
-        "cluster|shards": "loading stale", "cluster|slots": "loading stale", "wait": ""}.items()},
-    **{(name, "arity"): (-3, AS_IN_7_2)
-       for name in ("command|getkeys", "command|getkeysandflags", "zrank", "zrevrank")},
-}
+    (name, "flags"): (["write", "fast"], "no `denyoom`: an expiry must be able to free a full node")
+    for name in ("hexpire", "hexpireat", "hpexpire", "hpexpireat")}
 
-ONE_VALUE = "Redis has a block around the one value"
 NO_ARGUMENTS = "Redis tells no arguments"
-NO_MEMBERS = "Redis does not say that it works without members"
 LATER_FILTERS = (
-    "'MAXAGE' maxage:integer{optional} 'NAME' name:string{optional} 'IDLE' idle:integer{optional} "
+    " 'NAME' name:string{optional} 'IDLE' idle:integer{optional} "
     "'FLAGS' flags:string{optional} 'LIB-NAME' lib-name:string{optional} "
     "'LIB-VER' lib-ver:string{optional} 'DB' db:integer{optional} 'CAPA' capa:string{optional} "
     "'IP' ip:string{optional} 'NOT-TYPE' not-type:string{optional} "
@@ -39,58 +28,35 @@ LATER_FILTERS = (
     "'NOT-LIB-NAME' not-lib-name:string{optional} 'NOT-LIB-VER' not-lib-ver:string{optional} "
     "'NOT-DB' not-db:integer{optional} 'NOT-CAPA' not-capa:string{optional} "
     "'NOT-IP' not-ip:string{optional}")
-KILL_FILTERS = (
-    "filter:oneof(ip:port:string new-format:oneof('ID' client-id:integer{optional} "
-    "'TYPE' normal_master_slave_pubsub:oneof('NORMAL' normal:pure-token 'MASTER' master:pure-token "
-    "'SLAVE' slave:pure-token 'REPLICA' replica:pure-token 'PUBSUB' pubsub:pure-token){optional} "
-    "'USER' username:string{optional} 'ADDR' ip:port:string{optional} "
-    "'LADDR' ip:port:string{optional} 'SKIPME' yes/no:string{optional} "
-    + LATER_FILTERS + "){multiple})")
 
-# The same for the arguments of COMMAND DOCS, as `told` writes them.
+# The arguments of COMMAND DOCS that differ, as `told` writes them, and the reason.
 DIFFERENT_ARGUMENTS = {
-    "client|kill": (KILL_FILTERS, "as in Valkey 9"),
-    "client|list": ("'TYPE' normal_master_replica_pubsub:oneof('NORMAL' normal:pure-token "
-                    "'MASTER' master:pure-token 'REPLICA' replica:pure-token "
-                    "'PUBSUB' pubsub:pure-token){optional} "
-                    "'ID' client-id:integer{optional,multiple} 'USER' username:string{optional} "
-                    "'ADDR' addr:string{optional} 'LADDR' laddr:string{optional} "
-                    "'SKIPME' yes/no:string{optional} " + LATER_FILTERS, "as in Valkey 9"),
-    "command|getkeys": ("command:string arg:string{optional,multiple}", NO_ARGUMENTS),
-    "command|getkeysandflags": ("command:string arg:string{optional,multiple}", NO_ARGUMENTS),
-    "config|get": ("parameter:string{multiple}", ONE_VALUE),
     "debug": ("subcommand:string arg:string{optional}", NO_ARGUMENTS),
-    "geohash": ("key:key#0 member:string{optional,multiple}", NO_MEMBERS),
-    "geopos": ("key:key#0 member:string{optional,multiple}", NO_MEMBERS),
-    "hscan": ("key:key#0 cursor:integer 'MATCH' pattern:pattern{optional} "
-              "'COUNT' count:integer{optional} 'NOVALUES' novalues:pure-token{optional}",
-              "as in Redis 7.4"),
     "migrate": ("host:string port:integer "
-                "key_or_empty_string:oneof(key:key#0 '\"\"' empty_string:pure-token) "
+                "key-selector:oneof(key:key#0 '\"\"' empty-string:pure-token) "
                 "destination-db:integer timeout:integer 'COPY' copy:pure-token{optional} "
                 "'REPLACE' replace:pure-token{optional} "
-                "authentication:oneof('AUTH' password:string{optional} 'AUTH2' "
-                "username_password:block(username:string password:string){optional}){optional} "
-                "'KEYS' key:key#1{optional,multiple}", "Redis has an empty token for the empty key"),
-    "pfmerge": ("destkey:key#0 sourcekey:key#1{optional,multiple}",
-                "Redis does not say that it works without sources"),
-    "psubscribe": ("pattern:pattern{multiple}", ONE_VALUE),
-    "replconf": ("option_value:block(option:string value:string){optional,multiple}",
-                 "Redis documents none"),
-    "set": ("key:key#0 value:string condition:oneof('NX' nx:pure-token 'XX' xx:pure-token "
-            "'IFEQ' ifeq-value:string 'IFNE' ifne-value:string 'IFDEQ' ifdeq-digest:string "
-            "'IFDNE' ifdne-digest:string){optional} 'GET' get:pure-token{optional} "
-            "expiration:oneof('EX' seconds:integer 'PX' milliseconds:integer "
-            "'EXAT' unix-time-seconds:unix-time 'PXAT' unix-time-milliseconds:unix-time "
-            "'KEEPTTL' keepttl:pure-token){optional}", "as in Redis 8.4"),
-    **dict.fromkeys(("zrank", "zrevrank"), (
-        "key:key#0 member:string 'WITHSCORE' withscore:pure-token{optional}", AS_IN_7_2)),
+                "authentication:oneof('AUTH' auth=password:string 'AUTH2' "
+                "auth2:block(username:string password:string)){optional} "
+                "'KEYS' keys=key:key#1{optional,multiple}",
+                "Redis has an empty token for the empty key"),
+    "replconf": ("option_value:block(option:string value:string){optional,multiple}", NO_ARGUMENTS),
 }
 
 REFERENCES = (" condition:oneof('KEEPREF' keepref:pure-token 'DELREF' delref:pure-token "
               "'ACKED' acked:pure-token){optional}")
-# Options of Redis 8 and Valkey: the argument of Redis 7.0 that each follows, and the option.
+# Options of Redis 8 and Valkey: the argument of Redis 7.4 that each follows, and the option.
 LATER_ARGUMENTS = {
+    "bitop": ("not:pure-token", " 'DIFF' diff:pure-token 'DIFF1' diff1:pure-token "
+              "'ANDOR' andor:pure-token 'ONE' one:pure-token"),
+    "client|kill": ("maxage:integer{optional}", LATER_FILTERS),
+    "client|list": ("client-id:integer{optional,multiple}",
+                    " 'USER' username:string{optional} 'ADDR' addr:string{optional} "
+                    "'LADDR' laddr:string{optional} "
+                    "'SKIPME' skipme:oneof('YES' yes:pure-token 'NO' no:pure-token){optional} "
+                    "'MAXAGE' maxage:integer{optional}" + LATER_FILTERS),
+    "set": ("xx:pure-token", " 'IFEQ' ifeq-value:string 'IFNE' ifne-value:string "
+            "'IFDEQ' ifdeq-digest:string 'IFDNE' ifdne-digest:string"),
     "xadd": ("nomkstream:pure-token{optional}", REFERENCES),
     "xreadgroup": ("milliseconds:integer{optional}", " 'CLAIM' min-idle-time:integer{optional}"),
     "xtrim": ("count:integer{optional}", REFERENCES),
@@ -143,8 +109,9 @@ def told(arguments):
         argument = dict(argument)
         for field in ("since", "deprecated_since"):
             argument.pop(field, None)
-        assert argument.pop("display_text", argument["name"]) == argument["name"]
-        word = argument.pop("name") + ":" + argument.pop("type")
+        name = argument.pop("name")
+        shown = argument.pop("display_text", name)
+        word = (name if shown == name else name + "=" + shown) + ":" + argument.pop("type")
         if "token" in argument:
             word = repr(argument.pop("token")) + " " + word
         if "key_spec_index" in argument:
@@ -184,7 +151,7 @@ def bytes_of_arguments(server, protocol):
 class CommandTable(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        with Cluster(1) as cluster, RedisServer() as redis:
+        with Cluster(1) as cluster, RedisServer(program=require_7_4()) as redis:
             cls.ours = commands(cluster.nodes[0])
             cls.theirs = commands(redis)
             cls.documents = {protocol: (documents(cluster.nodes[0], protocol),
@@ -221,20 +188,16 @@ class CommandTable(unittest.TestCase):
 
     def test_arguments_have_the_types_of_redis(self):
         for ours, theirs in self.bytes.values():
-            self.assertIn(b"display_text", ours)  # of Redis 7.2
-            self.assertEqual(without_field(ours, b"display_text"), theirs)
+            self.assertEqual(ours, theirs)
 
     def test_commands_that_redis_lacks_are_listed(self):
         """A misspelt name, or a subcommand that only later versions have, would stand out."""
         extra = {name for name in self.ours.keys() - self.theirs.keys()
                  if not name.startswith(("dyn.", "sentinel", "json.", "bf.", "ft.", "hotkeys",
                                          "commandlog", "cluster|slot-stats"))}
-        self.assertEqual(extra, {"client|no-touch", "client|setinfo", "cluster|myshardid",
-                                 "delifeq", "msetex", "waitaof", "hexpire", "hexpireat",
-                                 "hexpiretime", "hgetdel", "hgetex", "hpersist", "hpexpire",
-                                 "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
-                                 "client|capa", "delex", "digest", "script|show", "xackdel",
-                                 "xdelex", "xnack", "increx"})
+        self.assertEqual(extra, {"delifeq", "msetex", "hgetdel", "hgetex", "hsetex", "client|capa",
+                                 "delex", "digest", "script|show", "xackdel", "xdelex", "xnack",
+                                 "increx"})
 
 
 if __name__ == "__main__":

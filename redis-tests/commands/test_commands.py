@@ -157,7 +157,7 @@ class Connections(OneNode):
         for container in ("CLIENT", "CONFIG", "COMMAND", "CLUSTER"):
             lines = self.c.call(container, "HELP")
             self.assertTrue(lines[0].startswith(container + " <subcommand>"))
-            self.assertEqual(lines[-2:], ["HELP", "    Prints this help."])
+            self.assertEqual(lines[-2:], ["HELP", "    Print this help."])
             self.assert_error("ERR unknown subcommand 'nosuch'. Try %s HELP." % container,
                               container, "nosuch")
             self.assert_error("ERR wrong number of arguments for '%s|help' command"
@@ -377,7 +377,7 @@ class Passwords(OneNode):
                         ("DYN.GET", "x"), ("SHUTDOWN",), ("CLIENT", "ID")):
             self.assert_error("NOAUTH Authentication required.", *command)
         self.assert_error_starts("NOAUTH HELLO must be called with the client already "
-                                 "authenticated, otherwise the HELLO AUTH <user> <pass>",
+                                 "authenticated, otherwise the HELLO <proto> AUTH <user> <pass>",
                                  "HELLO", "3")
         self.assertEqual(self.c.raw("RESET"), b"+RESET\r\n")
         self.assertEqual(self.c.call("QUIT"), "OK")

@@ -6,6 +6,7 @@ import shutil
 import unittest
 
 from cluster import Cluster, RedisServer
+from older_replies import older_encoding
 from same_bytes import commands_of
 
 # Encodings for Redis's collections: all packed, none packed, and its defaults.
@@ -166,7 +167,8 @@ class Dumps(unittest.TestCase):
             said = "seed %d, value %d, a %s" % (seed, number, command)
             ours = chance.choice(self.nodes)
             self.assertEqual(ours.call("RESTORE", "taken", 0, dump, "REPLACE"), "OK", said)
-            self.assertEqual(ours.call("OBJECT", "ENCODING", "taken"),
+            encoding = ours.call("OBJECT", "ENCODING", "taken")
+            self.assertEqual(older_encoding(ours.call("TYPE", "taken"), encoding),
                              self.theirs.call("OBJECT", "ENCODING", "given"), said)
             dump = chance.choice(self.nodes).call("DUMP", "taken")
             self.assertEqual(self.theirs.call("RESTORE", "back", 0, dump, "REPLACE"), "OK", said)

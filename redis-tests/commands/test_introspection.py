@@ -309,9 +309,10 @@ class Acl(unittest.TestCase):
             client.call("AUTH", "pässword")
             digest = hashlib.sha256("pässword".encode()).hexdigest().encode()
             self.assertEqual(client.call("ACL", "LIST"),
-                             [b"user default on #" + digest + b" ~* &* +@all"])
+                             [b"user default on sanitize-payload #" + digest + b" ~* &* +@all"])
             user = pairs(client.call("ACL", "GETUSER", "default"))
-            self.assertEqual((user["flags"], user["passwords"]), ([b"on"], [digest]))
+            self.assertEqual((user["flags"], user["passwords"]),
+                             ([b"on", b"sanitize-payload"], [digest]))
 
     def test_acl_without_a_file(self):
         with Cluster(1) as cluster, cluster.nodes[0].connect() as client:

@@ -7,8 +7,9 @@ No form depends on chance or on the clock. Hashes stay compact in Redis."""
 KEYS = ["str", "num", "bits", "hash", "set", "ints", "zset", "list", "stream"]
 # Only their own commands name these. The bytes of a HyperLogLog differ from Redis's, and ranges
 # by name are undefined unless all scores are equal. SORT would end the order of ZSCAN in Redis.
-# If XSETID goes below a deleted entry, Redis's XTRIM misses entries.
-PRIVATE_KEYS = ["hll", "lex", "geo", "scanned", "grown"]
+# If XSETID goes below a trimmed entry, Redis's XTRIM misses entries. An encoding of Redis depends
+# on the key's past, and so does its order of fields that have had an expiry.
+PRIVATE_KEYS = ["hll", "lex", "geo", "scanned", "grown", "queue", "tags", "timed"]
 
 WORDS = {
     "text": ["", "a", "b", "c", "ab", "hello world", "0", "1", "7", "-3", "2.5", "007", "\r\n\0",
@@ -19,8 +20,9 @@ WORDS = {
     "count": [0, 1, 1, 2, 2, 3, 5, 100, -1],
     "some": [1, 2, 3, 100],
     "float": [0, 1, -1, 0.5, -2.25, "1e3", 10, "x"],
-    "score": [0, 1, 1, 2, 3, -1, 1.5, -2.25, 100, "inf", "-inf"],
-    "weight": [1, 2, 3, 0.5],
+    "score": [0, 1, 1, 2, 3, -1, 1.5, -2.25, 100, "inf", "-inf", 0.1, 93.1, -0.81744, "1e-7",
+              1700000000.123456, "1e23", 2**62, 2**63],
+    "weight": [1, 2, 3, 0.5, 0.1],
     "bound": ["-inf", "+inf", "-inf", "+inf", 0, 1, "(1", 2, "(3", 100, "x"],
     "edge": ["-", "+", "-", "+", "[a", "(a", "[c", "(e", "[1", "x"],
     "pattern": ["*", "?", "[a-c]*", "*e*", "1*"],
@@ -39,6 +41,9 @@ WORDS = {
     "consumer": ["ann", "bob"],
     "degrees": [13.361389, 15.087269, 14.5123, 12.758489, 17.24151],
     "db": [0, 1],
+    "long": ["a", 7, -70000, "x" * 5000],
+    "tag": ["a", "b", "c", "x" * 64, "x" * 65],
+    "divides": ["return {double = ARGV[1] / ARGV[2]}"],
 }
 
 # They fill the keys, so they come more often.
@@ -70,8 +75,8 @@ INCRBY|DECRBY num int
 INCRBYFLOAT num float
 SETBIT bits offset 0|1
 GETBIT bits offset
-BITCOUNT bits index,index|index,index,BIT?
-BITPOS bits 0|1 index|index,index|index,index,BIT?
+BITCOUNT bits index|index,index|index,index,BIT|index,index,X?
+BITPOS bits 0|1 index|index,index|index,index,BIT|index,index,X?
 BITOP AND|OR|XOR|NOT bits bits str?
 BITFIELD bits OVERFLOW,SAT|OVERFLOW,FAIL? SET|INCRBY field offset index GET,field,offset?
 PFADD hll name? int?
@@ -92,7 +97,10 @@ HSETNX|HMSET hash name text
 HINCRBY hash name int
 HINCRBYFLOAT hash name float
 HGETALL|HKEYS|HVALS|HLEN hash
-HSCAN hash 0 MATCH,pattern? COUNT,some?
+HSCAN hash 0 MATCH,pattern? COUNT,some? NOVALUES?
+HSET,timed,name,text|HDEL,timed,name|HGET,timed,name|HLEN,timed
+HEXPIREAT timed second NX|XX|GT|LT? FIELDS 1,name|2,name,name
+HPERSIST|HEXPIRETIME|HPEXPIRETIME timed FIELDS 1,name|2,name,name
 HRANDFIELD hash 1000 WITHVALUES?
 SREM|SMISMEMBER set,name|ints,int int?
 SISMEMBER set,name|ints,int
@@ -106,6 +114,7 @@ ZADD zset NX|XX? GT|LT? CH? INCR? score name
 ZINCRBY zset score name
 ZREM|ZMSCORE zset name name?
 ZSCORE|ZRANK|ZREVRANK zset name
+ZRANK|ZREVRANK zset name WITHSCORE
 ZCARD zset
 ZCOUNT|ZREMRANGEBYSCORE zset bound bound
 ZRANGE|ZREVRANGE zset index index WITHSCORES?
@@ -139,10 +148,10 @@ LPOS list text|int RANK,index? COUNT,count? MAXLEN,count?
 XADD stream NOMKSTREAM? MAXLEN,count|MINID,id? id|next name text
 XLEN stream
 XRANGE,stream,from,to|XREVRANGE,stream,to,from COUNT,count?
-XREAD COUNT,count? STREAMS stream,id|stream,stream,0,id
+XREAD COUNT,count? STREAMS stream,id|stream,stream,0,id|stream,stream,id
 XDEL stream id id?
 XTRIM stream MAXLEN,count|MINID,id
-XSETID,grown,id|XADD,grown,next,name,text
+XSETID,grown,id|XDEL,grown,id|XADD,grown,next,name,text
 XGROUP SETID stream group 0|$|id ENTRIESREAD,count?
 XGROUP DESTROY,stream,group|CREATECONSUMER,stream,group,consumer|DELCONSUMER,stream,group,consumer
 XREADGROUP GROUP group consumer COUNT,count? STREAMS stream 0|id
@@ -151,6 +160,9 @@ XPENDING stream group from,to,count|from,to,count,consumer?
 XCLAIM stream group consumer 0 id id? RETRYCOUNT,some? FORCE? JUSTID?
 XAUTOCLAIM stream group consumer 0 0|id COUNT,some? JUSTID?
 XINFO GROUPS,stream|CONSUMERS,stream,group|STREAM,stream|STREAM,stream,FULL
+RPUSH,queue,long|SADD,tags,tag|DEL,queue,tags
+OBJECT ENCODING queue|tags|scanned|grown
+EVAL divides 1 key score score
 """
 
 IN_ONE_SLOT = """

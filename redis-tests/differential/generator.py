@@ -2,8 +2,7 @@
 
 import forms
 from cluster import encoded
-from replies import LOOSE, words_in
-from same_bytes import creations_of_consumer
+from replies import LOOSE
 
 TAGS = "abc"
 CALL = "return redis.pcall(unpack(ARGV))"
@@ -25,15 +24,6 @@ def parsed(table):
         given = [choice.split(",") for choice in part.rstrip("?").split("|")]
         return given + [[]] * len(given) if part.endswith("?") else given
     return [[choices(part) for part in line.split()] for line in table.strip().splitlines()]
-
-
-def creations_before(command):
-    """Redis 7.0 creates no consumer that finds nothing, so both servers get it beforehand."""
-    if b"XREADGROUP" not in command and b"CLAIM" not in command:
-        return []
-    words = words_in(command)
-    called = words[4:] if words[0] == b"EVAL" else words
-    return [encoded(*creation) for creation in creations_of_consumer(called)]
 
 
 class Words(dict):
@@ -93,14 +83,16 @@ class Generator:
             else:
                 queued = [self.command(self.in_exec, slot) for _ in range(5)]
                 made += [encoded("MULTI"), *queued, encoded("EXEC")]
-        return [one for command in made for one in (*creations_before(command), command)]
+        return made
 
 
 def reads_of_all_keys():
     """Commands that show the whole state of both databases."""
     reads = ["TYPE %s", "PEXPIRETIME %s", "GET %s", "HGETALL %s", "SMEMBERS %s", "LRANGE %s 0 -1",
              "ZRANGE %s 0 -1 WITHSCORES", "XINFO STREAM %s FULL COUNT 0"]
-    kinds = [kind for kind in forms.KEYS + forms.PRIVATE_KEYS if kind != "hll"]
+    kinds = [kind for kind in forms.KEYS + forms.PRIVATE_KEYS if kind not in ("hll", "timed")]
     lines = [read % key for key in keys_of(kinds) for read in reads]
     lines += ["PFCOUNT " + key for key in keys_of(["hll"])]
+    lines += [f"{read} {key} {words} a b c" for key in keys_of(["timed"])
+              for read, words in (("HMGET", ""), ("HPEXPIRETIME", "FIELDS 3"))]
     return [encoded(*line.split()) for db in (0, 1) for line in ("SELECT %d" % db, *lines)]

@@ -2,7 +2,7 @@
 
 import re
 
-from same_bytes import without_active_times, without_lags
+from same_bytes import without_lags
 
 from cluster import encoded
 
@@ -43,7 +43,7 @@ def split(data):
 
 
 def same_members(expected, got):
-    """Redis has a fixed order only for a set of integers, which it sorts."""
+    """Cartwheel has Redis's order only for a set of integers, which both sort."""
     (head, _, theirs), (own_head, _, ours) = expected.partition(b"\n"), got.partition(b"\n")
     members = split(theirs)
     numbers = [re.fullmatch(rb"\$\d+\r\n(0|-?[1-9]\d*)\r\n", member) for member in members]
@@ -62,8 +62,8 @@ def same_without(pattern):
 
 
 def same_stream_facts(expected, got):
-    is_same = same_without(rb"(idle|radix-tree-keys|radix-tree-nodes)\r\n:\d+|:\d{13}\r")
-    return is_same(without_lags(expected), without_lags(without_active_times(got)))
+    is_same = same_without(rb"(idle|inactive|radix-tree-keys|radix-tree-nodes)\r\n:\d+|:\d{13}\r")
+    return is_same(without_lags(expected), without_lags(got))
 
 
 # The commands whose replies may differ in their bytes.

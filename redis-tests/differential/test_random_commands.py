@@ -1,4 +1,4 @@
-"""Sends the same random commands to redis-server and to a ring. The replies and the final state
+"""Sends the same random commands to Redis 7.4 and to a ring. The replies and the final state
 must agree. Each seed has its own keys and connections. Many seeds run side by side, so that the
 nodes share their messages.
 
@@ -10,6 +10,7 @@ import unittest
 
 from cluster import Cluster, RedisServer, encoded
 from generator import Generator, reads_of_all_keys
+from reference_redis import require_7_4
 from replies import receive_all, says_the_same, send_all, words_in
 
 COMMANDS = int(os.environ.get("RANDOM_COMMANDS", 40000))
@@ -63,7 +64,8 @@ class RandomCommands(unittest.TestCase):
 
     def setUp(self):
         os.environ["LC_ALL"] = "C"  # for Redis's SORT
-        self.redis = self.enterContext(self.enterContext(RedisServer()).connect())
+        redis = self.enterContext(RedisServer(program=require_7_4()))
+        self.redis = self.enterContext(redis.connect())
         # With four nodes, some coordinators are no replicas.
         ring = self.enterContext(Cluster(4, replica_timeout=60000, **self.OPTIONS))
         self.connections = [[self.enterContext(node.connect(600)) for node in ring.nodes]

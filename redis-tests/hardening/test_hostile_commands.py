@@ -129,7 +129,7 @@ class Commands(WithNode):
 
     def test_odd_cursors_and_indices_are_as_in_redis(self):
         self.client.call("HSET", "h", "f", "v")
-        self.assertEqual(self.client.call("HSCAN", "h", -1), [b"0", [b"f", b"v"]])
+        self.assertEqual(self.client.call("HSCAN", "h", 2**64 - 1), [b"0", [b"f", b"v"]])
         self.assertIsNone(self.client.call("LINDEX", "missing", "x"))
 
     def test_short_members_count_with_their_overhead(self):

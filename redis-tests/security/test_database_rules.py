@@ -85,7 +85,8 @@ class OnARing(unittest.TestCase):
         self.assertEqual(self.logged(), [("database", "lua", "0")])
         self.change("db=1 (db=2 +select)")
         script = "redis.call('SELECT', 2) return redis.call('GET', 'a')"
-        self.assertIn("can't run this command", str(app.ask("EVAL", script, 1, "a")))
+        self.assertIn("no permissions to run the 'get' command",
+                      str(app.ask("EVAL", script, 1, "a")))
         check = "return redis.acl_check_cmd('SELECT', ARGV[1])"
         self.assertEqual([app.call("EVAL", check, 1, "a", db) for db in (0, 1)], [None, 1])
 
@@ -153,8 +154,9 @@ class Rules(Configured):
             "user default on nopass ~* &* alldbs +@all\n"
             "user app on nopass ~* resetchannels DB=3,01,1 +@all (resetdbs +get) (alldbs +ping)\n")
         client = self.start("engine memory\naclfile users.acl\n")
-        listed = [b"user app on nopass ~* resetchannels db=1,3 +@all (resetchannels resetdbs -@all "
-                  b"+get) (resetchannels -@all +ping)", b"user default on nopass ~* &* +@all"]
+        listed = [b"user app on nopass sanitize-payload ~* resetchannels db=1,3 +@all "
+                  b"(resetchannels resetdbs -@all +get) (resetchannels -@all +ping)",
+                  b"user default on nopass sanitize-payload ~* &* +@all"]
         client.call("ACL", "SAVE")
         client.call("ACL", "LOAD")
         self.assertEqual(client.call("ACL", "LIST"), listed)

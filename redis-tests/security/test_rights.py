@@ -64,7 +64,7 @@ class RightsTest(unittest.TestCase):
         direct, script, function = map(str, user.pipeline([
             words, ["EVAL", CALL, 1, "{own}", *words], ["FCALL", "run", 1, "{own}", *words]]))
         self.assertRegex(direct, "^(EXECABORT .*)?NOPERM", words)
-        refusal = "not allowed from script" if "noscript" in flags else "script can't"
+        refusal = "not allowed from script" if "noscript" in flags else "ACL failure in script"
         self.assertIn(refusal, script, words)
         self.assertEqual(function, script, words)
         if name in NOT_QUEUED:
@@ -140,7 +140,8 @@ class RightsTest(unittest.TestCase):
         script = "redis.call('SET', KEYS[1], 'half') redis.call('SET', '{own}there', 'x')"
         with self.node.connect() as admin:
             admin.call("ACL", "LOG", "RESET")
-            self.assertIn("can't access", str(user.ask("EVAL", script, 1, "{own}")))
+            self.assertIn("ACL failure in script: No permissions to access a key",
+                          str(user.ask("EVAL", script, 1, "{own}")))
             (entry,) = map(pairs, admin.call("ACL", "LOG"))
         self.assertEqual([entry[name] for name in ("reason", "context", "object", "username")],
                          [b"key", b"lua", b"{own}there", b"u"])

@@ -195,6 +195,27 @@ class FileTest(unittest.TestCase):
             self.assertEqual(admin.call("ACL", "LOAD"), "OK")
         self.assertTrue(logs_in(first, "app", "b"))
 
+    def test_load_closes_only_the_clients_of_users_that_go(self):
+        node = self.ring.start().nodes[0]
+        with node.connect() as admin, node.connect() as goes, node.connect() as stays:
+            admin.call("ACL", "SETUSER", "stays", "on", ">s", "+ping")
+            admin.call("ACL", "SAVE")
+            admin.call("ACL", "SETUSER", "goes", "on", ">g", "+ping")
+            goes.call("AUTH", "goes", "g")
+            stays.call("AUTH", "stays", "s")
+            admin.call("ACL", "LOAD")
+            self.assertTrue(goes.closed_by_server())
+            self.assertEqual(stays.call("PING"), "PONG")
+
+    def test_a_saved_file_does_not_differ_from_the_ring(self):
+        node = self.ring.start().nodes[0]
+        with node.connect() as admin:
+            admin.call("ACL", "SAVE")
+        self.file.write_text(self.file.read_text() + "user extra off\n")
+        node.stop()
+        node.start()
+        node.await_log("differs from the ring's users, which hold: extra; ")
+
     def test_a_wrong_line_changes_nothing_and_stops_a_start(self):
         first, second = self.ring.start().nodes
         self.file.write_text("user admin on >a ~* &* +@all\nuser app on >hunter2 +gett\n")

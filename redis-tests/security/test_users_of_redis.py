@@ -21,7 +21,8 @@ class ForeignRules(Configured):
             f"{DEFAULT}user app on nopass ~* +ping {rules.upper()} (~a +xcfgset)\n")
         client = self.start("engine memory\naclfile users.acl\n")
         listed = client.call("ACL", "LIST")
-        self.assertEqual(listed[0].decode(), "user app on nopass ~* resetchannels -@all +ping "
+        self.assertEqual(listed[0].decode(),
+                         "user app on nopass sanitize-payload ~* resetchannels -@all +ping "
                          f"{rules} (~a resetchannels -@all +xcfgset)")
         for command in (("DEL", "a"), ("CLIENT", "ID"), ("SENTINEL", "MASTERS")):
             self.assertIn(b"no permissions", client.call("ACL", "DRYRUN", "app", *command))

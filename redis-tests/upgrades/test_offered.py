@@ -24,6 +24,9 @@ LISTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "offered")
 FIELDS_IN_TEXT = ("INFO", "CLUSTER INFO", "CLIENT INFO", "CLIENT LIST", "DEBUG OBJECT")
 LIBRARY = "#!lua name=first\nredis.register_function('first', function(_, all) return all[1] end)"
 MOST_WORDS = 6  # of a command that takes any number, the lists have the counts up to this
+# The facts that have changed on purpose. The changelog names each.
+CHANGED = {"--set-max-listpack-entries": {"default=0"},
+           "CONFIG GET set-max-listpack-entries": {"value=0"}}
 
 
 def lines_of(name):
@@ -200,6 +203,7 @@ class Offered(unittest.TestCase):
             now = lists[os.path.basename(path)]
             for subject, facts in (line.split("\t") for line in lines_of(path)):
                 missing = set(facts.split()) - now.get(subject, set())
+                missing -= CHANGED.get(subject, set())
                 if missing:
                     gone.append("%s: %s: %s" % (path, subject, " ".join(sorted(missing))))
         self.assertEqual(gone, [])

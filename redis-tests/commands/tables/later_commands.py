@@ -4,6 +4,8 @@ A blank stands for each line end of a reply. TABLES names the servers that give 
 with its earliest version."""
 
 WRONGTYPE = "-WRONGTYPE Operation against a key holding the wrong kind of value"
+NO_NEGATION = ("-ERR value is out of range, value must between -9223372036854775807 and "
+               "9223372036854775807")
 
 REDIS_7_2 = f"""
 ZADD z 1.5 a 2 b -inf c => :3
@@ -204,7 +206,38 @@ RPUSH l a => :1
 DELIFEQ l a => {WRONGTYPE}
 """
 
+# Redis 7.0 has these commands, and other replies.
+CHANGED = f"""
+ZADD z 93.1 a 1e-7 b 1e17 c => :3
+ZRANGE z 0 -1 WITHSCORES => *6 $1 b $4 1e-7 $1 a $4 93.1 $1 c $18 100000000000000000
+ZSCAN z 0 MATCH a => *2 $1 0 *2 $1 a $4 93.1
+EVAL "return {{double = 0.1}}" 0 => $3 0.1
+RPUSH l a => :1
+OBJECT ENCODING l => $8 listpack
+CONFIG SET list-max-ziplist-size 1 => +OK
+RPUSH l b => :2
+OBJECT ENCODING l => $9 quicklist
+CONFIG SET list-max-listpack-size -2 => +OK
+LREM l -9223372036854775808 a => {NO_NEGATION}
+LPOS l a RANK -9223372036854775808 => {NO_NEGATION}
+BITCOUNT l x 1 => -ERR value is not an integer or out of range
+XADD x 1-1 f v => $3 1-1
+XADD x 2-1 f v => $3 2-1
+XDEL x 2-1 => :1
+XSETID x 1-5 => -ERR The ID specified in XSETID is smaller than current max_deleted_entry_id
+XSETID x 2-1 => +OK
+WAIT 0 9223372036854775807 => -ERR timeout is out of range
+XREAD BLOCK 9223372036854775807 STREAMS x $ => -ERR timeout is out of range
+CLIENT PAUSE 9223372036854775807 => -ERR timeout is out of range
+EVAL "return redis.pcall('wait', 0, -1)" 0 => -ERR timeout is negative
+HELLO 2 AUTH nobody wrong SETNAME "a b" => \
+-ERR Client names cannot contain spaces, newlines or special characters.
+HELLO 3
+ZSCORE z a => ,93.1
+"""
+
 TABLES = [
+    (CHANGED, {"Redis": (7, 4)}),
     (REDIS_7_2, {"Redis": (7, 2), "Valkey": (9, 0)}),
     (REDIS_7_4, {"Redis": (7, 4), "Valkey": (9, 0)}),
     (SCRIPTS_AND_CLIENTS, {"Redis": (7, 4)}),
