@@ -16,8 +16,9 @@ inline constexpr uint32_t kHighestLevel = 5;
 
 // The value is the first level that has the feature. A line goes when kOldestLevel reaches it.
 enum class Feature : uint32_t {
-  kToldLevel = 5,       // the answer to a probe names the ring's level
-  kNewestPrograms = 5,  // the rows with kFromLevel5
+  kToldLevel = 5,         // the answer to a probe names the ring's level
+  kNewestPrograms = 5,    // the rows with kFromLevel5
+  kScriptsOfRedis74 = 5,  // numbers become short words; calls name the user, and ask for reads
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -140,6 +140,18 @@ void Execution::NoteDenial(const ScriptDenial& denial) {
       {{db_, std::string(denial.object)}, std::string(denial.reason), kNotifyDenial});
 }
 
+void Execution::ReportRead(std::string_view key) {
+  // A loop may read a few keys again and again. Other repeats cost only room.
+  constexpr size_t kRecentEvents = 8;
+  std::vector<KeyspaceEvent>& events = outcome_->events;
+  for (const KeyspaceEvent& event :
+       std::span(events).last(std::min(events.size(), kRecentEvents))) {
+    if (event.event_class == kNotifyRead && event.key.bytes == key) return;
+  }
+  NoteRead(sizeof(KeyspaceEvent) + key.size());
+  events.push_back({{db_, std::string(key)}, {}, kNotifyRead});
+}
+
 Execution::Mark Execution::SetMark() {
   return {workspace_->SetMark(), outcome_->events.size(), outcome_->messages.size(),
           outcome_->changed};
@@ -148,7 +160,9 @@ Execution::Mark Execution::SetMark() {
 void Execution::TakeBack(const Mark& mark) {
   const bool has_spent_dots = workspace_->RollbackScript(mark.undo);
   auto& events = outcome_->events;
-  const auto is_undone = [](const auto& event) { return event.event_class != kNotifyDenial; };
+  const auto is_undone = [](const auto& event) {
+    return (event.event_class & (kNotifyRead | kNotifyDenial)) == 0;
+  };
   const auto first = events.begin() + static_cast<ptrdiff_t>(mark.events);
   events.erase(std::remove_if(first, events.end(), is_undone), events.end());
   outcome_->messages.resize(mark.messages);

@@ -178,6 +178,7 @@ class Execution {
     bool may_wait = false;
     bool has_waited = false;
     bool imports = false;
+    bool reports_reads = false;
     const Bytes* source = nullptr;  // may contain the words
     std::string_view rights = {};
   };
@@ -337,6 +338,10 @@ class Execution {
   std::string_view rights() const { return setting_.rights; }
   // Adds an event of the class kNotifyDenial. It stays even if the script fails.
   void NoteDenial(const ScriptDenial& denial);
+  // Whether the client tracks the keys that its script reads.
+  bool reports_reads() const { return setting_.reports_reads; }
+  // Adds an event of the class kNotifyRead, which also stays.
+  void ReportRead(std::string_view key);
   // Whether the program must run again, with keys that it has named late.
   bool misses_keys() const { return workspace_->misses(); }
   // A point in the run. TakeBack undoes the program's later effects.

@@ -25,7 +25,9 @@ enum Notification : uint32_t {
   kNotifyMiss = 1 << 12,      // m: a key that is not there
   kNotifyNew = 1 << 13,       // n: a key that was not there
   kNotifyConflict = 1 << 14,  // X: a key has come into conflict
-  // No letter asks for this one. A script's user was refused, and the client's node logs that.
+  // No letter asks for these two. A script has read the key, and the client's node tracks it.
+  kNotifyRead = 1 << 29,
+  // A script's user was refused, and the client's node logs that.
   kNotifyDenial = 1 << 30,
 };
 // A: all classes about the values of keys.

@@ -24,6 +24,7 @@ constexpr char kRightsFollow = 2;
 constexpr char kOfImport = 3;
 constexpr char kKeepsOrder = 4;
 constexpr char kBoundFollows = 5;
+constexpr char kReportsReads = 6;
 constexpr size_t kMostReservedCommands = 127;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
@@ -128,6 +129,7 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   if (in.rest().starts_with(kRightsFollow) && in.Byte() != 0) call->rights = in.Bytes();
   call->imports = in.rest().starts_with(kOfImport) && in.Byte() != 0;
   call->keeps_order = in.rest().starts_with(kKeepsOrder) && in.Byte() != 0;
+  call->reports_reads = in.rest().starts_with(kReportsReads) && in.Byte() != 0;
   if (in.rest().starts_with(kBoundFollows) && in.Byte() != 0) {
     call->bound.bits = in.Byte();
     if (!call->bound || call->bound.bits > ReplyBound::kMostBits) return false;
@@ -211,6 +213,7 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   }
   if (call.imports) writer.Byte(kOfImport);
   if (call.keeps_order) writer.Byte(kKeepsOrder);
+  if (call.reports_reads) writer.Byte(kReportsReads);
   if (!call.bound) return;
   writer.Byte(kBoundFollows);
   writer.Byte(call.bound.bits);
@@ -370,6 +373,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                      .may_wait = call.may_wait,
                                      .has_waited = call.has_waited,
                                      .imports = call.imports,
+                                     .reports_reads = call.reports_reads,
                                      .source = &call.source,
                                      .rights = call.rights};
     Execution x(*command.row, command.words, command.db, setting, workspace, outcome);

@@ -5,10 +5,10 @@
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
 //              commands:count { db:varint words:count { bytes } }
 //              [2:byte rights:bytes] [imports:byte(3)] [keeps_order:byte(4)]
-//              [5:byte bound:byte] [no_touch:byte(1)]
+//              [reports_reads:byte(6)] [5:byte bound:byte] [no_touch:byte(1)]
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
 //              wait, 32: its client has waited, 128: it moves a stream's group on
-// The first word of a command is its row's full name.
+// The first word of a command is its row's full name. `reports_reads` needs level 5.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -39,13 +39,14 @@ struct ProgramCall {
   bool transaction = false;
   // It only reads, but its client's writes surround it. So it must not run a second time.
   bool keeps_order = false;
-  bool may_wait = false;    // Execution::may_wait; not with an EXEC
-  bool has_waited = false;  // Execution::has_waited
-  bool needs_room = false;  // whatever its commands are; only for EncodeCall
-  bool no_touch = false;    // CLIENT NO-TOUCH; only from DecodeCall
-  bool imports = false;     // Execution::HasPassed
-  ReplyBound bound = {};    // only for a call that may run a second time
-  std::string_view rights;  // Execution::rights
+  bool may_wait = false;       // Execution::may_wait; not with an EXEC
+  bool has_waited = false;     // Execution::has_waited
+  bool needs_room = false;     // whatever its commands are; only for EncodeCall
+  bool no_touch = false;       // CLIENT NO-TOUCH; only from DecodeCall
+  bool imports = false;        // Execution::HasPassed
+  bool reports_reads = false;  // Execution::reports_reads
+  ReplyBound bound = {};       // only for a call that may run a second time
+  std::string_view rights;     // Execution::rights
   std::vector<Watched> watched;
   absl::InlinedVector<Command, 1> commands;
   Bytes source;  // of a large call: its encoding, which the words point into

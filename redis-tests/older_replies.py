@@ -20,7 +20,7 @@ TEXTS = [
      r"NOPERM No permissions to access a \1"),
     (r"^This user has no permissions", "User {user} has no permissions"),
     (r"^ERR The user executing the script can't run this command or subcommand",
-     "ERR ACL failure in script: This user has no permissions to run the '{denied}' command"),
+     "ERR ACL failure in script: User {user} has no permissions to run the '{denied}' command"),
     (r"^ERR The user executing the script can't access at least one of the keys mentioned in the "
      r"command arguments", "ERR ACL failure in script: No permissions to access a key"),
     (r"^user default on nopass ~", "user default on nopass sanitize-payload ~"),
@@ -53,6 +53,9 @@ SUITE_EDITS = [
      "NOPERM No permissions to access a key"),
     ("acl-v2", r"This user( has no permissions.*DRYRUN (\S+))", r"User \2\1"),
     ("introspection", r" multi=-1 (?=qbuf)", r"\g<0>watch=0 "),
+    ("tracking", r"(?s)(track all declared keys.*?)MSET key2\{t\} 2 key1\{t\} 2.*?key1\{t\}\} ",
+     r"\1MSET key2{t} 2 key1{t} 2 key3{t} 2\nassert_equal {invalidate key3{t}} "),
+    ("tracking", r"(MSET key2\{t\} 3 key1\{t\} 3\n).*key2.*\n", r"\1"),
     ("type/stream-cgroups", r'(?s)(changed with transaction.*?)"\*no longer exists\*"',
      r'\1"WRONGTYPE*"'),
     ("type/stream-cgroups", r'(?s)(flushed DB.*?)"\*no longer exists\*"', r'\1"NOGROUP No such*"'),
@@ -71,6 +74,8 @@ def in_place_of(command: Words) -> Words:
             return ["EVAL", "return redis.error_reply(ARGV[1])", 0, error]
     if words[0].endswith("SCAN") and re.fullmatch(r" \d", words[-1]):
         return [*command[:-1], words[-1].strip()]
+    if words[:2] == ["EVAL", "return redis.call('append', KEYS[1], 0.1)"]:
+        return ["EVAL", words[1].replace("0.1", "'0.1'"), *command[2:]]
     if words[:2] == ["ACL", "SETUSER"] and words[-1][1:] == "@blocking":
         return [*command, words[-1][0] + "wait"]
     return command

@@ -16,6 +16,7 @@
 #include "commands/scripting/key_listing.h"
 #include "commands/scripting/lua_replies.h"
 #include "commands/timeout.h"
+#include "protocol/double_text.h"
 
 namespace cartwheel {
 namespace {
@@ -28,15 +29,22 @@ constexpr std::string_view kSpreadDatabase =
     "ERR a script cannot go through all keys of a database that is spread over the ring; use a "
     "database that stays together, such as database 1, or change this one with DYN.LAYOUT";
 
-// Numbers become text with all of their digits.
-bool MakeWords(lua_State* lua) {
+// The word may be stored, or name a member. So all homes of a ring must make the same one.
+std::string WordOfNumber(lua_Number number, const ProgramSettings& settings) {
+  if (!Has(settings.level, Feature::kScriptsOfRedis74)) {
+    char text[32];
+    return {text, std::to_chars(text, std::end(text), number, std::chars_format::general, 17).ptr};
+  }
+  if (std::isnan(number) && std::signbit(number)) return "-nan";
+  return FormatDouble(number + 0.0);  // -0 becomes 0
+}
+
+bool MakeWords(lua_State* lua, const ProgramSettings& settings) {
   for (int i = 1; i <= lua_gettop(lua); ++i) {
     if (lua_type(lua, i) == LUA_TSTRING) continue;
     if (lua_type(lua, i) != LUA_TNUMBER) return false;
-    char text[32];
-    const auto end =
-        std::to_chars(text, std::end(text), lua_tonumber(lua, i), std::chars_format::general, 17);
-    lua_pushlstring(lua, text, static_cast<size_t>(end.ptr - text));
+    const std::string word = WordOfNumber(lua_tonumber(lua, i), settings);
+    lua_pushlstring(lua, word.data(), word.size());
     lua_replace(lua, i);
   }
   return true;
@@ -59,6 +67,13 @@ std::optional<ScriptDenial> DenialOf(ScriptEngine* engine,
   if (rights.empty()) return std::nullopt;
   if (engine->host() == nullptr) return ScriptDenial{"ERR this node cannot check a user's rights"};
   return engine->host()->Deny(rights, words, engine->running().db);
+}
+
+// As in Redis, a command that may write reads nothing that a client could cache.
+[[gnu::noinline]] void ReportReads(Execution& x, const CommandRow& row,
+                                   std::span<const std::string_view> words) {
+  if ((row.flags & kReadonly) == 0) return;
+  ForEachKey(row, words, [&](size_t index) { x.ReportRead(words[index]); });
 }
 
 // WAIT numreplicas timeout. The replicas get a script's writes only after its end.
@@ -147,6 +162,7 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
     if ((row->flags & kDenyOom) != 0 && !running.allows_oom && x.lacks_room()) {
       return reply.Error(NoRoomError(x.settings().in_memory));
     }
+    if (x.reports_reads()) ReportReads(x, *row, words);
     return x.Run(*program, words, running.db, running.resp, &running.reply);
   }
   if (const Program listing = FindListing(row->name);
@@ -167,7 +183,7 @@ void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
   if (lua_gettop(lua) == 0) {
     return refusal.Error("ERR Please specify at least one argument for this redis lib call");
   }
-  if (!MakeWords(lua)) {
+  if (!MakeWords(lua, engine->running().x->settings())) {
     return refusal.Error("ERR Lua redis lib command arguments must be strings or integers");
   }
   auto words = WordsOnStack(lua);
@@ -284,7 +300,7 @@ int RedisLibrary::CheckAcl(lua_State* lua) {
   if (lua_gettop(lua) == 0) {
     Raise(lua, "ERR Please specify at least one argument for this redis lib call");
   }
-  if (!MakeWords(lua)) {
+  if (!MakeWords(lua, EngineOf(lua)->running().x->settings())) {
     Raise(lua, "ERR Lua redis lib command arguments must be strings or integers");
   }
   ScriptEngine* const engine = EngineOf(lua);

@@ -60,6 +60,22 @@ class OnARing(unittest.TestCase):
         self.writers[0].call("SET", "short", 1, "PX", 300)
         wait_until(lambda: {cache.get(b"short") for cache in caches} == {None}, "it has expired")
 
+    def test_a_script_tracks_the_keys_that_it_reads_and_no_others(self):
+        script = ("redis.call('incr', '{s}written') redis.call('mget', '{s}late', KEYS[1]) "
+                  "if ARGV[1] then error('undone') end")
+        once = ["EVAL", script, 2, "{s}read", "{s}declared"]
+        for node in self.nodes:
+            for commands in ([once], [[*once, "fails"]], [["MULTI"], once, ["EXEC"]]):
+                cache = Cache(self, node)
+                for command in commands:
+                    cache.call(*command)
+                keys = [b"{s}declared", b"{s}written", b"{s}read", b"{s}late"]
+                cache.values = dict.fromkeys(keys)
+                for key in keys:
+                    self.writers[0].call("SET", key, 1)
+                wait_until(lambda: cache.call("PING") and len(cache.values) <= 2, "two are invalid")
+                self.assertEqual(list(cache.values), keys[:2])
+
     def test_a_blocked_client_gets_invalidations(self):
         cache = Cache(self, self.nodes[0])
         cache.get(b"watched")

@@ -43,7 +43,7 @@ WORDS = {
     "db": [0, 1],
     "long": ["a", 7, -70000, "x" * 5000],
     "tag": ["a", "b", "c", "x" * 64, "x" * 65],
-    "divides": ["return {double = ARGV[1] / ARGV[2]}"],
+    "divides": ["local q = ARGV[1] / ARGV[2] return {redis.call('echo', q), {double = q}}"],
 }
 
 # They fill the keys, so they come more often.

@@ -66,6 +66,7 @@ class RightsTest(unittest.TestCase):
         self.assertRegex(direct, "^(EXECABORT .*)?NOPERM", words)
         refusal = "not allowed from script" if "noscript" in flags else "ACL failure in script"
         self.assertIn(refusal, script, words)
+        self.assertNotIn("This user", script, words)
         self.assertEqual(function, script, words)
         if name in NOT_QUEUED:
             return direct, script

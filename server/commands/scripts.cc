@@ -39,7 +39,8 @@ std::unique_ptr<ScriptState> MakeScriptState(Call& call) {
   state->words.reserve(size);
   state->program.resp = call.Reply().version();
   state->program.wants_events = call.wants_events();
-  state->program.rights = state->rights = call.session().user->script_rights();
+  state->program.reports_reads = call.tracks_scripts();
+  state->program.rights = state->rights = call.server().users.ScriptRightsOf(call.session());
   ProgramCall::Command& command = state->program.commands.emplace_back();
   command.db = call.db();
   command.row = &call.command();

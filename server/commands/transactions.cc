@@ -180,7 +180,8 @@ ProgramCall ProgramOf(Call& call, bool knows_scripts) {
     program.commands.push_back({db, queued.command, {queued.words.begin(), queued.words.end()}});
     if (queued.in_script) WrapInScript(call.server(), &program.commands.back());
     if ((queued.command->flags & kRunsScript) != 0) {
-      program.rights = call.session().user->script_rights();
+      program.reports_reads = call.tracks_scripts();
+      program.rights = call.server().users.ScriptRightsOf(call.session());
     }
     if (IsFcall(queued)) program.commands.back().words[1] = queued.function;
     if (const Script* script = ScriptOf(call, queued)) {

@@ -95,6 +95,8 @@ class Call {
   bool wants_events() const {
     return KeyspaceEventsWanted(*server_) || session_->tracking.mode.no_loop;
   }
+  // Whether the homes of its scripts must report the keys that those read.
+  bool tracks_scripts() const { return tracked_ != nullptr && tracked_->asks_for_reads; }
   bool imports() const { return !session_->import.empty(); }
   // The quorums that DYN.QUORUM set for this connection. 0 means the default.
   uint8_t r() const { return bounded_.words.empty() ? session_->r : bounded_.r; }

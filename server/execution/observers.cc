@@ -130,6 +130,7 @@ std::unique_ptr<TrackedCall> BeginTracking(Server* server, Session* session, con
 
 void PublishEvents(Server* server, Session* session, std::span<const KeyspaceEvent> events) {
   for (const KeyspaceEvent& event : events) {
+    if (event.event_class == kNotifyRead) continue;  // Tracking::NoteAnswer has taken it
     if (event.event_class != kNotifyDenial) {
       PublishEvent(server, event);
     } else if (session != nullptr) {

@@ -279,8 +279,7 @@ void RunInFlight::Take(const Result& result) {
     const auto& tracked =
         tracked_[item.spread != 0 ? spreads_[item.spread - 1].first : step.command];
     if (tracked != nullptr && reply.sloppy) tracked->began = kBeforeAllChanges;
-    if (tracked != nullptr && reply.is_from_home)
-      tracked->NoteProgram(reply.hits + reply.misses > 0);
+    if (tracked != nullptr && reply.is_from_home) tracked->NoteProgram();
   }
   if (step.is_spare) {
     // A transaction with an error among its replies would need their ends, too.
@@ -441,7 +440,7 @@ void RunInFlight::Finish() {
   if (!tracked_.empty()) {
     std::unique_ptr<TrackedCall> all;
     for (std::unique_ptr<TrackedCall>& one : tracked_) {
-      if (one != nullptr && one->has_read) JoinReads(std::move(one), &all);
+      JoinReads(std::move(one), &all);
     }
     place_->set_tracked(std::move(all));
     tracked_.clear();

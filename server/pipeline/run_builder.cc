@@ -164,9 +164,9 @@ bool RunBuilder::TakeScript(const Command& command, CommandRun::Command* next) {
     return false;
   if (!script->function.empty()) name = run_.functions.emplace_front(std::move(script->function));
   next->only_reads = next->only_reads || script->only_reads;
-  if (const std::string& rights = session_->user->script_rights(); !rights.empty()) {
+  if (!session_->user->has_all_rights()) {
     next->flags |= CommandRun::kHasRights;
-    run_.words.emplace_back(rights);
+    run_.words.push_back(server_->users.ScriptRightsOf(*session_));
   }
   return true;
 }
@@ -198,8 +198,9 @@ bool RunBuilder::StaysInSlot(const CommandRun::Command& next) const {
 }
 
 bool RunBuilder::SuitsTracking(const CommandRun::Command& next) const {
+  if (next.RunsScript()) return false;  // a run cannot tell the keys that a script has read
   // NOLOOP counts a version for each of the client's writes, and a run stores a key only once.
-  if (session_->tracking.mode.no_loop && (!next.only_reads || next.RunsScript())) return false;
+  if (session_->tracking.mode.no_loop && !next.only_reads) return false;
   // A read behind the run's own write of its key would get a needless invalidation.
   return !next.only_reads || session_->tracking.mode.opt_in ||
          std::ranges::none_of(run_.commands, [&](const CommandRun::Command& earlier) {

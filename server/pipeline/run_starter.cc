@@ -111,7 +111,6 @@ void RunStarter::Observe(const CommandRun::Command& command, ProgramOutcome* out
   if (!server_->monitors.empty()) ShowMonitors(*server_, *session_, server_->run, command);
   if (!session_->tracking.on) return;
   if (const auto tracked = BeginTracking(server_, session_, server_->run, command)) {
-    tracked->has_read = tracked->has_read || outcome->hits + outcome->misses > 0;
     server_->tracking.End(session_, *tracked);
   }
 }

@@ -50,16 +50,17 @@ struct TrackedCall {
   ChangeCount began = kBeforeAllChanges;
   bool homes_know_flushes = false;  // as of the call's start
   bool is_exec = false;
-  bool has_read = false;  // for a script, only the answer shows this
+  bool asks_for_reads = false;  // the answer names the keys that its scripts have read
+  // Below level 5, a script's declared keys stand for those. They count if it has read any key.
+  bool has_read = false;
   std::vector<std::string> read;
   // With NOLOOP: the keys that it may write, and whether a program has changed each.
   std::map<std::string, bool> written;
   size_t puts = 0;  // successful puts: each made its own version
 
   // For an answer of the keys' home.
-  void NoteProgram(bool has_looked) {
+  void NoteProgram() {
     if (!homes_know_flushes) began = kBeforeAllChanges;
-    has_read = has_read || has_looked;
   }
 };
 

@@ -59,15 +59,20 @@ std::unique_ptr<TrackedCall> Tracking::Begin(const Request& request) {
   if (tracked.is_exec) state.exec_caching = caching;
   // The commands of a transaction may have run at their home already.
   tracked.began = request.in_transaction ? state.exec_began : changes_;
-  tracked.has_read = (command.flags & kRunsScript) == 0 || request.in_transaction;
   const bool wanted = state.mode.opt_in ? caching : !(state.mode.opt_out && caching);
-  if (wanted && (command.flags & (kReadonly | kRunsScript)) != 0) {
+  const bool is_script = (command.flags & kRunsScript) != 0;
+  tracked.asks_for_reads = wanted && (is_script || tracked.is_exec) &&
+                           node.cluster().state().Has(Feature::kScriptsOfRedis74);
+  tracked.has_read = !is_script || request.in_transaction || tracked.asks_for_reads;
+  if (wanted && !tracked.asks_for_reads && (command.flags & (kReadonly | kRunsScript)) != 0) {
     ForEachKey(command, request.words, [&](size_t index) {
       if (MayCache(state, request.words[index])) tracked.read.emplace_back(request.words[index]);
     });
   }
   if (state.mode.no_loop) BeginOwnWrites(request, &tracked);
-  if (!tracked.is_exec && tracked.read.empty() && tracked.written.empty()) return nullptr;
+  if (!tracked.is_exec && !tracked.asks_for_reads && tracked.read.empty() &&
+      tracked.written.empty())
+    return nullptr;
   tracked.homes_know_flushes = node.status().FollowsAll();
   return std::make_unique<TrackedCall>(std::move(tracked));
 }
@@ -79,8 +84,13 @@ void Tracking::NoteAnswer(const Command& command, const Answer& answer, bool has
   const auto* const program = std::get_if<ProgramAnswer>(&answer.result);
   if (program == nullptr) return;
   const ProgramOutcome& outcome = program->outcome;
-  tracked->NoteProgram(outcome.hits > 0 || outcome.misses > 0);
+  tracked->NoteProgram();
+  tracked->has_read = tracked->has_read || outcome.hits > 0 || outcome.misses > 0;
   for (const KeyspaceEvent& event : outcome.events) {
+    if (event.event_class == kNotifyRead) {
+      tracked->read.push_back(event.key.bytes);
+      continue;
+    }
     const auto found = tracked->written.find(event.key.bytes);
     const bool is_write = (event.event_class & (kNotifyMiss | kNotifyDenial)) == 0;
     if (found != tracked->written.end() && is_write) found->second = true;
@@ -97,7 +107,7 @@ void Tracking::End(Session* client, const TrackedCall& tracked) {
 void Tracking::EndReads(Session* client, const TrackedCall& tracked) {
   for (const std::string& key : tracked.read) {
     if (std::max(last_change_of_all_, LastChangeOf(key)) > tracked.began) {
-      invalidations_.Send(client, key);
+      if (MayCache(client->tracking, key)) invalidations_.Send(client, key);
     } else if (!client->tracking.mode.broadcast) {
       table_.Add(key, client->id, clients_);
     }

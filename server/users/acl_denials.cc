@@ -133,7 +133,7 @@ std::string ExplainDenial(const User& user, const Denial& denial) {
                        denial.object);
   }
   if (IsOfSort(denial)) return SortError(denial).substr(std::string_view("ERR ").size());
-  // A script's home does not get the name.
+  // Below level 5, a script's home does not get the name.
   const std::string who = user.name().empty() ? "This user" : "User " + user.name();
   return fmt::format("{} has no permissions to {} the '{}' {}", who, TextsOf(denial).verb,
                      denial.object, TextsOf(denial).reason);

@@ -310,10 +310,14 @@ std::string Users::ReplaceAll(const UserRules& users) {
   return Change(ChangesTo(node_->services().users->table(), users));
 }
 
+std::string_view Users::ScriptRightsOf(const Session& session) const {
+  return session.user->ScriptRights(node_->cluster().state().Has(Feature::kScriptsOfRedis74));
+}
+
 const User& Users::WithRights(std::string_view rights) {
   if (const auto found = by_rights_.find(rights); found != by_rights_.end()) return found->second;
   if (by_rights_.size() >= kMostScriptUsers) by_rights_.clear();
-  return by_rights_.emplace(rights, User::FromStored({}, rights)).first->second;
+  return by_rights_.emplace(rights, User::FromScriptRights(rights)).first->second;
 }
 
 }  // namespace cartwheel

@@ -69,7 +69,9 @@ class Users {
   [[nodiscard]] std::string Change(const UserChanges& changes);
   [[nodiscard]] std::string ReplaceAll(const UserRules& users);
 
-  // For a script's home: the user that User::script_rights describes.
+  // What the home of the session's script must know of its user.
+  std::string_view ScriptRightsOf(const Session& session) const;
+  // For that home: the user that those rights describe.
   const User& WithRights(std::string_view rights);
 
  private:

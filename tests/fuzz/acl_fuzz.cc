@@ -45,7 +45,7 @@ void CheckRules(std::string_view input) {
   }
   CheckSameRights(user, stored, words);
   if (user.has_all_rights()) return;
-  CheckSameRights(user, User::FromStored("", user.script_rights()), words);
+  CheckSameRights(user, User::FromScriptRights(user.ScriptRights(true)), words);
 }
 
 }  // namespace

@@ -18,6 +18,10 @@ constexpr std::string_view kPasswordSigns = "><#!";
 // Each login compares all of them.
 constexpr size_t kMostPasswords = 1000;
 
+constexpr std::string_view kNameSign = "user ";  // no rule begins so
+
+std::string NameLine(std::string_view name) { return fmt::format("{}{}\n", kNameSign, name); }
+
 bool IsAboutPassword(std::string_view rule) {
   return rule.substr(0, 1).find_first_of(kPasswordSigns) == 0;
 }
@@ -32,7 +36,9 @@ std::string WithoutPasswords(std::string_view rule) {
 }  // namespace
 
 User::User(std::string name, const RuleSettings& settings)
-    : name_(std::move(name)), selectors_{Selector(settings)} {}
+    : name_(std::move(name)),
+      selectors_{Selector(settings)},
+      script_rights_(NameLine(name_) + "-@all") {}
 
 std::string HashOfPassword(std::string_view password) {
   const auto digest = Sha256(password);
@@ -43,6 +49,18 @@ User User::FromStored(std::string name, std::string_view text) {
   const RuleSettings settings{.is_stored = true};
   User user(name, settings);
   return user.Apply(SplitAt(text, "\n"), settings) ? User(std::move(name), settings) : user;
+}
+
+User User::FromScriptRights(std::string_view text) {
+  const size_t end = text.find('\n');
+  if (!text.starts_with(kNameSign) || end == std::string_view::npos) return FromStored({}, text);
+  const std::string_view name = text.substr(kNameSign.size(), end - kNameSign.size());
+  return FromStored(std::string(name), text.substr(end + 1));
+}
+
+std::string_view User::ScriptRights(bool is_named) const {
+  const std::string_view text = script_rights_;
+  return is_named || text.empty() ? text : text.substr(kNameSign.size() + name_.size() + 1);
 }
 
 std::optional<BadRule> User::Apply(std::span<const std::string_view> words,
@@ -67,7 +85,7 @@ std::optional<BadRule> User::Apply(std::span<const std::string_view> words,
   has_all_rights_ = std::ranges::any_of(selectors_, &Selector::AllowsEverything);
   has_database_rules_ =
       !std::ranges::all_of(selectors_, &DatabaseRule::allows_all, &Selector::databases);
-  script_rights_ = has_all_rights_ ? "" : Rights('\n');
+  script_rights_ = has_all_rights_ ? "" : NameLine(name_) + Rights('\n');
   return std::nullopt;
 }
 

@@ -37,8 +37,10 @@ class User {
  public:
   // A new user is off, and may do nothing.
   User(std::string name, const RuleSettings& settings);
-  // Reads the text of Stored() or script_rights(). After a wrong rule, the user may do nothing.
+  // Reads the text of Stored(). After a wrong rule, the user may do nothing.
   static User FromStored(std::string name, std::string_view text);
+  // The same for ScriptRights().
+  static User FromScriptRights(std::string_view text);
 
   // A selector in parentheses may span several words. After an error, drop the user. An error
   // hides the word after a password, which may have had a blank. With `is_logged`, it hides every
@@ -63,7 +65,8 @@ class User {
   // Whether any selector lacks a database.
   bool has_database_rules() const { return has_database_rules_; }
   // The rights without the passwords, for the node that runs a script. Empty with all rights.
-  const std::string& script_rights() const { return script_rights_; }
+  // `is_named` puts a line "user NAME" in front.
+  std::string_view ScriptRights(bool is_named) const;
   const std::vector<std::string>& password_hashes() const { return password_hashes_; }
   // The first one has the rules that stand outside of parentheses.
   const std::vector<Selector>& selectors() const { return selectors_; }
@@ -91,7 +94,7 @@ class User {
   std::vector<Selector> selectors_;
   bool has_all_rights_ = false;
   bool has_database_rules_ = false;
-  std::string script_rights_ = "-@all";
+  std::string script_rights_;  // with the name
 };
 
 }  // namespace cartwheel

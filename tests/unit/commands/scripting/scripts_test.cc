@@ -31,6 +31,34 @@ TEST_F(ScriptsTest, SeesItsKeysAndArguments) {
   EXPECT_EQ(keys_.Run({"eval", "return #KEYS + #ARGV", "0"}), Number(0));
 }
 
+TEST_F(ScriptsTest, TheLevelDecidesTheWordOfANumber) {
+  const auto word_of = [&](const std::string& number) {
+    return Eval("redis.call('set', 'k', " + number + ") return redis.call('get', 'k')");
+  };
+  keys_.settings.level = LevelOf(Feature::kScriptsOfRedis74);
+  EXPECT_EQ(word_of("0.1"), Bulk("0.1"));
+  EXPECT_EQ(word_of("1e17"), Bulk("100000000000000000"));
+  EXPECT_EQ(word_of("tonumber('-0')"), Bulk("0"));
+  --keys_.settings.level;
+  EXPECT_EQ(word_of("0.1"), Bulk("0.10000000000000001"));
+  EXPECT_EQ(word_of("1e17"), Bulk("1e+17"));
+  EXPECT_EQ(word_of("tonumber('-0')"), Bulk("-0"));
+}
+
+TEST_F(ScriptsTest, ReportsAKeyThatItReadsAgainAndAgainOnce) {
+  const Words words = {"eval", "for i = 1, 99 do redis.call('get', 'k') end", "1", "k"};
+  ProgramCall call = CallOf(words);
+  keys_.Run(call);
+  EXPECT_TRUE(keys_.outcome().events.empty());
+  call.reports_reads = true;
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  ProgramCall decoded;
+  ASSERT_TRUE(DecodeCall(bytes, &decoded));
+  keys_.Run(decoded);
+  EXPECT_EQ(keys_.outcome().events, (std::vector<KeyspaceEvent>{{{0, "k"}, "", kNotifyRead}}));
+}
+
 TEST_F(ScriptsTest, WithoutAStopwatchTheClockGoesOnAlikeInEachRun) {
   const std::string_view script = "local n = 0 while os.clock() < 1e-4 do n = n + 1 end return n";
   const std::string turns = Eval(script);

@@ -88,7 +88,7 @@ TEST(AclTest, StoredRulesMakeTheSameUser) {
   const User again = User::FromStored("u", user.Stored());
   EXPECT_EQ(again.Describe(), user.Describe());
   EXPECT_TRUE(again.Accepts(HashOfPassword("a")));
-  EXPECT_FALSE(User::FromStored("u", user.script_rights()).Accepts(HashOfPassword("a")));
+  EXPECT_FALSE(User::FromScriptRights(user.ScriptRights(true)).Accepts(HashOfPassword("a")));
 }
 
 TEST(AclTest, SanitizePayloadIsStoredOnlyIfItWasGiven) {
@@ -100,6 +100,17 @@ TEST(AclTest, SanitizePayloadIsStoredOnlyIfItWasGiven) {
   for (const char* other : {"on skip-sanitize-payload", "off", "on >a", "on +get"}) {
     EXPECT_FALSE(plain.HasRulesOf(UserWith(other))) << other;
   }
+}
+
+TEST(AclTest, TheRightsOfAScriptMayNameItsUser) {
+  const User user = UserWith("on >a +get");
+  EXPECT_EQ(user.ScriptRights(false), "resetchannels\n-@all\n+get");
+  EXPECT_EQ(User::FromScriptRights(user.ScriptRights(false)).name(), "");
+  const User named = User::FromScriptRights(user.ScriptRights(true));
+  EXPECT_EQ(named.name(), user.name());
+  EXPECT_EQ(named.ScriptRights(true), user.ScriptRights(true));
+  EXPECT_EQ(User("new", {}).ScriptRights(false), "-@all");
+  EXPECT_EQ(UserWith("~* &* +@all").ScriptRights(true), "");
 }
 
 TEST(AclTest, ALaterReleasesRulesGiveNoRights) {
