@@ -216,7 +216,7 @@ class Splitting(InTree):
         self.call(9, "scripts/soak", "build", "15")
         planned = self.call(1, "scripts/part_results.py", "soak").split()
         for name in ("arm64.unit_x", "matrix.a,b", "strict.4951-5000", "soak_procedures.join",
-                     "rolling_upgrade.RollingUpgrade.test_from_level_3", "process_x.timed",
+                     "rolling_upgrade.RollingUpgrade.test_a_plain_ring", "process_x.timed",
                      "new_faults.10-15", "probes"):
             self.assertEqual(planned.count(name), 1, name)
 

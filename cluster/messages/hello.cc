@@ -39,7 +39,8 @@ Result<void> CheckVersion(uint64_t theirs) {
 // any pledge. Joiner recognises another ring of level 0.
 bool HasOldRing(const Hello& self, const Hello& peer) {
   if (peer.level >= kOldestLevel) return false;
-  return peer.level != 0 || (peer.ring_id != 0 && peer.ring_id == self.ring_id);
+  constexpr uint32_t kNotTold = 0;  // a node without a ring, or a ring of level 0
+  return peer.level != kNotTold || (peer.ring_id != 0 && peer.ring_id == self.ring_id);
 }
 
 // Returns the proof that `hello` must carry. Its sender has `role`, and talks to `peer` with the

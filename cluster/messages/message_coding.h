@@ -63,7 +63,7 @@ class CommonParts {
   Frame& Place(Is<Position> auto& at) { return Slot(at.slot).Number(at.high).Number(at.low); }
   // Optional.
   Frame& Runs(Is<Release> auto& release) {
-    if (!frame().GoesOn(release.highest_level != 0)) return frame();
+    if (!frame().GoesOn(release != Release())) return frame();
     return frame().Number(release.highest_level).Number(release.version);
   }
 

@@ -87,7 +87,7 @@ SITE_MUTANTS = [
     mutant("the larger site sets the time", "cluster/node/prober.cc",
            "if (!whole.has_several_sites())", "if (true)", "TheWrongClocksOfALargerSite*"),
     mutant("a node that starts in a tie gets no time", "cluster/node/prober.cc",
-           "return tells ?", "return tells && false ?", "ASiteWhoseClocksGoBack*"),
+           "return membership_.ready() ? context_", "return false ? context_", "ASiteWhoseClocksGoBack*"),
     mutant("a node follows one forced ring only", "cluster/ring/state_rules.cc",
            "next.epoch > known.epoch && !known", "false && !known", "ANodeFollowsSeveral*"),
     mutant("a leaving site pops until its end", DRAIN,

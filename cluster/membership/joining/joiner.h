@@ -76,6 +76,8 @@ class Joiner {
   int64_t NextDeadline() const;
 
  private:
+  static constexpr std::string_view kLevelTest = "level of ";  // before the asked address
+
   static constexpr int64_t kRepeatLogMs = 10'000;
 
   struct JoinOp {

@@ -160,6 +160,19 @@ TEST(FormatOfCalls, ACallMayBeAnImportsFromLevel2On) {
   });
 }
 
+TEST(FormatOfCalls, AScriptMayReportItsReadsFromLevel5On) {
+  const CommandWords words = {"eval", "return 1", "0"};
+  ProgramCall call;
+  call.reports_reads = true;
+  call.commands.push_back(CommandIn(0, words));
+  std::string written;
+  EncodeCall(call, &written);
+  Samples(5, "calls").Check("reports_reads", WithNoTouch(written), [](const std::string& bytes) {
+    ProgramCall decoded;
+    return DecodeCall(bytes, &decoded) && decoded.reports_reads && decoded.no_touch;
+  });
+}
+
 // Nodes start these programs, and their last word has a format of its own.
 TEST(FormatOfCalls, WordsOfNodeProgramsStayAsFrozen) {
   Samples samples(0, "node_programs");

@@ -253,6 +253,8 @@ TEST_F(LmdbEngineTest, RefusesDamageAndRecoversAroundIt) {
       Put(engine.get(), i, 1);
       ASSERT_TRUE(waker_.FlushUntilStored(engine.get()));
     }
+    // A checkpoint would change the tree under the copy.
+    ASSERT_TRUE(waker_.FlushUntil(engine.get(), [&] { return !engine->checkpoints_now(); }));
     for (const auto& file : fs::directory_iterator(directory_.path())) {
       fs::copy_file(file.path(), fs::path(copy.path()) / file.path().filename());
     }
