@@ -94,7 +94,7 @@ seed_range(leased_sites 600000 2 8 --read-lease 100 --sites --seconds 20)
 
 # A collection's key outlives its expiry. Its home must not try to delete it for ever.
 pinned_seed(outlived_expiry replica/collection-outlives-expiry
-            --upgrade --seed 1101 --seconds 20 --ops-per-second 98)
+            --upgrade --seed 511003 --seconds 20 --ops-per-second 98)
 # Its own node refuses a program again and again. The client must get its answer in time.
 pinned_seed(refused_program programs/own-retry-at-deadline
             --upgrade --seed 1002 --seconds 20 --ops-per-second 31)
@@ -109,7 +109,7 @@ pinned_seed(stuck_write programs/returned-home-finds-write-beyond-r
             --no-runs --cold --seed 1096 --seconds 5)
 # A home finds its copy damaged during a round. Its own answer must not count then.
 pinned_seed(damage_in_a_round quorum/own-answer-lost-in-round
-            --upgrade --seed 9102564 --seconds 20)
+            --upgrade --seed 66012 --seconds 20)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch links/read-beside-needless-patch
             --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 531
@@ -125,13 +125,13 @@ pinned_seed(slow_relay pubsub/relayed-message-overdue
             --sites --seed 88000014 --seconds 20)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
-            --sites --seed 10220212 --seconds 20 --ops-per-second 49)
+            --sites --seed 10220212 --seconds 20 --ops-per-second 98)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint quorum/mint-already-replaced
             --no-runs --cold --seed 22 --seconds 5 --ops-per-second 580
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
-            --upgrade --seed 1065 --seconds 20 --ops-per-second 69)
+            --upgrade --seed 252064 --seconds 20 --ops-per-second 69)
 pinned_seed(dropped_slices strict/sliced-call-dropped
             --strict --seed 11828 --seconds 20 --ops-per-second 56)
 pinned_seed(copied_hole strict/hole-copied
