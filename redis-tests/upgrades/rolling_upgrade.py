@@ -147,9 +147,15 @@ class RollingUpgrade(unittest.TestCase):
 
     def write(self, *writers: Callable[[samples.Call], None]) -> None:
         """Runs the writers in turn."""
+        is_cache = "maxmemory_policy" in self.ring.nodes[0].options
         with self.ring.nodes[0].connect() as connection:
+            def call(*command: Any) -> Any:
+                """A cache refuses a sibling."""
+                if is_cache and command[0] == "DYN.PUT":
+                    return connection.call("SET", command[1], command[3])
+                return connection.call(*command)
             for writer in writers:
-                writer(connection.call)
+                writer(call)
         self.resting = resting_keys(self.ring.nodes[0])
 
     def check_resting_keys(self) -> None:

@@ -98,7 +98,9 @@ def describe(call: Call, key: bytes) -> str:
 def read_level1(call: Call) -> dict[str, Any]:
     """What level 1 stores besides values: users, the order and deadlines of fields, and the times
     of consumers. Reads the keys that make_directories.py writes, in database 0."""
-    found: dict[str, Any] = {"users": plain(call("ACL", "LIST")),
+    # Releases before 0.6.0 do not list this default.
+    users = [line.replace(b" sanitize-payload", b"") for line in call("ACL", "LIST")]
+    found: dict[str, Any] = {"users": plain(users),
                              "order": plain(call("HKEYS", "ordered"))}
     for key in ("deadlines", "paged deadlines"):
         fields = sorted(call("HKEYS", key))
