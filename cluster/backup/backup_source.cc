@@ -204,7 +204,7 @@ Result<bool> BackupSource::MayLackWrites(uint16_t slot, int64_t since_us, Backup
   }
   if (counted >= needed || compared == replicas.size()) return false;
   const bool has_all_it_can = uncompared == 0 || terms == BackupTerms::kEvenIfFull;
-  if (terms != BackupTerms::kStrict && has_all_it_can && live >= needed) return true;
+  if (has_all_it_can && live >= needed) return true;
   const size_t answered = live < needed ? live : counted;
   return Error(ErrorCode::kBusy,
                fmt::format("R={} replicas are needed, {} answered", needed, answered));

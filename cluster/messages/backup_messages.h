@@ -10,7 +10,7 @@ namespace cartwheel {
 
 // When a node gives a partition.
 enum class BackupTerms : uint8_t {
-  kStrict = 0,      // as its home, unless it may lack writes: the asker cannot warn
+  kUnnamed = 0,     // no request has these
   kWithRoom = 1,    // as its home, unless it is full
   kStandIn = 2,     // in place of a full home, unless it is full
   kEvenIfFull = 3,  // as its home: no live replica has room
@@ -34,7 +34,7 @@ struct BackupRequest {
   uint64_t offset = 0;  // the bytes of the partition that the asker has
   bool for_valkey = false;
   bool ends = false;  // the backup is given up; no answer follows
-  BackupTerms terms = BackupTerms::kStrict;
+  BackupTerms terms = BackupTerms::kUnnamed;
   BackupScope scope = BackupScope::kAll;
   uint32_t db = 0;
 
