@@ -51,6 +51,14 @@ Result<Conversion> Conversion::Plan(ConversionOptions options, std::string_view 
   const MembershipImage membership = MembershipIn(control);
   if (conversion.old_level_ && !options.ring_has_stopped && MayHavePeers(membership, options.node))
     return NeedsStoppedRing(*conversion.old_level_);
+  // Its image does not tell that ring's level.
+  if (conversion.control_ && !has_first_control && membership.target && membership.state.empty() &&
+      !options.ring_has_stopped) {
+    return Error(ErrorCode::kInvalid,
+                 "an earlier release has asked a ring to take this node, and has no answer yet. "
+                 "No file was changed. Either let that release finish the join. Or, if that ring "
+                 "has stopped or is at level 4, start once with `--convert yes`");
+  }
   const ClusterState state = DecodeState(membership.state).value_or(ClusterState());
   if (conversion.control_) conversion.members_ = state.members.size();
   if (options.store.empty()) return conversion;

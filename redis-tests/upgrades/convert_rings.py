@@ -87,6 +87,21 @@ class RunningRings(unittest.TestCase):
                 self.assertEqual(ask(first, "DYN.HISTORY"), history)
                 self.assertEqual(ask(first, "SET", "k", "w"), "OK")
 
+    def test_a_node_that_has_only_asked_to_join_stays_as_it_is(self) -> None:
+        for old in CONVERTED:
+            with self.subTest(old.version), ring_of(old, 3) as ring:
+                for node in ring.nodes[1:]:
+                    node.stop()
+                joiner = ring.new_node()
+                joiner.binary = old.binary
+                joiner.start()
+                self.addCleanup(joiner.kill)
+                joiner.await_log("waiting for a ring")
+                joiner.stop()
+                joiner.binary = BINARY
+                joiner.start()
+                joiner.await_log("No file was changed. Either let that release finish the join")
+
     def test_a_new_node_joins_only_after_the_rise(self) -> None:
         for old, keys in itertools.product(CONVERTED, (0, 1)):
             with self.subTest(old.version, keys=keys), ring_of(old, 1) as ring:
