@@ -159,12 +159,12 @@ class OneNode(unittest.TestCase):
 class InAContainer(unittest.TestCase):
     LIMIT = 128 * MIB
     # Files in a mount namespace stand for the cgroup.
-    SETUP = ("mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && echo 0::/ > own && "
-             f'echo max > memory.max && echo {LIMIT} > $0 && mount --bind own /proc/$$/cgroup && '
-             'cd / && exec "$@"')
+    SETUP = ("mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && echo max > memory.max && "
+             'eval "$0" && mount --bind own /proc/$$/cgroup && cd / && exec "$@"')
 
-    def connect(self, file="memory.max", **options):
-        prefix = ["unshare", "--map-root-user", "--mount", "sh", "-c", self.SETUP, file]
+    def connect(self, file="memory.max", files=None, **options):
+        files = files or f"echo 0::/ > own && echo {self.LIMIT} > {file}"
+        prefix = ["unshare", "--map-root-user", "--mount", "sh", "-c", self.SETUP, files]
         if subprocess.run([*prefix, "true"], capture_output=True).returncode != 0:
             self.skipTest("no mount namespaces here")
         ring = Cluster(1, **options)
@@ -199,6 +199,13 @@ class InAContainer(unittest.TestCase):
         self.assertGreater(client.call("DBSIZE") * 100_000, self.LIMIT / 3)
         self.assertEqual(client.call("CONFIG", "GET", "maxmemory"), [b"maxmemory", b"0"])
         self.check_node()
+
+    def test_a_hidden_parent_has_the_limit_under_cgroup_v1(self):
+        client = self.connect(engine="memory", maxmemory="50%", files=(
+            "echo 4:memory:/task/container > own && mkdir memory && cd memory && "
+            "echo 9223372036854771712 > memory.limit_in_bytes && "
+            f"printf 'rss 0\\nhierarchical_memory_limit {self.LIMIT}\\n' > memory.stat && cd .."))
+        self.assertIn(f"maxmemory:{self.LIMIT // 2}\r".encode(), client.call("INFO", "memory"))
 
     def test_a_command_and_a_script_take_only_a_share(self):
         client = self.connect()
