@@ -142,19 +142,21 @@ def lock(number: int) -> Exchanges:
             (("EVALSHA", UNLOCK_SHA, 1, take_lock(number)[1], VALUE), 1)]
 
 
-def application(name: str, fill: list[Command], request: Callable[[int], Exchanges]) -> Load:
+def application(name: str, fill: list[Command], request: Callable[[int], Exchanges],
+                turns: int = 1) -> Load:
     """Fewer clients, because such a request takes callgrind several times as long."""
     size = len(request(0))
     return Load(name, fill, lambda i: request(i // size)[i % size][0],
                 lambda i: request(i // size)[i % size][1], clients=USERS // 16, pipeline=16 * size,
-                warm_up=USERS * size, window=USERS * size, windows=2, commands=size)
+                warm_up=USERS * size, window=USERS * size * turns, windows=2, commands=size)
 
 
 APPLICATIONS = [
     application("sessions", [("HSET", key("session", i, USERS), *FIELDS) for i in range(USERS)],
                 session),
     application("transaction", [], transaction),
-    application("lock", [("SCRIPT", "LOAD", UNLOCK), *map(take_lock, range(USERS))], lock),
+    # A window must hold whole cycles of Lua's collector, or their phase decides the count.
+    application("lock", [("SCRIPT", "LOAD", UNLOCK), *map(take_lock, range(USERS))], lock, 16),
 ]
 HOT_KEYS = 400
 
