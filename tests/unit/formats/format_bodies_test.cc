@@ -31,7 +31,7 @@ TEST(FormatOfMessages, EnumeratorsOfLevel2KeepTheirNumbers) {
     samples.Check(name, BytesOfNumbers({static_cast<uint64_t>(values)...}));
   };
   // clang-format off
-  { using enum BackupTerms; check("BackupTerms", kStrict, kWithRoom, kStandIn, kEvenIfFull); }
+  { using enum BackupTerms; check("BackupTerms", kUnnamed, kWithRoom, kStandIn, kEvenIfFull); }
   { using enum Recovery; check("Recovery", kSound, kFollows, kAsks); }
   { using enum Remains; check("Remains", kRecords, kPart, kNothing); }
   { using enum FeedRequest::Kind; check("FeedKind", kBeat, kBatch, kCopy, kBundle); }
