@@ -36,9 +36,7 @@ async function scanOnce(own) {
   dropped.clear();
   const name = onlyConflicts ? "DYN.CONFLICTS" : "SCAN";
   const scan = [name, own.cursor, "MATCH", own.pattern, "COUNT", SCAN_COUNT, ...(type ? ["TYPE", type] : [])];
-  const [, reply, total] = await call([["DYN.SCOPE", "RING"], scan, ...(own.cursor === 0 ? [["DBSIZE"]] : [])], {
-    db: own.view.db,
-  });
+  const [reply, total] = await call([scan, ...(own.cursor === 0 ? [["DBSIZE"]] : [])], { db: own.view.db });
   const [cursor, found] = good(reply);
   if (typeof total === "number") own.total = total;
   own.cursor = shown(cursor) === "0" ? null : cursor;

@@ -107,6 +107,12 @@ class BrowserTest(unittest.TestCase):
         self.fill(self.all("#pattern")[0], text)
         self.click("Search", "#search")
 
+    def assert_forgotten(self, *texts):
+        """No element has these, be it hidden or an input."""
+        page = self.browser.page_source + self.browser.execute_script(
+            "return [...document.querySelectorAll('input, textarea')].map((i) => i.value).join()")
+        self.assertEqual([text for text in texts if text in page], [])
+
     def assert_fits_and_stays_text(self, width):
         wait_until(lambda: self.browser.execute_script(
             "return document.documentElement.scrollWidth") <= width, "the page fits")

@@ -7,7 +7,7 @@ import unittest
 
 from browser import AS_TEXT, DESKTOP, HOSTILE, PHONE, BrowserTest, resize
 from cluster import free_ports, wait_until
-from web import http_port, ring_with_http
+from web import http_port, post, ring_with_http
 
 KEY = b"k" + HOSTILE
 JSON = b'{"id":12345678901234567890,"tags":["<b>a, b</b>"],"none":{}}'
@@ -320,6 +320,20 @@ class Desktop(Keys, BrowserTest):
         wait_until(lambda: self.text("#search-note") == "14,000 keys",
                    lambda: self.text("#search-note"))
         self.await_text("#found .folder", "many:\n14,000")
+
+    def test_a_user_finds_its_keys_on_all_nodes_and_no_others(self):
+        self.client.pipeline([["SET", f"{name}:{number}", 1]
+                              for name in ("app", "other") for number in range(20)])
+        self.client.call("ACL", "SETUSER", "app", "reset", "on", ">p", "~app:*", "+@read")
+        self.log_in("app", "p")
+        wait_until(lambda: self.text("#search-note") == "20 keys", lambda: self.text("#page-keys"))
+        for db in (0, 2):
+            self.client.pipeline([["SELECT", db], ["SET", "app:1", 1], ["SET", "other:1", 1]])
+            self.client.call("ACL", "SETUSER", "app", "+select", "%W~other:*")
+            lists = [["SCAN", 0, "COUNT", 1000], ["KEYS", "*"], *[["RANDOMKEY"]] * 20]
+            text = post(self.ring.nodes[0], ["AUTH", "app", "p"], ["SELECT", db], *lists).text
+            self.assertNotIn("other", text)
+            self.assertGreaterEqual(text.count("app:"), len(lists))
 
     def test_a_change_whose_reply_is_lost_is_sent_and_made_once(self):
         proxy = socketserver.ThreadingTCPServer(("127.0.0.1", free_ports(1)[0]), LosesReplies)

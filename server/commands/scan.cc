@@ -92,6 +92,11 @@ ScanOperation PageFrom(Call& call, uint64_t cursor, uint32_t count) {
   return {call.db(), cursor, count, call.r(), call.session().lists_ring || conflicts, conflicts};
 }
 
+// As in Redis, other clients get the names of all keys.
+bool HidesKeys(const Call& call) {
+  return call.session().is_console && !call.session().user->has_all_rights();
+}
+
 void KeepReadable(const Call& call, std::vector<std::string>* keys) {
   const User& user = *call.session().user;
   if (user.has_all_rights()) return;
@@ -106,7 +111,7 @@ void ReplyScanPage(Call& call) {
   ScanState& state = call.StateAs<ScanState>();
   if (!MayEndPage(state.first, state.page.cursor))
     return call.Start(PageFrom(call, state.page.cursor, 1), TakePage<ReplyScanPage>);
-  if (state.conflicts) KeepReadable(call, &state.found);
+  if (state.conflicts || HidesKeys(call)) KeepReadable(call, &state.found);
   // The next page has the keys from the round cursor on.
   const uint64_t end = RoundCursor(state.page.cursor);
   while (end != state.page.cursor && !state.found.empty() &&
@@ -149,6 +154,7 @@ void GoOnWithKeys(Call& call) {
                                     call.session().lists_ring},
                       TakePage<GoOnWithKeys>);
   }
+  if (HidesKeys(call)) KeepReadable(call, &state.found);
   SortAndUnite(&state.found);
   ReplyWriter reply = call.Reply();
   reply.Array(state.found.size());
@@ -157,7 +163,8 @@ void GoOnWithKeys(Call& call) {
 
 bool ListsAtHome(const Call& call) {
   const Server& server = call.server();
-  if (!server.node->cluster().serves() || !IsInStrictDatabase(call)) return false;
+  if (!server.node->cluster().serves() || !IsInStrictDatabase(call) || HidesKeys(call))
+    return false;
   // In cluster mode, only one node lists a slot.
   return call.session().lists_ring || server.options.mode != RedisMode::kCluster ||
          server.node->keys().IsFirstLiveReplica({call.db(), ""});
@@ -184,7 +191,8 @@ void TakeRandomPage(Call& call, Answer& answer);
 
 void AskForRandomPage(Call& call) {
   const RandomKeyState& state = call.StateAs<RandomKeyState>();
-  const auto missing = static_cast<uint32_t>(kRandomKeys - state.found.size());
+  const auto missing =
+      static_cast<uint32_t>(HidesKeys(call) ? kKeysPageCount : kRandomKeys - state.found.size());
   call.Start(ScanOperation{call.db(), state.cursor, missing, call.r(), call.session().lists_ring},
              TakeRandomPage);
 }
@@ -194,12 +202,14 @@ void TakeRandomPage(Call& call, Answer& answer) {
   if (page == nullptr) return;
   RandomKeyState& state = call.StateAs<RandomKeyState>();
   for (ScanAnswer::Found& found : page->keys) state.found.push_back(std::move(found.key));
+  if (HidesKeys(call)) KeepReadable(call, &state.found);
   const bool around = state.wrapped && (page->cursor == 0 || page->cursor > state.start);
   if (state.found.size() < kRandomKeys && !around) {
     state.wrapped = state.wrapped || page->cursor == 0;
     state.cursor = page->cursor;
-    // Serves other clients in between if many keys are dead.
-    if (page->keys.empty() && page->cursor != 0) return call.Later(kScanPauseUs, AskForRandomPage);
+    // Serves other clients in between if many keys are dead or hidden.
+    if ((page->keys.empty() || HidesKeys(call)) && page->cursor != 0)
+      return call.Later(kScanPauseUs, AskForRandomPage);
     return AskForRandomPage(call);
   }
   SortAndUnite(&state.found);

@@ -90,6 +90,8 @@ void Clients::ServeConsole(int socket, std::string address, std::string local_ad
   session.address = std::move(address);
   session.local_address = std::move(local_address);
   session.local = is_loopback;
+  session.is_console = true;
+  session.lists_ring = true;  // The user may lack the right to DYN.SCOPE.
 }
 
 void Clients::ServeLoader(int socket) {

@@ -33,6 +33,8 @@ struct Session {
   bool takes_redirects = false;  // CLIENT CAPA
   // The node's own client, which loads Redis's files. No guard and no limit of clients applies.
   bool is_loader = false;
+  // It came through the HTTP port. It is not shown the names of keys that its user may not read.
+  bool is_console = false;
   bool local = false;  // of a loopback address or a Unix socket
   // The connection closes once all replies so far are written (QUIT).
   bool close_after_reply = false;
