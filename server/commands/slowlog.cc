@@ -2,14 +2,18 @@
 #include "server/commands/slowlog.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/text.h"
 #include "server/commands/families.h"
 #include "server/counters/shown_words.h"
 #include "server/execution/command.h"
 #include "server/options/secrets.h"
+#include "server/table/command_keys.h"
+#include "server/users/rules/acl_user.h"
 
 namespace cartwheel {
 namespace {
@@ -30,7 +34,7 @@ void SlowlogGet(Call& call) {
         "ERR unknown subcommand or wrong number of arguments for 'get'. Try SLOWLOG HELP.");
   }
   const auto most = call.arg_count() == 3 ? ReadLogCount(call) : kShownByDefault;
-  if (most) WriteSlowLog(call.server().stats.slow_log, *most, call.Reply());
+  if (most) WriteSlowLog(call.server().stats.slow_log, *most, call.session(), call.Reply());
 }
 
 void SlowlogLen(Call& call) {
@@ -56,7 +60,8 @@ SlowLog* ReadLogType(Call& call) {
 void CommandlogGet(Call& call) {
   const auto most = ReadLogCount(call);
   if (!most) return;
-  if (const SlowLog* const log = ReadLogType(call)) WriteSlowLog(*log, *most, call.Reply());
+  if (const SlowLog* const log = ReadLogType(call))
+    WriteSlowLog(*log, *most, call.session(), call.Reply());
 }
 
 void CommandlogLen(Call& call) {
@@ -101,9 +106,29 @@ constexpr CommandRow kSlowlogCommands[] = {
     {"slowlog", -2, 0, kNoKeys, nullptr, "2.2.12", "Shows slow commands.", "", "", kSlowlogTable},
 };
 
+// A command without keys may name any, as a pattern or in a script. The log does not know a
+// command's database, but a selector that allows SLOWLOG GET has all.
+bool MayReadArguments(const User& user, const std::vector<std::string>& words) {
+  static constexpr std::array<std::string_view, 2> kWords = {"slowlog", "get"};
+  const Command& reading = *FindCommand(kWords);
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  const Command* const command = FindCommand(views);
+  const bool has_known_keys = command != nullptr && !HasUnknownKeys(*command);
+  const UsedKeys keys = has_known_keys ? KeysUsedBy(*command, views) : UsedKeys();
+  return std::ranges::any_of(user.selectors(), [&](const Selector& selector) {
+    std::vector<std::string> patterns;
+    selector.AddReadPatterns(reading, kWords, 0, &patterns);
+    const auto is_readable = [&](const UsedKey& key) {
+      return selector.AllowsRead(reading, 0, key.name);
+    };
+    return std::ranges::find(patterns, "*") != patterns.end() ||
+           (!keys.empty() && std::ranges::all_of(keys, is_readable));
+  });
+}
+
 }  // namespace
 
-void WriteSlowLog(const SlowLog& log, size_t most, ReplyWriter reply) {
+void WriteSlowLog(const SlowLog& log, size_t most, const Session& reader, ReplyWriter reply) {
   const auto& commands = log.commands();
   const size_t shown = std::min(commands.size(), most);
   reply.Array(shown);
@@ -115,6 +140,11 @@ void WriteSlowLog(const SlowLog& log, size_t most, ReplyWriter reply) {
     reply.Integer(command.amount);
     std::vector<std::string> words = UnpackWords(command.words);
     HideSecrets(*command.row, words);
+    const size_t name_words = command.row->name.find('|') != std::string_view::npos ? 2 : 1;
+    if (reader.is_console && words.size() > name_words && !MayReadArguments(*reader.user, words)) {
+      words.resize(name_words);
+      words.emplace_back("(hidden from this user)");
+    }
     reply.Array(words.size());
     for (const std::string& word : words) reply.Bulk(word);
     reply.Bulk(command.address);

@@ -57,6 +57,7 @@ std::string TroubleReplies(const TroubleRequest& request, Server* server) {
   Session session;
   session.user = server->users.Find(request.user);
   session.address = request.browser;
+  session.is_console = true;
   session.connected_at_us = session.last_command_at_us = server->now.mono_us;
   if (session.user == nullptr || !session.user->is_on()) {
     reply.Error("ERR this user is unknown or disabled there");
@@ -64,7 +65,7 @@ std::string TroubleReplies(const TroubleRequest& request, Server* server) {
   }
   reply.Ok();
   if (AllowsOrRefuses(server, session, {"slowlog", "get"}, &reply)) {
-    WriteSlowLog(server->stats.slow_log, kSlowCommandsInConsole, reply);
+    WriteSlowLog(server->stats.slow_log, kSlowCommandsInConsole, session, reply);
   }
   if (AllowsOrRefuses(server, session, {"client", "list"}, &reply)) {
     std::string lines;
