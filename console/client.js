@@ -22,6 +22,17 @@ let login = null;
 export const setLogin = (user, password) => (login = user === null ? null : [user, password]);
 export const isLoggedIn = () => login !== null;
 
+// What HELLO tells the console (server/commands/console_greeting.h).
+let greeting = null;
+let openDatabase;
+// It settles when the node first lets this page in.
+export const firstDatabase = new Promise((resolve) => (openDatabase = resolve));
+
+function noteGreeting(told) {
+  greeting = told;
+  openDatabase(greeting.database);
+}
+
 function encoded(words) {
   const bulks = words.map(toBytes).flatMap((bytes) => [toBytes(`$${bytes.length}\r\n`), bytes, toBytes("\r\n")]);
   return joinBytes([toBytes(`*${words.length}\r\n`), ...bulks]);
@@ -100,6 +111,7 @@ export async function* stream(commands, { db = 0, listens = false, signal } = {}
     for await (const reply of repliesOf(reader, listens)) {
       if (skipped++ >= opening.length) yield reply;
       else if (reply instanceof ReplyError) throw /^(NOAUTH|WRONGPASS)/.test(reply.message) ? new LoginError(reply.message) : reply;
+      else if (reply instanceof ReplyMap && reply.get("console")) noteGreeting(plain(reply.get("console")));
     }
   } catch (problem) {
     if (problem instanceof LoginError) dispatchEvent(new CustomEvent("loginneeded", { detail: problem.message }));

@@ -1,6 +1,6 @@
 // The command line. Each line is a connection of its own, so this page keeps the state that a
 // connection would: the database, and an open MULTI.
-import { call, ReplyError, ReplyMap, stream } from "./client.js";
+import { call, firstDatabase, ReplyError, ReplyMap, stream } from "./client.js";
 import { warningOfFewerCopies } from "./leaving.js";
 import { byId, escaped, html, joinBytes, shown, toBytes } from "./text.js";
 
@@ -142,5 +142,6 @@ export function forgetCommands() {
   showPrompt();
 }
 
+firstDatabase.then((first) => ((db = first), showPrompt()));
 byId("prompt").addEventListener("submit", submit);
 byId("line").addEventListener("keydown", onKey);

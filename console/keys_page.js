@@ -1,5 +1,5 @@
 // The page of keys: the search, which fills the tree.
-import { call, good } from "./client.js";
+import { call, firstDatabase, good } from "./client.js";
 import { typeOptions } from "./key_types.js";
 import { forgetKey } from "./key_view.js";
 import { askForNewKey } from "./new_key.js";
@@ -109,7 +109,9 @@ async function beginSearch() {
   if (own.view.hasMarks) await markConflicts(own);
 }
 
-export function enterKeys() {
+export async function enterKeys() {
+  // It leaves a number alone that the user has typed.
+  byId("database").defaultValue = await firstDatabase;
   if (search === null) beginSearch();
 }
 
@@ -121,7 +123,7 @@ export function forgetKeys() {
 
 function makeKey() {
   if (!byId("search").reportValidity()) return;
-  if (Number(byId("database").value) !== search.view.db) beginSearch();
+  if (Number(byId("database").value) !== search?.view.db) beginSearch();
   const { view } = search;
   askForNewKey(view.db, (key) => view.open(key, true));
 }

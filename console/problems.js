@@ -7,6 +7,7 @@ export const lacksRight = (problem) => problem instanceof ReplyError && problem.
 const SENTENCES = [
   [/^NOPERM .* run the '(.*)' command/, (name) => `This user may not run ${name.toUpperCase().replace("|", " ")}.`],
   [/^NOPERM .* key/, () => "This user may not do that with this key."],
+  [/^NOPERM .* database/, () => "This user may not use this database."],
   [/ACL failure in script/, () => "This user may not make this change."],
   [/^WRONGTYPE/, () => "The key has changed its type."],
   [/^WRONGPASS/, () => "The node does not accept this user's password."],

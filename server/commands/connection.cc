@@ -11,6 +11,7 @@
 #include "cluster/api/release.h"
 #include "commands/key_options.h"
 #include "commands/redis_version.h"
+#include "server/commands/console_greeting.h"
 #include "server/commands/counted_messages.h"
 #include "server/commands/families.h"
 #include "server/connections/authentication.h"
@@ -29,7 +30,7 @@ struct HelloState : PasswordCheck {
 void ReplyHello(Call& call) {
   const Session& session = call.session();
   ReplyWriter reply = call.Reply();
-  reply.Map(session.sentinel ? 7 : 9);
+  reply.Map(session.sentinel ? 7 : session.is_console ? 10 : 9);
   reply.Bulk("server");
   reply.Bulk("redis");
   reply.Bulk("version");
@@ -51,6 +52,9 @@ void ReplyHello(Call& call) {
   if (session.sentinel) return;
   reply.Bulk("availability_zone");
   reply.Bulk(call.server().options.ShownZone());
+  if (!session.is_console) return;
+  reply.Bulk("console");
+  WriteConsoleGreeting(*session.user, &reply);
 }
 
 void PingCommand(Call& call) {
