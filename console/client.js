@@ -27,6 +27,7 @@ let greeting = null;
 let openDatabase;
 // It settles when the node first lets this page in.
 export const firstDatabase = new Promise((resolve) => (openDatabase = resolve));
+export const wasLetIn = () => greeting !== null;
 
 function noteGreeting(told) {
   greeting = told;

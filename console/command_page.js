@@ -133,15 +133,6 @@ function onKey(event) {
   byId("line").value = earlier[recalled] ?? "";
 }
 
-export function forgetCommands() {
-  running?.abort();
-  earlier.length = recalled = db = 0;
-  queued = null;
-  warned = "";
-  byId("transcript").replaceChildren();
-  showPrompt();
-}
-
 firstDatabase.then((first) => ((db = first), showPrompt()));
 byId("prompt").addEventListener("submit", submit);
 byId("line").addEventListener("keydown", onKey);

@@ -69,9 +69,3 @@ export function ask(opened, options) {
   dialog.replaceChildren(form);
   dialog.showModal();
 }
-
-export function forgetDialog() {
-  draft = null;
-  byId("dialog").close();
-  byId("dialog").replaceChildren();
-}

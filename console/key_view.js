@@ -14,7 +14,6 @@ import { button, byId, counted, duration, html, moment, shown, size, timeSpan } 
 
 const RANKS = ["first", "second", "third", "fourth", "fifth", "sixth", "seventh"];
 const VIEWS = { string: stringView, [DOCUMENT]: documentView, [FILTER]: filterView };
-const NO_KEY = [...byId("key").children];
 
 // It tells a late reply that the user has moved on.
 let newest = null;
@@ -150,9 +149,4 @@ export async function openKey(key, db, { onRead, openOther, ifThere = false, ear
   if (!byId("dialog").open) byId("key").focus({ preventScroll: true });
   if (!earlier && !ifThere) byId("key").scrollIntoView({ block: "nearest" });
   return opened;
-}
-
-export function forgetKey() {
-  newest = null;
-  byId("key").replaceChildren(...NO_KEY);
 }

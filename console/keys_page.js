@@ -1,7 +1,6 @@
 // The page of keys: the search, which fills the tree.
 import { call, firstDatabase, good } from "./client.js";
 import { typeOptions } from "./key_types.js";
-import { forgetKey } from "./key_view.js";
 import { askForNewKey } from "./new_key.js";
 import { sentenceOf } from "./problems.js";
 import { byId, counted, escaped, fromBinary, joinBytes, shown, toBinary, toBytes, unescaped } from "./text.js";
@@ -113,12 +112,6 @@ export async function enterKeys() {
   // It leaves a number alone that the user has typed.
   byId("database").defaultValue = await firstDatabase;
   if (search === null) beginSearch();
-}
-
-export function forgetKeys() {
-  search = null;
-  byId("found").replaceChildren();
-  forgetKey();
 }
 
 function makeKey() {

@@ -1,12 +1,11 @@
 // Starts the console: the login, the choice of a page, and the regular look at the ring.
-import { call, isLoggedIn, setLogin } from "./client.js";
-import { forgetCommands } from "./command_page.js";
-import { forgetDialog } from "./dialog.js";
-import { enterKeys, forgetKeys } from "./keys_page.js";
-import { forgetRing, refreshRing } from "./ring_page.js";
+import { call, isLoggedIn, setLogin, wasLetIn } from "./client.js";
+import "./command_page.js";
+import { enterKeys } from "./keys_page.js";
+import { refreshRing } from "./ring_page.js";
 import { byId } from "./text.js";
-import { forgetTop, refreshTop } from "./top_page.js";
-import { forgetTrouble, refreshTrouble } from "./trouble_page.js";
+import { refreshTop } from "./top_page.js";
+import { refreshTrouble } from "./trouble_page.js";
 
 const REFRESH_MS = 2000;
 const PAGES = ["ring", "keys", "top", "trouble", "command"];
@@ -15,7 +14,7 @@ const asksForLogin = () => !byId("login").hidden;
 let refreshing = null;
 
 function refresh() {
-  if (asksForLogin() || document.hidden) return;
+  if (asksForLogin() || document.hidden || document.body.hidden) return;
   refreshing ??= Promise.all([refreshRing(), byId("page-top").hidden || refreshTop()]).finally(() => (refreshing = null));
 }
 
@@ -34,15 +33,17 @@ function showPage() {
   refresh();
 }
 
-// The next user must not see what this one has read.
-function logOut() {
-  setLogin(null);
-  [forgetRing, forgetKeys, forgetDialog, forgetTop, forgetTrouble, forgetCommands].forEach((forget) => forget());
-  byId("account").textContent = "Log in";
+// The next user must not see what this one has read or typed. A new page has none of that, and gets
+// no late reply. Unless `reason` is null, it begins with the login.
+function logOut(reason) {
+  if (document.body.hidden) return;
+  document.body.hidden = true;
+  history.replaceState(reason, "");
+  location.reload();
 }
 
 function askForLogin(reason) {
-  logOut();
+  setLogin(null);
   byId("login-error").textContent = reason;
   if (asksForLogin()) return;
   byId("login").hidden = false;
@@ -67,9 +68,11 @@ async function logIn(event) {
 }
 
 byId("login").addEventListener("submit", logIn);
-byId("account").addEventListener("click", () => (isLoggedIn() ? location.reload() : askForLogin("")));
-addEventListener("loginneeded", ({ detail }) => askForLogin(detail.startsWith("NOAUTH") ? "" : detail));
+byId("account").addEventListener("click", () => logOut(isLoggedIn() ? null : ""));
+addEventListener("loginneeded", ({ detail }) => (wasLetIn() ? logOut : askForLogin)(detail.startsWith("NOAUTH") ? "" : detail));
 addEventListener("hashchange", showPage);
 document.addEventListener("visibilitychange", refresh);
 setInterval(refresh, REFRESH_MS);
-showPage();
+const reason = history.state;
+history.replaceState(null, "");
+reason === null ? showPage() : askForLogin(reason);

@@ -168,10 +168,3 @@ export async function refreshRing() {
       : `${problem.message}${page.classList.contains("has-ring") ? " What follows is the last that it has told." : ""}`;
   }
 }
-
-export function forgetRing() {
-  refused.clear();
-  byId("page-ring").classList.remove("has-ring");
-  byId("ring-error").textContent = "";
-  showVerdict("", "");
-}

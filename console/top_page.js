@@ -81,7 +81,7 @@ function showTotals(nodes, all) {
 function showTop() {
   // Drawing anew would drop the selection of a user who copies a key.
   const selection = getSelection();
-  if (reports.size > 0 && !selection.isCollapsed && byId("page-top").contains(selection.anchorNode)) return;
+  if (!selection.isCollapsed && byId("page-top").contains(selection.anchorNode)) return;
   const all = [...reports.values()];
   const load = ringLoad(all);
   showTotals(load.nodes, all);
@@ -130,22 +130,14 @@ async function measureDue() {
 }
 
 export async function refreshTop() {
-  const own = reports;
   try {
     const [health, nodes] = (await call([["DYN.HEALTH"], ["DYN.NODES"]])).map(plain);
-    if (reports !== own) return;
-    const reportOf = (member) => Object.assign(own.get(member.id) ?? { askedMs: -LEAST_GAP_MS }, { member });
+    const reportOf = (member) => Object.assign(reports.get(member.id) ?? { askedMs: -LEAST_GAP_MS }, { member });
     reports = new Map(setMembers(nodes, health).map((member) => [member.id, reportOf(member)]));
     byId("top-error").textContent = "";
     showTop();
     measureDue();
   } catch (problem) {
-    if (reports === own) byId("top-error").textContent = sentenceOf(problem);
+    byId("top-error").textContent = sentenceOf(problem);
   }
-}
-
-export function forgetTop() {
-  reports = new Map();
-  byId("top-error").textContent = "";
-  showTop();
 }

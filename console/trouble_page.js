@@ -140,10 +140,5 @@ export async function refreshTrouble() {
   }
 }
 
-export function forgetTrouble() {
-  reports = [];
-  showTrouble();
-}
-
 byId("trouble-form").addEventListener("submit", (event) => (event.preventDefault(), refreshTrouble()));
 byId("trouble-filter").addEventListener("input", () => TABLES.forEach(showTable));

@@ -97,6 +97,7 @@ class BrowserTest(unittest.TestCase):
     def log_in(self, user, password):
         if not self.text("#login"):
             self.browser.execute_script("document.getElementById('account').click()")
+            self.await_text("#login", "Password")
         self.fill(self.all("#user")[0], user)
         self.fill(self.all("#password")[0], password)
         self.click("Log in", "#login")

@@ -238,10 +238,28 @@ class Console(BrowserTest):
         self.browser.get(self.url + "#command")
         self.run_line("FLUSHALL", "NOPERM")
         self.run_line("SELECT 1", "NOPERM")
-        self.assertNotIn("not for app", self.browser.page_source)
-        self.client.call("ACL", "DELUSER", "app")
+        self.assert_forgotten("not for app")
+
+    def test_a_forced_logout_leaves_nothing_for_the_next_user(self):
+        self.start("#ring", count=1, requirepass="right", login=("right",))
+        self.client.call("SET", "secret:1", "hidden value")
+        self.client.call("ACL", "SETUSER", "ada", "on", ">p", "~*", "+@all")
+        self.await_text("#login", "Password")
+        self.log_in("ada", "p")
+        self.await_text("#nodes", "127.0.0.1:")
+        for page, field in (("trouble", "#trouble-filter"), ("command", "#line")):
+            self.browser.get(f"{self.url}#{page}")
+            wait_until(self.all(field)[0].is_displayed)
+            self.fill(self.all(field)[0], "secret typed")
+        self.browser.get(self.url + "#keys")
+        self.await_text("#found", "secret:1")
+        self.open_key("secret*")
+        self.click("Edit")
+        self.client.call("ACL", "DELUSER", "ada")
         self.await_text("#login-error", "WRONGPASS")
-        self.assertNotIn("mine", self.browser.page_source)
+        self.assert_forgotten("secret", "hidden value", "1 key", "127.0.0.1:", "ada,")
+        self.log_in("default", "right")
+        self.await_text("#found", "secret:1")
 
     def test_a_narrow_window(self):
         self.start()
