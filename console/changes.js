@@ -69,9 +69,9 @@ export async function requireFreeName(key, db) {
 }
 
 // IFEQ and scripts see only the newest sibling, but their write replaces all. So an older sibling,
-// which a repair has brought, needs its own check. DYN.PUT leaves unseen siblings alone.
+// which a repair has brought, needs its own check. A write with a context needs none.
 async function checkBefore({ key, db, siblings }, [name]) {
-  const [reply] = await call(siblings && name !== "DYN.PUT" ? [["DYN.GET", key]] : [], { db }).catch(refuse);
+  const [reply] = await call(siblings && !name.startsWith("DYN.") ? [["DYN.GET", key]] : [], { db }).catch(refuse);
   if (reply instanceof ReplyError && /^NOQUORUM/.test(reply.message)) return refuse(reply);
   const values = Array.isArray(reply) ? reply[1] : [];
   if (values.length > 1 && !values.every((value) => siblings.some((seen) => areEqual(seen, value))))
@@ -81,7 +81,8 @@ async function checkBefore({ key, db, siblings }, [name]) {
 // The command answers 0 or null if its condition does not hold.
 export async function change(opened, command) {
   const { db } = opened;
-  if (weightOf(command) > MOST_CHANGE_BYTES) throw new Error("This is too large for the console. Use redis-cli.");
+  if (weightOf(command) > MOST_CHANGE_BYTES)
+    throw unchanged(Error, `The console sends changes of up to ${MOST_CHANGE_BYTES >> 20} MiB. Use redis-cli.`);
   // Up to here, a failure has certainly changed nothing.
   await checkBefore(opened, command);
   try {
@@ -94,7 +95,7 @@ export async function change(opened, command) {
         ? "The key has the old name, the new one, or both: look at them."
         : "The change was made whole or not at all: look at the key.";
     if (!isRefusal) throw new FinalError(`${sentenceOf(problem)} ${outcome}`);
-    if (!/^WRONGTYPE/.test(problem.message)) return refuse(problem);
+    if (!/^(WRONGTYPE|CONFLICT)/.test(problem.message)) return refuse(problem);
   }
   throw unchanged(FinalError, await whatHasChanged(opened));
 }

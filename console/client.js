@@ -7,6 +7,7 @@ const PATIENCE_MS = 15_000;
 
 export class ReplyError extends Error {}
 export class LoginError extends Error {}
+export class TooLargeError extends Error {}
 const SILENT = "This node does not answer.";
 // Bulk strings are Uint8Arrays, and simple ones are strings.
 export class ReplyMap {
@@ -86,7 +87,7 @@ async function* repliesOf(reader, eagerly) {
     size += chunk.value?.length ?? 0;
     if (size > MOST_REPLY_BYTES) {
       reader.cancel();
-      throw new Error("The reply is too large for the console. Use redis-cli.");
+      throw new TooLargeError(`The console reads replies of up to ${MOST_REPLY_BYTES >> 20} MiB. Use redis-cli.`);
     }
     if (!done && !eagerly) continue;
     const input = { bytes: joinBytes(chunks), at: 0 };

@@ -117,7 +117,7 @@ export async function collectionView(opened) {
   const [rows, next] = kind.page(reply, opened.pages.at(-1));
   if (type === "hash" && rows.length > 0) await addExpiries(opened, rows);
   const pageCheck = weightOf(reply) <= MOST_EDITED_BYTES ? [[words, kind.inResp2?.(reply) ?? reply]] : [];
-  opened.deletion = guarded(opened, [[[kind.count, key], count], ...pageCheck], ["DEL", key]);
+  opened.deletion = () => guarded(opened, [[[kind.count, key], count], ...pageCheck], ["DEL", key]);
 
   const hasExpiries = rows.some(({ ttl }) => ttl >= 0);
   const expiry = ({ ttl }) => (hasExpiries ? [ttl >= 0 ? timeSpan(ttl) : "never"] : []);

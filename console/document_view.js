@@ -37,7 +37,7 @@ async function partView(opened, path) {
   const reply = good((await call([read], { db }))[0]);
   if (reply === null) throw new Error("The key has expired, or was deleted.");
   const ifSame = (write) => guarded(opened, [[read, reply]], write);
-  opened.deletion = ifSame(["DEL", key]);
+  opened.deletion = () => ifSame(["DEL", key]);
   const matches = visibleJson(reply);
   const count = JSON.parse(matches).length;
   const text = count === 1 ? matches.slice(1, -1) : matches;

@@ -3,6 +3,10 @@
 import { compact, faultOfJson, indented, isJson, jsonNodes } from "./json.js";
 import { button, escaped, html, isPlain, parseTimeSpan, shown, toBytes, unescaped } from "./text.js";
 
+// Of a longer string, only the beginning shows, and it cannot be edited.
+export const MOST_STRING_BYTES = 1 << 20;
+export const BEGINNING_BYTES = 20_000;
+
 const NO_BYTES = new Uint8Array();
 const BYTES_NOTE = " (\\xNN is a byte)";
 // A table must not squeeze an id or a short name into several lines.
@@ -15,6 +19,11 @@ export function bytesView(bytes, most) {
   const text = bytes.length <= most ? shown(bytes, { lines: true, most }) : "";
   const nodes = isJson(text) && isPlain(bytes, true) ? jsonNodes(text) : [text || shown(bytes, { lines: true, most })];
   return html("pre", { class: bytes.length <= MOST_UNBROKEN_BYTES ? "data short" : "data" }, nodes);
+}
+
+export function stringBox(bytes) {
+  const most = bytes.length > MOST_STRING_BYTES ? BEGINNING_BYTES : MOST_STRING_BYTES;
+  return Object.assign(bytesView(bytes, most), { tabIndex: 0 });
 }
 
 function editor(title, input, text, read) {

@@ -25,7 +25,7 @@ export async function filterView(opened) {
   const { key, db } = opened;
   const info = plain((await call([["BF.INFO", key]], { db }))[0]);
   const count = info["Number of items inserted"];
-  opened.deletion = guarded(opened, [[["BF.CARD", key], count]], ["DEL", key]);
+  opened.deletion = () => guarded(opened, [[["BF.CARD", key], count]], ["DEL", key]);
   const add = () =>
     ask(opened, {
       question: "Add this item? It cannot be removed again.",

@@ -10,7 +10,7 @@ import { DOCUMENT, FILTER, typeName } from "./key_types.js";
 import { withNames } from "./members.js";
 import { sentenceOf } from "./problems.js";
 import { stringView } from "./string_view.js";
-import { button, byId, counted, duration, html, moment, shown, size, timeSpan } from "./text.js";
+import { button, byId, counted, duration, expiryInWords, html, moment, shown, size, timeSpan } from "./text.js";
 
 const RANKS = ["first", "second", "third", "fourth", "fifth", "sixth", "seventh"];
 const VIEWS = { string: stringView, [DOCUMENT]: documentView, [FILTER]: filterView };
@@ -38,12 +38,15 @@ function replicaBox(id, rank, copy, showsValues) {
   );
 }
 
+const hasSeveralValues = (explained) =>
+  explained.get("replicas").some((copy) => !copy.get("same") || copy.get("values").length > 1);
+
 function replicasView(explained) {
   if (explained instanceof ReplyError)
     return html("p", { class: "hint" }, `No replicas show. ${sentenceOf(explained)}`);
   const copies = new Map(explained.get("replicas").map((copy) => [plain(copy.get("node")), copy]));
   const order = plain(explained.get("preference-list"));
-  const differ = [...copies.values()].some((copy) => !copy.get("same") || copy.get("values").length > 1);
+  const differ = hasSeveralValues(explained);
   return html(
     "div",
     { id: "replicas" },
@@ -79,10 +82,10 @@ function keyButtons(opened, ttl, expiresAt) {
     });
   const remove = () =>
     ask(opened, {
-      question: `Delete this ${typeName(opened.type)}?`,
-      verb: "Delete",
       // If the value did not load, the page has shown only its type.
-      command: () => opened.deletion ?? guarded(opened, [], ["DEL", key]),
+      question: `Delete this ${typeName(opened.type)}${opened.deletion ? "" : ", whatever it holds"}?`,
+      verb: "Delete",
+      command: opened.deletion ?? (() => guarded(opened, [], ["DEL", key])),
     });
   return [button("Rename", rename), button("Set expiry", expire), button("Delete", remove, "quiet bad")];
 }
@@ -116,12 +119,13 @@ async function load(opened, earlier) {
       { db },
     );
     Object.assign(opened, { type: good(type), ttl, pages: type === earlier?.type ? earlier.pages : undefined });
+    opened.mayHaveSiblings = explained instanceof ReplyError || hasSeveralValues(explained);
     parts.push(replicasView(explained));
     if (type === "none") {
       facts.textContent = earlier ? "This key has expired, or was deleted." : "This key does not exist.";
       return parts;
     }
-    const expiry = ttl >= 0 ? `, expires in ${timeSpan(ttl)}` : ttl === -1 ? ", never expires" : "";
+    const expiry = ttl >= -1 ? `, ${expiryInWords(ttl)}` : "";
     const wasOther = earlier?.type && ![type, "none"].includes(earlier.type);
     const before = wasOther ? `. Until now it was a ${typeName(earlier.type)}.` : "";
     facts.textContent = `${typeName(type)} in database ${db}${expiry}${before}`;
@@ -134,9 +138,9 @@ async function load(opened, earlier) {
   return parts;
 }
 
-// Returns the opened key: its `key`, `db`, `type` and `ttl`, the `deletion` for what shows, and
-// `reload`. `onRead` hears of each reading. With `ifThere`, a missing key leaves the page alone.
-// `openOther` shows a key that the list may lack. A string has the `siblings` that show.
+// Returns the opened key: its `key`, `db`, `type` and `ttl`, `reload`, and `deletion`, which makes
+// the command for what shows. `onRead` hears of each reading. With `ifThere`, a missing key leaves the
+// page alone. `openOther` shows a key that the list may lack. A string has the `siblings` that show.
 export async function openKey(key, db, { onRead, openOther, ifThere = false, earlier } = {}) {
   const opened = { key, db, openOther };
   opened.reload = (pages = opened.pages) =>

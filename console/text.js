@@ -96,6 +96,9 @@ export function timeSpan(ms, brief = false) {
   return parts.slice(0, 2).join(" ") || (brief ? "0s" : "0 seconds");
 }
 
+// Takes a reply of PTTL for a key that exists.
+export const expiryInWords = (ttl) => (ttl < 0 ? "never expires" : `expires in ${timeSpan(ttl)}`);
+
 // Reads such as "90", "15m" or "1 day 12 hours". Returns ms, or NaN.
 export function parseTimeSpan(text) {
   if (!/^(\s*\d+(\.\d+)?\s*[a-z]+)+$/i.test(text)) return /^\d+$/.test(text) ? 1000 * Number(text) : NaN;

@@ -140,7 +140,7 @@ class Console(BrowserTest):
         self.press(Keys.ENTER)
         self.tab_to("confirm")
         self.press(Keys.ENTER)
-        self.await_text("#value", "13 B")
+        self.await_text("#value h3", "13 B")
         self.assertEqual(self.client.call("DYN.GET", "cart")[1], [b"1 lamp\n1 book"])
         self.assertIn(self.client.call("TTL", "cart"), range(4000, 5001))
         self.tab_to("Command line")
@@ -159,6 +159,7 @@ class Console(BrowserTest):
         self.await_text("#verdict", "All is well")
         self.client.call("FUNCTION", "LOAD", """#!lua name=carts
             redis.register_function('join', function(_, all) return table.concat(all, '+') end)
+            redis.register_function('first', function(_, all) return all[1] end)
             redis.register_function('broken', function() error('no') end)""")
         self.client.call("DYN.RESOLVER", "SET", "good", "join")
         self.client.call("DYN.RESOLVER", "SET", "bad", "broken")
@@ -171,6 +172,33 @@ class Console(BrowserTest):
             self.picture("resolver-" + key)
         self.browser.get(self.url + "#ring")
         self.await_text("#advice", "A resolver failed on 127.0.0.1:")
+        self.browser.get(self.url + "#keys")
+        self.click("Delete")
+        self.client.call("SET", "bad", "theirs")
+        self.click("Delete", "dialog")
+        self.await_text("dialog .error", "The siblings have changed")
+        self.assertEqual(self.client.call("GET", "bad"), b"theirs")
+        self.click("Cancel", "dialog")
+        self.client.call("DYN.PUT", "bad", "", "other", "W", 3)
+        self.click("Reload")
+        self.await_text("#value", "other")
+        self.click("Delete")
+        self.click("Delete", "dialog")
+        wait_until(lambda: self.client.call("DYN.GET", "bad")[1] == [])
+        large = b"x" * 600_000
+        self.client.call("DYN.RESOLVER", "SET", "good:first", "first")
+        self.client.pipeline([["DYN.PUT", key, "", value, "W", 3] for key, value in (
+            ("good:first", "a"), ("good:first", "b"), ("good:large", large), ("good:large", "b"),
+            ("good:large", large + b"c"))])
+        for key in ("good", "good:first", "good:large"):
+            resolved = self.client.call("GET", key)
+            self.search(key)
+            wait_until(lambda: self.text("#key h2") == key and not self.text("dialog"))
+            self.click("Merge")
+            self.picture("merge-" + key.replace(":", "-"))
+            self.click("Save", "dialog")
+            self.await_text("#value h3", " B" if len(resolved) < 1000 else "The beginning")
+            self.assertEqual(self.client.call("DYN.GET", key)[1], [resolved])
 
     def test_values_of_each_type_stay_text(self):
         self.start("#keys", redis_mode="cluster")

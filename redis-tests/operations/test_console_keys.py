@@ -121,6 +121,35 @@ class Keys(KeysPage):
         self.refused("The siblings have changed")
         self.assertEqual(self.on_key("EXISTS"), 0)
 
+    def show_siblings(self, *puts):
+        self.on_key("DEL")
+        for put in puts:
+            self.on_key("DYN.PUT", "", *put, "W", 3)
+        self.reading(lambda: self.search("k" + AS_TEXT, self.db))
+
+    def test_settling_siblings_keeps_the_present_expiry(self):
+        for label, meanwhile, ttls in (
+                ("Merge", ["TTL"], range(89_000, 90_031)), ("Keep", ["TTL"], range(7000, 7231)),
+                ("Merge", ["PERSIST"], [-1]), ("Keep", ["PERSIST"], [-1]),
+                ("Merge", ["EXPIRE", 900], range(800, 901)),
+                ("Keep", ["EXPIRE", 900], range(800, 901))):
+            self.show_siblings(["old", "EX", 90_030], ["new", "EX", 7230])
+            self.assertRegex(self.text(".sibling"), "(?s)expires in 2 hours.*expires in 1 day")
+            self.begin(label)
+            self.on_key(*meanwhile)
+            self.reading(self.confirm)
+            self.assertEqual(self.on_key("DYN.GET")[1],
+                             [b"new" if label == "Keep" else b"new\nold"])
+            self.assertIn(self.on_key("TTL"), ttls, (label, meanwhile))
+
+    def test_a_large_conflict_is_settled_by_keeping_one(self):
+        self.show_siblings([b"a" * 1_100_000], [b"\xff" * 2_000_000, "EX", 5000])
+        self.assertRegex(self.text(".sibling .hint"), "(?s)2 MB, expires in.*1.1 MB, never expires")
+        self.assertNotIn("Merge", self.text("#value"))
+        self.picture("large-conflict")
+        self.change("Keep only this")
+        self.assertTrue(self.on_key("DYN.GET")[1] == [b"\xff" * 2_000_000])
+
     def test_conflicts_are_marked_and_listed_until_they_are_merged(self):
         self.client.pipeline([["DYN.PUT", key, "", value, "W", 3] for key, values in (
             ("cart:1", "ab"), ("cart:2", "aa"), ("cart:3", "a"), (KEY, "ab")) for value in values])
@@ -320,6 +349,29 @@ class Desktop(Keys, BrowserTest):
         wait_until(lambda: self.text("#search-note") == "14,000 keys",
                    lambda: self.text("#search-note"))
         self.await_text("#found .folder", "many:\n14,000")
+
+    def test_a_change_just_before_the_write_is_not_undone(self):
+        for label in ("Keep only this", "Delete"):
+            self.show_siblings(["old", "EX", 5000], ["new", "EX", 5000])
+            self.browser.execute_script("""
+                const send = fetch;
+                window.goOn = null;
+                window.fetch = async (path, request) => {
+                  if (/DYN.(PUT|DEL)/.test(new TextDecoder().decode(request.body))) {
+                    window.fetch = send;
+                    await new Promise((resolve) => (goOn = resolve));
+                  }
+                  return send(path, request);
+                };""")
+            self.begin(label)
+            self.confirm()
+            wait_until(lambda: self.browser.execute_script("return goOn !== null"))
+            self.on_key("PERSIST")
+            self.reading(lambda: self.browser.execute_script("goOn()"))
+            self.await_text("dialog .error", "The key has changed since it was shown.")
+            self.click("Cancel", "dialog")
+            self.assertEqual(self.on_key("DYN.GET")[1], [b"new", b"old"])
+            self.assertEqual(self.on_key("TTL"), -1)
 
     def test_a_user_finds_its_keys_on_all_nodes_and_no_others(self):
         self.client.pipeline([["SET", f"{name}:{number}", 1]

@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import tempfile
 import unittest
 
 from selenium.webdriver.common.keys import Keys
@@ -28,8 +29,10 @@ class BehindNginx(BrowserTest):
             raise unittest.SkipTest("nginx is missing: see scripts/install-deps")
         super().setUpClass()
         cls.browser.execute_cdp_cmd("Security.setIgnoreCertificateErrors", {"ignore": True})
-        cls.ring = cls.enterClassContext(ring_with_http(2, http_hosts="console.test"))
-        folder = Authority(pathlib.Path(cls.ring.directory, "nginx")).directory
+        authority = Authority(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.ring = cls.enterClassContext(ring_with_http(
+            2, http_hosts="console.test", http_tls=["no", "yes"], **authority.options()))
+        folder = authority.directory
         cls.plain, cls.tls = free_ports(2)
         node = f"127.0.0.1:{http_port(cls.ring.nodes[0])}"
         paths = "".join(f"{kind}_temp_path temp;"
@@ -62,6 +65,28 @@ class BehindNginx(BrowserTest):
             wait_until(lambda: client.call("PUBLISH", "news", "at once") == 1)
             self.await_text("#transcript", "at once")
             self.assertEqual(client.call("PUBLISH", "news", "still open"), 1)
+
+    def test_a_large_conflict_and_a_forced_logout(self):
+        client = self.enterContext(self.ring.nodes[0].connect())
+        for url in (f"https://console.test:{self.tls}/cartwheel/#keys",
+                    f"https://127.0.0.1:{http_port(self.ring.nodes[1])}/#keys"):
+            client.call("ACL", "SETUSER", "app", "on", ">p", "~app:*", "+@all")
+            client.call("MSET", "app:large", "a" * 2_000_000, "foreign", 1)
+            client.call("DYN.PUT", "app:large", "", "b" * 2_000_000)
+            self.browser.get(url)
+            self.await_text("#found", "foreign")
+            self.log_in("app", "p")
+            self.click("app:large", "#found")
+            self.assert_forgotten("foreign")
+            self.click("Keep only this")
+            self.picture("secure-" + url[8:11])
+            self.click("Drop them", "dialog")
+            self.await_text("#value", "The beginning of 2 MB")
+            self.assertTrue(client.call("DYN.GET", "app:large")[1] == [b"b" * 2_000_000])
+            client.call("ACL", "DELUSER", "app")
+            self.await_text("#login-error", "WRONGPASS")
+            self.assert_forgotten("app:large")
+            self.assertEqual(self.browser.current_url, url)
 
     def test_an_unknown_name_is_told_what_to_change(self):
         for origin in (f"http://other.test:{self.plain}", f"https://other.test:{self.tls}"):
