@@ -130,7 +130,9 @@ async function load(opened, earlier) {
     const before = wasOther ? `. Until now it was a ${typeName(earlier.type)}.` : "";
     facts.textContent = `${typeName(type)} in database ${db}${expiry}${before}`;
     buttons.append(...keyButtons(opened, ttl, expiresAt));
-    parts.push(await (VIEWS[type] ?? collectionView)(opened));
+    const value = await (VIEWS[type] ?? collectionView)(opened);
+    // Siblings come first, because each replica repeats them all.
+    parts.splice(opened.siblings?.length > 1 ? 1 : 2, 0, value);
   } catch (problem) {
     opened.problem = problem;
     parts.push(html("p", { class: "error", role: "alert" }, sentenceOf(problem)));

@@ -126,6 +126,7 @@ class Console(BrowserTest):
         self.await_text("#key", "2 siblings")
         boxes = self.all(".sibling")
         self.assertEqual(boxes[0].location["y"], boxes[1].location["y"], "side by side")
+        self.assertLess(boxes[0].location["y"], self.all("#replicas")[0].location["y"])
         self.assertEqual(self.text(".replica .data").split("\n").count("1 lamp"), 3)
         self.picture("siblings")
         # The page has not seen this one, so the merge must keep it.
