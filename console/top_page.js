@@ -19,6 +19,8 @@ const data = (text) => html("span", { class: "data" }, text);
 const whole = (...parts) => html("span", { class: "whole" }, parts);
 const nodeOf = ({ member }) => whole(dotOf(member), member.name);
 const hitRate = (hits, misses) => (hits + misses > 0 ? `${((100 * hits) / (hits + misses)).toFixed(1)} %` : "–");
+// Each replica evicts by itself.
+const copies = (count) => `${amount(count)} ${count === 1 ? "copy" : "copies"}`;
 const figure = (name, format) => (row) => whole(format(row[name]));
 const REQUESTS = ["Requests/s", figure("commands", amount)];
 const TRAFFIC = [["In/s", figure("bytesIn", size)], ["Out/s", figure("bytesOut", size)]];
@@ -50,7 +52,7 @@ const TABLES = {
     REQUESTS,
     ...TRAFFIC,
     ["Hit rate", ({ hits, misses }) => whole(hitRate(hits, misses))],
-    ["Evicted/s", figure("evictions", amount)],
+    ["Evicted copies/s", figure("evictions", amount)],
   ],
   slow: [
     "Newest slow commands",
@@ -69,9 +71,9 @@ function showTotals(nodes, all) {
   const totals = [
     ["Requests a second", amount(now("commands"))],
     ["Hit rate", hitRate(now("hits"), now("misses"))],
-    ["Evicted a second", amount(now("evictions"))],
+    ["Evicted a second", copies(now("evictions"))],
     ["Hit rate since the start", hitRate(ever("keyspace_hits"), ever("keyspace_misses"))],
-    ["Evicted since the start", amount(ever("evicted_keys"))],
+    ["Evicted since the start", copies(ever("evicted_keys"))],
   ];
   const card = ([name, value]) =>
     html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, nodes.length > 0 ? value : "–"));

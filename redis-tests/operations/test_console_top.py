@@ -67,7 +67,7 @@ class Top(BrowserTest):
         self.client.pipeline([["SET", "there", 1], ["GET", "there"], *[["GET", "missing"]] * 3])
         self.enter("top")
         self.await_text("#top-totals", "Hit rate since the start\n25.0 %")
-        wait_until(lambda: re.search("Evicted since the start\n[1-9]", self.text("#top-totals")))
+        wait_until(lambda: re.search("the start\n[1-9].* copies", self.text("#top-totals")))
         if os.environ.get("CARTWHEEL_SANITIZE"):
             self.skipTest("a sanitizer's memory leaves no node idle")
         self.enter("ring")
