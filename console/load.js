@@ -1,7 +1,7 @@
 // Turns two samples of each node's counters into its load, and adds the nodes up. All figures are
 // per second. ctl/top/ring_load.cc has the same rules.
 import { ReplyError } from "./client.js";
-import { sentenceOf } from "./problems.js";
+import { refusalsIn } from "./problems.js";
 import { toBinary } from "./text.js";
 
 const ROWS = 10;
@@ -15,7 +15,6 @@ const pairsIn = (text, separator, sign = /=(.*)/) =>
 // Takes the replies of `loadOf`. What the node has refused is missing, and `gaps` says why.
 export function sampleOf(replies) {
   const [slow, clients, info, hot] = replies.map((reply) => (reply instanceof ReplyError ? undefined : reply));
-  const refusals = replies.filter((reply) => reply instanceof ReplyError && !/in progress/.test(reply.message));
   const lines = clients?.split("\n").filter(Boolean).map((line) => pairsIn(line, " "));
   return {
     ms: performance.now(),
@@ -23,7 +22,8 @@ export function sampleOf(replies) {
     clients: lines && new Map(lines.map((facts) => [facts.id, facts])),
     info: info && pairsIn(info, "\n", /:(.*)/),
     hot: hot?.[0],
-    gaps: [...new Set(refusals.map(sentenceOf))],
+    gaps: refusalsIn(replies.filter((reply) => !/in progress/.test(reply?.message))),
+    refuses: { slow: !slow, clients: !clients, commands: !info, nodes: !info, keys: hot === undefined },
   };
 }
 

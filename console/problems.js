@@ -20,3 +20,15 @@ export function sentenceOf(problem) {
   if (say) return say(pattern.exec(problem.message)[1]);
   return `The node refuses: ${withNames(problem.message).replace(/^[A-Z]+ |\.$/g, "")}.`;
 }
+
+// Takes a node's replies for the page Top or Trouble. The first is that to SLOWLOG GET.
+export function refusalsIn(replies) {
+  const [slow] = replies;
+  const refusals = replies.filter((reply) => reply instanceof ReplyError);
+  const reasonOf = (reply) =>
+    reply === slow && /^NOPERM .* database/.test(reply.message)
+      ? "SLOWLOG GET needs the right to all databases."
+      : sentenceOf(reply);
+  const reasons = [...new Set(refusals.map(reasonOf))];
+  return refusals.length === 1 && refusals[0] === slow ? ["Only the slow log is refused.", ...reasons] : reasons;
+}

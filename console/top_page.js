@@ -91,12 +91,16 @@ function showTop() {
   byId("top-gaps").hidden = gaps.length === 0;
   const line = (report) => html("li", {}, nodeOf(report), ": ", html("span", { class: "bad" }, report.gaps.join(" ")));
   byId("top-gaps").replaceChildren(...gaps.map(line));
-  const nothing = all.some((report) => report.load) || gaps.length > 0 ? "None." : "Measuring…";
+  const samples = all.map(({ sample }) => sample).filter(Boolean);
+  const isMeasuring = !all.some((report) => report.load) && (samples.length > 0 || gaps.length === 0);
+  const nothing = isMeasuring ? "Measuring…" : "None.";
   for (const [kind, [title, ...columns]] of Object.entries(TABLES)) {
     const rows = load[kind].map((row) => columns.map(([, cell]) => cell(row)));
+    const isRefused = samples.length > 0 && samples.every(({ refuses }) => refuses[kind]);
+    const note = html("p", { class: "hint" }, isRefused ? "Refused." : nothing);
     byId(`top-${kind}`).replaceChildren(
       html("h2", {}, title),
-      rows.length > 0 ? dataTable(columns.map(([name]) => name), rows) : html("p", { class: "hint" }, nothing),
+      rows.length > 0 ? dataTable(columns.map(([name]) => name), rows) : note,
     );
   }
 }

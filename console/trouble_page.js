@@ -1,7 +1,7 @@
 // The page of trouble: the slow logs and the clients of all nodes.
 import { call, plain, ReplyError, troubleOf } from "./client.js";
 import { dotOf, setMembers } from "./members.js";
-import { sentenceOf } from "./problems.js";
+import { refusalsIn, sentenceOf } from "./problems.js";
 import { button, byId, counted, dataTable, duration, html, moment, shown, size, timeSpan } from "./text.js";
 
 const ROWS = 25;
@@ -73,8 +73,11 @@ function showTable(table) {
     ...cells.map((cell, index) => html("span", { class: table.data.includes(index) ? "data" : "whole" }, cell)),
   ];
   const more = () => ((table.most = most + MORE_ROWS), showTable(table));
+  const title = reports.some((report) => report[table.id])
+    ? counted(rows.length, table.noun) + (rows.length > 1 ? `, ${table.order}` : "")
+    : `No node has shown its ${table.noun}s`;
   byId(table.id).replaceChildren(
-    html("h2", {}, counted(rows.length, table.noun) + (rows.length > 1 ? `, ${table.order}` : "")),
+    html("h2", {}, title),
     ...(rows.length > 0 ? [dataTable(["Node", ...table.titles], rows.slice(0, most).map(cellsOf))] : []),
     ...(rows.length > most ? [button("Show more", more, "small")] : []),
   );
@@ -114,7 +117,7 @@ async function fill(report, ownId) {
     const [slow, clients] = replies.map((reply) => (reply instanceof ReplyError ? null : reply));
     report.slow = slow?.map(slowCommand);
     report.clients = clients?.split("\n").filter(Boolean).map(client);
-    report.problem = [...new Set(replies.filter((reply) => reply instanceof ReplyError).map(sentenceOf))].join(" ");
+    report.problem = refusalsIn(replies).join(" ");
   } catch (problem) {
     report.problem = sentenceOf(problem);
   }

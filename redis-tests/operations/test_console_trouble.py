@@ -53,12 +53,40 @@ class Pages(BrowserTest):
         self.enter("trouble", PHONE, "a:ü", "p:ü")
         wait_until(lambda: self.text("#trouble-nodes").count("may not run SLOWLOG GET.") == 3)
         self.assertEqual((self.text("#slow"), self.text("#clients").count(NAME)),
-                         ("0 slow commands", 3))
+                         ("No node has shown its slow commands", 3))
         self.ring.nodes[2].kill()
         self.await_text("#verdict", "down")
         self.click("Refresh")
         self.await_text("#trouble-nodes", "It is down.")
         self.await_text("#clients", NAME + "1")
+
+    def test_a_bound_user_sees_its_database_and_no_foreign_key(self):
+        admin = self.clients[1]
+        admin.pipeline([["SELECT", 5], ["CONFIG", "SET", "slowlog-log-slower-than", 0]])
+        for command in (["SET", "app:1", "mine"], ["MSET", "app:2", 1, "foreign", 1],
+                        ["KEYS", "foreign*"], ["CONFIG", "SET", "slowlog-log-slower-than", -1]):
+            admin.call(*command)
+        admin.call("ACL", "SETUSER", "app", "on", ">p", "~app:*", "+@all")
+        for page, table in (("trouble", "#slow"), ("top", "#top-slow")):
+            self.enter(page, DESKTOP, "app", "p")
+            for row in ("SET app:1 mine", "MSET (hidden from this user)"):
+                self.await_text(table, row)
+            self.assert_forgotten("foreign")
+            self.picture("hidden-" + page)
+        admin.call("ACL", "SETUSER", "app", "db=7,5")
+        for page, lines in (("trouble", "#trouble-nodes"), ("top", "#top-gaps")):
+            self.enter(page, DESKTOP, "app", "p")
+            wait_until(lambda: self.text(lines).count("Only the slow log is refused.") == 3,
+                       lambda: self.text(lines))
+            self.picture("bound-" + page)
+        self.assertIn("Refused.", self.text("#top-slow"))
+        self.assertNotIn("None.", self.text("#top-nodes"))
+        self.await_text("#top-nodes", "localhost:")
+        self.enter("keys", DESKTOP, "app", "p")
+        self.await_text("#search-note", "2 keys")
+        self.assertEqual(self.all("#prompt-text")[0].get_attribute("textContent"), "db5>")
+        self.search("*", 0)
+        self.await_text("#search-note", "This user may not use this database.")
 
     def test_the_monitor_of_the_manual_is_told_what_to_do(self):
         self.clients[0].call("ACL", "SETUSER", "monitor", "on", ">p", *rules_of_monitor())
