@@ -17,6 +17,7 @@ inline constexpr uint32_t kHighestLevel = 5;
 // The value is the first level that has the feature. A line goes when kOldestLevel reaches it.
 enum class Feature : uint32_t {
   kToldLevel = 5,         // the answer to a probe names the ring's level
+  kToldConsole = 5,       // a pong has the port of its sender's console
   kNewestPrograms = 5,    // the rows with kFromLevel5
   kScriptsOfRedis74 = 5,  // numbers become short words; calls name the user, and ask for reads
 };

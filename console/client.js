@@ -8,6 +8,8 @@ const PATIENCE_MS = 15_000;
 export class ReplyError extends Error {}
 export class LoginError extends Error {}
 export class TooLargeError extends Error {}
+// The node does not answer the browser, or its proxy.
+export class GoneError extends Error {}
 const SILENT = "This node does not answer.";
 // Bulk strings are Uint8Arrays, and simple ones are strings.
 export class ReplyMap {
@@ -29,10 +31,12 @@ let openDatabase;
 // It settles when the node first lets this page in.
 export const firstDatabase = new Promise((resolve) => (openDatabase = resolve));
 export const wasLetIn = () => greeting !== null;
+export const otherConsoles = () => greeting?.others ?? [];
 
-function noteGreeting(told) {
-  greeting = told;
-  openDatabase(greeting.database);
+function noteGreeting({ database, others }) {
+  // A node that is cut off, or that ends, sees no live member.
+  greeting = { others: others.length > 0 ? others : otherConsoles() };
+  openDatabase(database);
 }
 
 function encoded(words) {
@@ -74,7 +78,8 @@ async function post(commands, signal, path = "commands", moreHeaders = {}) {
   const response = await fetch(path, { method: "POST", headers, body, signal });
   if (response.ok) return response.body.getReader();
   const isOfNode = response.headers.get("Content-Type")?.startsWith("text/plain");
-  throw new Error(isOfNode ? (await response.text()).trim() : `The proxy answers with status ${response.status}.`);
+  if (isOfNode) throw new Error((await response.text()).trim());
+  throw new (response.status >= 502 ? GoneError : Error)(`The proxy answers with status ${response.status}.`);
 }
 
 async function* repliesOf(reader, eagerly) {
@@ -117,7 +122,7 @@ export async function* stream(commands, { db = 0, listens = false, signal } = {}
     }
   } catch (problem) {
     if (problem instanceof LoginError) dispatchEvent(new CustomEvent("loginneeded", { detail: problem.message }));
-    throw isSilence(problem) ? new Error(SILENT) : problem;
+    throw isSilence(problem) ? new GoneError(SILENT) : problem;
   }
 }
 

@@ -1,9 +1,10 @@
 // The page of the ring, and the verdict in the header.
 import { crowdingOf, hasWrongClock, showAdvice, toneOfFigure } from "./advice.js";
 import { updateCharts } from "./charts.js";
-import { call, LoginError, plain } from "./client.js";
+import { call, GoneError, LoginError, plain } from "./client.js";
 import { changeInWords } from "./history.js";
 import { dotOf, inSite, setMembers } from "./members.js";
+import { showOtherConsoles } from "./other_consoles.js";
 import { outageVerdict } from "./outages.js";
 import { lacksRight, sentenceOf } from "./problems.js";
 import { showSites, sitesOf, sitesVerdict } from "./sites.js";
@@ -160,7 +161,9 @@ export async function refreshRing() {
       showLacks();
     }
     byId("ring-error").textContent = "";
+    showOtherConsoles(false);
   } catch (problem) {
+    showOtherConsoles(problem instanceof GoneError);
     const lacksRights = lacksRight(problem);
     showVerdict(lacksRights || problem instanceof LoginError ? "" : problem.message, "bad");
     byId("ring-error").textContent = lacksRights

@@ -39,6 +39,14 @@ struct ConflictTotals {
   bool operator==(const ConflictTotals&) const = default;
 };
 
+// Where a node serves its console, at the host that it announces.
+struct ConsolePort {
+  uint16_t port = 0;  // 0: it has none
+  bool has_tls = false;
+
+  bool operator==(const ConsolePort&) const = default;
+};
+
 // What only the process knows, and its peers must hear at once.
 struct Notices {
   uint64_t certificate_end_s = 0;  // since 1970; 0 without certificates
@@ -47,6 +55,7 @@ struct Notices {
   IndexTotals indexes = {};
   ConflictTotals conflicts = {};
   uint64_t crowding_db = 0;  // 1 + the unsharded database that fills it beside idle nodes, or 0
+  ConsolePort console = {};
 
   bool operator==(const Notices&) const = default;
 };

@@ -179,7 +179,8 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
   frame.Flags(m.time.is_known, m.time.is_backed).Number(m.time.backed_size);
   frame.Number(m.time.correction_ms);
   auto& indexes = notices.indexes;
-  const bool has_conflicts = notices.conflicts != ConflictTotals() || notices.crowding_db != 0;
+  const bool has_crowding = notices.crowding_db != 0 || notices.console.port != 0;
+  const bool has_conflicts = notices.conflicts != ConflictTotals() || has_crowding;
   const bool has_totals = indexes != IndexTotals() || has_conflicts;
   if (!frame.GoesOn(notices.cross_slot_db != 0 || has_totals)) return frame.End();
   frame.Number(notices.cross_slot_db, kSelectableDatabases);
@@ -190,9 +191,10 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
   if (!frame.GoesOn(has_conflicts)) return frame.End();
   frame.Number(notices.conflicts.copies, Vitals::kMost);
   frame.Number(notices.conflicts.resolver_failed_ms, Vitals::kMost);
-  if (!frame.GoesOn(notices.crowding_db != 0)) return frame.End();
+  if (!frame.GoesOn(has_crowding)) return frame.End();
   frame.Number(notices.crowding_db, kSelectableDatabases);
-  return frame.End();
+  if (!frame.GoesOn(notices.console.port != 0)) return frame.End();
+  return frame.Number(notices.console.port).Flags(notices.console.has_tls).End();
 }
 
 bool Layout(auto& frame, Is<Publish> auto& m) {

@@ -81,7 +81,7 @@ class Console(BrowserTest):
         self.picture("killed")
         lost.start()
         self.await_text("#verdict", "All is well")
-        new = self.ring.add(transfer_rate="20kb")
+        new = self.ring.add(transfer_rate="20kb", http_port=0)
         self.await_text("#verdict", "Moving data")
         self.await_text("#nodes", f"127.0.0.1:{new.port} joining")
         wait_until(lambda: len(self.all("#wheel .link.flows")) == 3, "data flows to the new node")
@@ -97,6 +97,11 @@ class Console(BrowserTest):
                          [])
         self.ring.nodes[0].kill()
         self.await_text("#verdict", "does not answer")
+        self.assertEqual(set(self.text("#consoles a").split()),
+                         {f"http://127.0.0.1:{http_port(node)}/" for node in self.ring.nodes[1:3]})
+        self.picture("gone")
+        self.ring.nodes[0].start()
+        wait_until(lambda: self.text("#elsewhere") == "")
 
     def test_an_expired_certificate_of_another_node_shows(self):
         authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))

@@ -13,7 +13,7 @@ from selenium.webdriver.common.keys import Keys
 from browser import BrowserTest
 from certificates import Authority
 from cluster import ROOT, free_ports, wait_until
-from web import http_port, ring_with_http
+from web import http_port, post, ring_with_http
 
 
 def location_of_manual():
@@ -87,6 +87,21 @@ class BehindNginx(BrowserTest):
             self.await_text("#login-error", "WRONGPASS")
             self.assert_forgotten("app:large")
             self.assertEqual(self.browser.current_url, url)
+
+    def test_the_page_leads_to_another_console_when_its_node_is_gone(self):
+        near, far = self.ring.nodes
+        other = f"https://127.0.0.1:{http_port(far)}/"
+        wait_until(lambda: other in post(near, ["HELLO", 3]).text)
+        self.browser.get(f"https://console.test:{self.tls}/cartwheel/#command")
+        self.await_text("#verdict", "All is well")
+        near.kill()
+        self.addCleanup(self.ring.wait_ready)
+        self.addCleanup(near.start)
+        self.await_text("#elsewhere", other)
+        self.picture("gone-behind-nginx")
+        self.all("#consoles a")[0].click()
+        self.await_text("#verdict", "reaches 1 of 2 members")
+        self.assertEqual(self.browser.current_url, other + "#command")
 
     def test_an_unknown_name_is_told_what_to_change(self):
         for origin in (f"http://other.test:{self.plain}", f"https://other.test:{self.tls}"):

@@ -54,7 +54,7 @@ void ReplyHello(Call& call) {
   reply.Bulk(call.server().options.ShownZone());
   if (!session.is_console) return;
   reply.Bulk("console");
-  WriteConsoleGreeting(*session.user, &reply);
+  WriteConsoleGreeting(call.server(), *session.user, &reply);
 }
 
 void PingCommand(Call& call) {

@@ -1,5 +1,7 @@
 #include "server/commands/console_greeting.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -21,12 +23,30 @@ uint32_t FirstDatabaseOf(const User& user) {
   return lowest.value_or(0);
 }
 
+std::vector<std::string> OtherConsoles(const Node& node) {
+  std::vector<std::string> urls;
+  if (!node.cluster().ready()) return urls;
+  for (const Member& member : node.cluster().whole_state().members) {
+    if (member.id == node.id() || !node.cluster().IsAlive(member.id)) continue;
+    const ConsolePort console = node.status().VitalsOf(member.id).notices.console;
+    if (console.port == 0) continue;
+    const bool is_ipv6 = member.host.find(':') != std::string::npos;
+    urls.push_back(fmt::format("{}://{}:{}/", console.has_tls ? "https" : "http",
+                               is_ipv6 ? "[" + member.host + "]" : member.host, console.port));
+  }
+  return urls;
+}
+
 }  // namespace
 
-void WriteConsoleGreeting(const User& user, ReplyWriter* reply) {
-  reply->Map(1);
+void WriteConsoleGreeting(const Server& server, const User& user, ReplyWriter* reply) {
+  reply->Map(2);
   reply->Bulk("database");
   reply->Integer(FirstDatabaseOf(user));
+  reply->Bulk("others");
+  const std::vector<std::string> urls = OtherConsoles(*server.node);
+  reply->Array(urls.size());
+  for (const std::string& url : urls) reply->Bulk(url);
 }
 
 }  // namespace cartwheel

@@ -3,11 +3,13 @@
 #pragma once
 
 #include "protocol/reply_writer.h"
+#include "server/execution/server.h"
 #include "server/users/rules/acl_user.h"
 
 namespace cartwheel {
 
 // Writes a map. `database` is the lowest one in which the user may look at keys, or else 0.
-void WriteConsoleGreeting(const User& user, ReplyWriter* reply);
+// `others` has the URL of each other live member's console.
+void WriteConsoleGreeting(const Server& server, const User& user, ReplyWriter* reply);
 
 }  // namespace cartwheel

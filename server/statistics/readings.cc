@@ -86,6 +86,9 @@ void TellTotals(Server* server) {
     notices.conflicts = {
         server->engine->CountConflicts(),
         std::min(server->node->status().counters().resolver_last_failure, Vitals::kMost)};
+    const bool tells_console = server->node->cluster().state().Has(Feature::kToldConsole);
+    notices.console = {tells_console ? server->options.http_port : uint16_t{0},
+                       server->options.http_tls};
   }
   server->node->Tell(notices);
 }

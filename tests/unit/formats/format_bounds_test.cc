@@ -1,4 +1,4 @@
-// What level 4 adds to calls, batches and messages: the bounds of reads, and conflicts.
+// Optional ends of calls, batches and messages: the bounds of reads, conflicts, a console's port.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -70,6 +70,13 @@ TEST(FormatOfConflicts, StaysAsFrozen) {
                       BackupResponse{.backup = 1, .has_unresolved = true});
   Pong pong{.stamp = {}, .release = {4, VersionNumber(0, 1, 0)}, .time = {.is_known = true}};
   pong.vitals.notices.conflicts = {.copies = 300, .resolver_failed_ms = 70'000};
+  CheckBoundedMessage(&samples, "Pong", pong);
+}
+
+TEST(FormatOfConsolePort, StaysAsFrozen) {
+  Samples samples(5, "console_port");
+  Pong pong{.stamp = {}, .release = {5, VersionNumber(0, 6, 0)}, .time = {.is_known = true}};
+  pong.vitals.notices.console = {.port = 8001, .has_tls = true};
   CheckBoundedMessage(&samples, "Pong", pong);
 }
 

@@ -273,6 +273,7 @@ void AddEndOfLevel3(DataMessage* message) {
     pong->vitals.notices.indexes.count = 1;
     pong->vitals.notices.conflicts.copies = 1;
     pong->vitals.notices.crowding_db = 1;
+    pong->vitals.notices.console.port = 1;
   }
   if (auto* const sites = std::get_if<SitesRequest>(message)) sites->has_keys = true;
 }
