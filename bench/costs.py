@@ -88,9 +88,7 @@ class Side:
     def node_for(self, key: str | None) -> Node:
         if key is None or self.name == VALKEY or len(self.nodes) == 1:
             return self.nodes[0]
-        slot = servers.call(self.nodes[0], "CLUSTER", "KEYSLOT", key)
-        home_port = next(home[1] for first, last, home, *_ in
-                         servers.call(self.nodes[0], "CLUSTER", "SLOTS") if first <= slot <= last)
+        home_port = servers.call(self.nodes[0], "DYN.PREFLIST", key)[0][2]
         return next(node for node in self.nodes if node.port != home_port)
 
     def list_length(self) -> int:

@@ -21,7 +21,7 @@ constexpr char kUsage[] =
   --seed 1             of the keys and the mix
   --route round        where a request goes: each connection in turn; `random`: a random node;
                        `first`: the key's first replica, by the CLUSTER SLOTS of the first
-                       HOST:PORT (the others are not needed)
+                       HOST:PORT (the others are not needed); for `redis-mode cluster`
   --timeout 10         seconds to wait for answers once the last request was sent
   --wait               each SET is followed by WAIT 1, and counts as answered when that is
   --fill               instead: SET every key once, as fast as 16 per connection go; a SET that

@@ -136,6 +136,8 @@ class Stage:
         words = ["--n", "1", "--r", "1", "--w", "1"] if count == 1 else []
         if kind.endswith("always"):
             words += ["--fsync", "always"]
+        if kind.endswith("cluster"):
+            words += ["--redis-mode", "cluster"]
         for port, bus, told in zip(free_ports(count), buses, announced):
             self._start_node(port, bus, ["--announce-bus-port", str(told), *words, *extra])
 
@@ -155,9 +157,9 @@ class Stage:
 
     def start(self, kind, extra=(), fault_proxy=None, delay_ms=0):
         """Starts `redis`, `redis-always`, `valkey`, `valkey-replicas`, `kvrocks`, `one`, `three`,
-        `three-always` or `five`. Returns the nodes once they serve. `extra` are further
-        options. If `fault_proxy` is that program's absolute path, each message between nodes takes
-        `delay_ms`."""
+        `three-always`, `three-cluster` or `five`. Returns the nodes once they serve. `extra` are
+        further options. If `fault_proxy` is that program's absolute path, each message between
+        nodes takes `delay_ms`."""
         if kind.startswith(("redis", "valkey", "kvrocks")):
             self._start_rival(kind, extra)
         else:

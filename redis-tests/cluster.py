@@ -275,6 +275,12 @@ class Cluster:
         ports += [node.port for node in self.nodes]
         return sorted(self.nodes, key=lambda node: ports.index(node.port))
 
+    def master(self):
+        """The node that SENTINEL names."""
+        with next(node for node in self.nodes if node.process is not None).connect() as connection:
+            port = int(connection.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
+        return next(node for node in self.nodes if node.port == port)
+
     def set_replica_timeout(self, milliseconds):
         """Holds at once, and after a restart. All nodes must run."""
         for node in self.nodes:
@@ -301,9 +307,11 @@ class Cluster:
 class WithThreeNodes(unittest.TestCase):
     """Tests that share a ring of three: `cluster`, and the `ports` of its nodes."""
 
+    OPTIONS = {}
+
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3).start()
+        cls.cluster = Cluster(3, **cls.OPTIONS).start()
         cls.ports = [node.port for node in cls.cluster.nodes]
 
     @classmethod

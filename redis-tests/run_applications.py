@@ -3,7 +3,8 @@
 
 When half of the jobs are done, the test kills the home of their slot and starts it again.
 Each program runs in database 1 of the default mode, and in database 0 of the standalone mode.
-Cluster clients run in `cluster` mode, while a node is killed or leaves.
+Cluster clients run in `cluster` mode, while a node is killed or leaves, and in the default mode,
+while its one master is killed.
 Celery and RQ also run in a strict database, whose home is killed again and again.
 Libraries that search run in a spread and in a strict database, and their killed node stays dead.
 docs/applications.md has the programs' settings."""
@@ -57,8 +58,11 @@ class Applications(unittest.TestCase):
     OPTIONS = {}
     LAYOUT = None
 
+    def new_ring(self):
+        return Cluster(self.NODES, redis_mode=self.MODE, **self.OPTIONS)
+
     def setUp(self):
-        self.ring = Cluster(self.NODES, redis_mode=self.MODE, **self.OPTIONS).start()
+        self.ring = self.new_ring().start()
         self.addCleanup(self.ring.stop)
         if self.LAYOUT:
             run_ctl("-p", self.ring.nodes[0].port, "layout", self.DB, self.LAYOUT)
@@ -358,7 +362,7 @@ class StrictSearch(SpreadSearch):
         return by_role(self.ring)
 
 
-class ClusterClients(Applications):
+class WithClusterClients(Applications):
     MODE, DB = "cluster", 0
     NODES = 4
 
@@ -372,6 +376,25 @@ class ClusterClients(Applications):
         errors = seen.pop("errors")
         self.assertEqual(seen, {"before": [KEYS, KEYS], "after": [KEYS, KEYS], "right": KEYS})
         return errors
+
+
+class OneMaster(WithClusterClients):
+    MODE = "both"
+
+    def kill_master(self):
+        self.ring.master().kill()
+
+    def test_redis_py_survives_its_kill(self):
+        self.errors_during(self.kill_master, new_python(), "redis_py_cluster.py")
+
+    def test_ioredis_survives_its_kill(self):
+        self.errors_during(self.kill_master, *start_of_node("ioredis_cluster.mjs"))
+
+    def test_glide_survives_its_kill(self):
+        self.errors_during(self.kill_master, *start_of_node("glide.mjs"))
+
+
+class ClusterClients(WithClusterClients):
 
     def leave(self):
         with self.home.connect() as admin:

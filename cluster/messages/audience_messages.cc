@@ -52,7 +52,7 @@ bool UnpackRecipients(std::string_view bytes, std::vector<RelayRecipient>* recip
 }  // namespace
 
 bool Layout(auto& frame, Is<AudienceUpdate> auto& m) {
-  frame.Fixed(m.request).Number(m.epoch).Fixed(m.follows).Flags(m.standalone, m.wants_lease);
+  frame.Fixed(m.request).Number(m.epoch).Fixed(m.follows).Flags(m.covers_ring, m.wants_lease);
   frame.Number(m.setting.time, INT64_MAX).Number(m.setting.flags);
   if (frame.GoesOn(m.drains)) frame.Flags(m.drains);
   return frame.End(Packed(m.counts, PackSubscribers, UnpackSubscribers));

@@ -42,7 +42,7 @@ struct AudienceUpdate {
   uint64_t request = 0;
   uint64_t epoch = 0;
   uint64_t follows = 0;
-  bool standalone = false;  // the sender wants the receiver's counts and events
+  bool covers_ring = false;  // the sender wants the receiver's counts and events
   EventSetting setting = {};
   std::vector<SubscriberCount> counts = {};
   bool drains = false;  // a subscriber leaves, so the answer must follow the published messages

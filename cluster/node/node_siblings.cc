@@ -18,8 +18,7 @@ void NodeSiblings::TellNews(const NodeStep& step, ReplicaLog* log) {
   if (news.many) log->LogManySiblings(step, *news.many);
   CODE_PROBE_IF(context_, "node/conflict-found", !news.conflicts.empty());
   for (const Key& key : news.conflicts) {
-    if (context_->options.mode == RedisMode::kBoth ||
-        context_->IsFirstLiveReplica(context_->SlotOf(key)))
+    if (context_->IsFirstLiveReplica(context_->SlotOf(key)))
       context_->expired_events.PublishOwn(step, key, "conflict", kNotifyConflict);
   }
 }

@@ -15,8 +15,7 @@ void ExpiredEvents::OnSwept(const NodeStep& step, const EndedKey& ended) {
   // While this node was down, the next replica has announced its keys.
   const bool is_in_charge = context_->IsFirstLiveReplica(context_->SlotOf(key)) &&
                             (at_ms >= started_ms_ || context_->ring->n() == 1);
-  if (!is_in_charge && context_->options.mode != RedisMode::kBoth) return;
-  if (Announce(step, key, at_ms) && is_in_charge) TellListeners(step, key, at_ms);
+  if (is_in_charge && Announce(step, key, at_ms)) TellListeners(step, key, at_ms);
 }
 
 void ExpiredEvents::OnRead(const NodeStep& step, const KeyName& key, const Object& object) {

@@ -2,13 +2,11 @@
 // the key, and commands may meet it before that. A node remembers each expiry by its key and time,
 // so its subscribers hear it once.
 //
-//   redis-mode    announces
-//   both          what this node's sweep finds, and what commands meet here or through here
-//   cluster       the same, but only for the slots of which it is the first live replica
-//   standalone    what the first live replica's sweep finds, and what any command meets
+// A node announces what the first live replica's sweep finds, and what any command meets. With
+// `redis-mode cluster`, it does so only for the slots of which it is the first live replica.
 //
 // The event must precede those of the command, which come from its coordinator. So the coordinator
-// hears of the expiry before it gets its answer, and tells the standalone peers that listen.
+// hears of the expiry before it gets its answer, and tells the peers that listen.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>

@@ -32,13 +32,11 @@ bool MayMatchAny(const RingSubscriptions::Counts& patterns, std::string_view cha
 
 }  // namespace
 
-bool RingSubscriptions::IsStandalone() const {
-  return context_->options.mode == RedisMode::kStandalone;
-}
+bool RingSubscriptions::CoversRing() const { return context_->options.mode != RedisMode::kCluster; }
 
 bool RingSubscriptions::IsShared() const {
-  const auto counts = [](const auto& entry) { return entry.second.is_standalone; };
-  return IsStandalone() || std::ranges::any_of(peers_, counts);
+  const auto counts = [](const auto& entry) { return entry.second.covers_ring; };
+  return CoversRing() || std::ranges::any_of(peers_, counts);
 }
 
 bool RingSubscriptions::MayBeSkipped() const {
@@ -77,7 +75,7 @@ void RingSubscriptions::ShareEventFlags(int64_t wall_ms) {
 std::vector<const RingSubscriptions::Counts*> RingSubscriptions::CountsOfPeers(
     Subscription kind) const {
   std::vector<const Counts*> tables;
-  if (!IsStandalone()) return tables;
+  if (!CoversRing()) return tables;
   for (const auto& [id, peer] : peers_) {
     const Counts& counts = peer.counts[TableOf(kind)];
     if (!counts.empty() && context_->liveness.IsAlive(id)) tables.push_back(&counts);
@@ -101,7 +99,7 @@ bool RingSubscriptions::MayListen(const Peer& peer, bool sharded, std::string_vi
 std::vector<NodeId> RingSubscriptions::ListenersOf(std::string_view channel) const {
   std::vector<NodeId> listeners;
   for (const auto& [id, peer] : peers_) {
-    if (!peer.is_standalone || peer.is_far || !context_->liveness.IsAlive(id)) continue;
+    if (!peer.covers_ring || peer.is_far || !context_->liveness.IsAlive(id)) continue;
     if (MayListen(peer, false, channel)) listeners.push_back(id);
   }
   return listeners;
@@ -194,7 +192,7 @@ void RingSubscriptions::Await(const NodeStep& step, uint64_t client) {
 void RingSubscriptions::OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate& update) {
   if (from == context_->self()) return;
   Peer& peer = PeerOf(from);
-  peer.is_standalone = update.standalone;
+  peer.covers_ring = update.covers_ring;
   if (update.request == peer.table) return;  // a duplicate must not empty a leased table
   if (update.follows == 0) {
     peer.table = update.request;
@@ -316,7 +314,7 @@ void RingSubscriptions::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) 
     }
   }
   AudienceUpdate update{context_->NewOperation(), context_->epoch(), peer->sent_update,
-                        IsStandalone()};
+                        CoversRing()};
   if (peer->gets_counts && !peer->is_far) update.setting = setting_;
   update.wants_lease = WantsLease(*peer);
   if (update.follows == 0) peer->sent_table = update.request;
@@ -345,8 +343,7 @@ void RingSubscriptions::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) 
 }
 
 int64_t RingSubscriptions::NextDeadline() const {
-  const bool may_have_peers =
-      IsStandalone() || !peers_.empty() || uses_shards_ || context_->with_sites != nullptr;
+  const bool may_have_peers = NeedsAllPeers() || !peers_.empty() || context_->with_sites != nullptr;
   if (!may_have_peers) return INT64_MAX;
   return std::min({next_us_, sender_.NextDeadline(), receiver_.NextDeadline()});
 }
@@ -370,7 +367,7 @@ void RingSubscriptions::ChoosePeers() {
   std::erase_if(
       peers_, [this](const auto& entry) { return context_->whole().Find(entry.first) == nullptr; });
   for (const Member& member : context_->whole().members) {
-    const bool is_wanted = member.site != context_->site || IsStandalone() || uses_shards_;
+    const bool is_wanted = member.site != context_->site || NeedsAllPeers();
     if (is_wanted && member.id != context_->self()) PeerOf(member.id);
   }
 }

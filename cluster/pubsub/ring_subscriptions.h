@@ -1,11 +1,11 @@
-// RingSubscriptions tracks the subscriptions of the whole ring. A node with `redis-mode standalone`
-// counts the subscribers of all live members, and gets its site's keyspace events while it has
-// listeners.
+// RingSubscriptions tracks the subscriptions of the whole ring. Unless its redis-mode is `cluster`,
+// a node covers the ring: it counts the subscribers of all live members, and gets its site's
+// keyspace events while it has listeners.
 //
 // Each node keeps a copy of its peers' counts. A node has one update under way to each peer, and
 // each update names the one before. After a loss or a restart, the sender begins anew. Two nodes
-// exchange updates if one of them is standalone or uses sharded channels, or if their sites
-// differ. Not in the Dynamo paper.
+// exchange updates if one of them covers the ring and has had a subscriber or a shared setting, if
+// one uses sharded channels, or if their sites differ. Not in the Dynamo paper.
 //
 // A message skips a peer whose table lacks the channel, if the peer is of another site or the
 // channel is sharded. That needs a lease on the table. The invariant: while a lease lasts, its
@@ -50,13 +50,13 @@ class RingSubscriptions {
   // Whether a peer may still skip this node for one of its names. A subscriber must then Await.
   bool MayBeSkipped() const;
   void SetOwnCount(Subscription kind, std::string_view name, uint64_t clients);
-  // The counts of the live peers. None unless this node is standalone.
+  // The counts of the live peers. None unless this node covers the ring.
   std::vector<const Counts*> CountsOfPeers(Subscription kind) const;
   // The memory of the peers' counts. Past `most`, this node leaves further names out. It then does
   // not count their subscribers, and sends that peer all events and messages.
   uint64_t BytesOfPeers() const;
   void set_most_bytes(uint64_t most) { most_bytes_ = most; }
-  // The live standalone peers of this site that may have a listener for the channel.
+  // The live peers of this site that cover the ring, and may have a listener for the channel.
   std::vector<NodeId> ListenersOf(std::string_view channel) const;
   // notify-keyspace-events, as it holds on this node.
   uint32_t event_flags() const;
@@ -106,7 +106,7 @@ class RingSubscriptions {
     int64_t left_out_us = 0;  // when a name did not fit; 0: the counts are whole
     uint64_t last_update = 0;
     uint64_t table = 0;  // the update that began `counts`
-    bool is_standalone = false;
+    bool covers_ring = false;
     // This node's lease on `counts`.
     int64_t lease_until_us = 0;
     int64_t lease_retry_us = 0;  // the pause after the last refusal
@@ -138,8 +138,10 @@ class RingSubscriptions {
     int64_t until_us;
   };
 
-  bool IsStandalone() const;
-  bool SharesCounts(const Peer& peer) const { return IsStandalone() || peer.is_standalone; }
+  bool CoversRing() const;
+  // A ring without subscribers sends no updates: they would grow with the square of its size.
+  bool NeedsAllPeers() const { return uses_shards_ || (version_ > 1 && CoversRing()); }
+  bool SharesCounts(const Peer& peer) const { return CoversRing() || peer.covers_ring; }
   bool WantsLease(const Peer& peer) const { return peer.is_far || uses_shards_; }
   static bool MaySkip(const Peer& peer, Subscription kind) {
     return peer.is_far || kind == Subscription::kShard;

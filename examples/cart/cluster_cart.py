@@ -6,7 +6,7 @@
     cluster_cart.py show PORT CUSTOMER
 
 The client learns the other nodes from the one at PORT. COMMAND tells it where the key of a DYN.
-command stands, so it sends DYN.GET and DYN.PUT to the key's leader, as it does GET and SET.
+command stands, so it sends DYN.GET and DYN.PUT to the key's master, as it does GET and SET.
 
 A change replaces only the versions that it has read. So a concurrent change stays as a sibling,
 also within one site. `show` is a plain GET, and needs `resolved_cart.py install`.

@@ -44,9 +44,9 @@ class NodeClientsTest(unittest.TestCase):
     def test_bloom_filters_of_node_redis(self):
         self.run_program("bloom.mjs", self.cluster.nodes, least=2)
 
-    def test_cluster_clients_go_on_when_a_node_dies(self):
+    def test_cluster_clients_go_on_when_the_master_dies(self):
         with cluster.Cluster(3, node_timeout=1000) as ring:
-            victim = str(ring.nodes[2].process.pid)
+            victim = str(ring.master().process.pid)
             self.run_program("failover.mjs", ring.nodes, least=1, VICTIM=victim)
 
 

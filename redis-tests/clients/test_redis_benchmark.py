@@ -13,6 +13,7 @@ NAMES = ("PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "MSET (10 keys)")
 
 @unittest.skipUnless(shutil.which("redis-benchmark"), "redis-benchmark is not installed")
 class RedisBenchmark(WithThreeNodes):
+    OPTIONS = {"redis_mode": "cluster"}  # --cluster refuses a map with one master
 
     def benchmark(self, *arguments):
         out = self.run_tool("redis-benchmark", "-p", self.ports[0], "-n", "5000", "-c", "20",
@@ -40,7 +41,8 @@ class RedisBenchmark(WithThreeNodes):
         self.assertTrue(out[0].startswith('"test","rps"') and out[1].startswith('"SET"'), out)
         self.assertIn("latency summary", self.benchmark("-t", "get"))
         self.benchmark("-q", "-r", "100", "SET", "bench:__rand_int__", "v", "EX", "100")
-        out = self.run_tool("redis-cli", "-p", self.ports[2], "--scan", "--pattern", "bench:*")
+        out = "".join(self.run_tool("redis-cli", "-p", port, "--scan", "--pattern", "bench:*")
+                      for port in self.ports)
         self.assertEqual(len(set(out.split())), 100)
 
 

@@ -156,7 +156,7 @@ class ClusterManager(WithCli):
             self.assertIn("[OK] All nodes agree about slots configuration.", check)
             self.assertIn("[OK] All 16384 slots covered.", check)
             info = self.cli(port, "--cluster", "info", "127.0.0.1:%d" % port)
-            self.assertIn("in 3 masters.", info)
+            self.assertIn("in 1 masters.", info)
 
     def test_call_asks_every_node(self):
         self.cli(self.ports[0], "SET", "called", "v")
@@ -166,7 +166,7 @@ class ClusterManager(WithCli):
             self.assertIn("127.0.0.1:%d: v\n" % port, out)
         only = self.cli(self.ports[0], "--cluster", "call", address, "PING",
                         "--cluster-only-masters")
-        self.assertEqual(only.count(": PONG\n"), 3)
+        self.assertEqual(only.count(": PONG\n"), 1)
 
 
 @unittest.skipUnless(HAVE_CLI, "redis-cli is not installed")
@@ -189,7 +189,7 @@ class ARingInMotion(unittest.TestCase):
                    "phase %d" % wanted)
 
     def test_check_and_info_accept_it(self):
-        with Cluster(3, gossip_interval=300, transfer_rate=CRAWL) as cluster:
+        with Cluster(3, gossip_interval=300, transfer_rate=CRAWL, redis_mode="cluster") as cluster:
             with cluster.nodes[0].connect() as connection:
                 for i in range(1000):
                     connection.call("SET", "slow:%d" % i, "x" * 2000)
@@ -198,7 +198,7 @@ class ARingInMotion(unittest.TestCase):
                 for node in cluster.nodes:
                     with node.connect() as connection:
                         connection.call("CONFIG", "SET", "transfer-rate", rate)
-            joiner = cluster.add(transfer_rate=CRAWL)
+            joiner = cluster.add(transfer_rate=CRAWL, redis_mode="cluster")
             self.phase(cluster, 1)
             self.check(cluster, 4)  # one without slots
             with cluster.nodes[1].connect() as connection:

@@ -235,7 +235,7 @@ class PublishAndSubscribe(WithClients):
                 self.assertEqual((weather["type"], weather["pattern"], weather["channel"]),
                                  ("pmessage", "pyp:w*", "pyp:weather"))
         self.assertEqual(self.clients[0].pubsub_channels("pyp:*"), ["pyp:news"])
-        self.assertEqual(self.clients[0].pubsub_numsub("pyp:news"), [("pyp:news", 1)])
+        self.assertEqual(self.clients[0].pubsub_numsub("pyp:news"), [("pyp:news", 3)])
         self.assertEqual(self.clients[0].pubsub_numpat(), 1)
         for pubsub in pubsubs:
             pubsub.unsubscribe()
@@ -289,10 +289,8 @@ class ClusterClient(WithThreeNodes):
         client = RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", self.ports[1])],
                               decode_responses=True)
         self.assertEqual(len(client.get_nodes()), 3)
-        with self.cluster.nodes[0].connect() as connection:
-            for i in range(50):  # it goes to the key's first replica
-                first = connection.call("DYN.PREFLIST", "pyc:%d" % i)[0]
-                self.assertEqual(client.get_node_from_key("pyc:%d" % i).port, first[2])
+        self.assertEqual([node.port for node in client.get_primaries()],
+                         [self.cluster.master().port])
         for i in range(200):
             self.assertTrue(client.set("pyc:%d" % i, i))
         for i in range(200):
@@ -307,8 +305,8 @@ class ClusterClient(WithThreeNodes):
         self.assertEqual(client.cluster_info()["cluster_state"], "ok")
         self.assertEqual(len(client.cluster_nodes()), 3)
         self.assertEqual(client.keyslot("foo"), client.cluster_keyslot("foo"))
-        # A scan over all primaries returns each key at least once.
-        self.assertEqual(len(set(client.scan_iter("pyc:*", count=50))), 200)
+        self.assertEqual(len(list(client.scan_iter("pyc:*", count=50))), 200)
+        self.assertEqual(client.dbsize(target_nodes=RedisCluster.PRIMARIES), 200)
         client.close()
 
     def test_cluster_client_reads_from_replicas_too(self):
@@ -319,13 +317,16 @@ class ClusterClient(WithThreeNodes):
             self.assertEqual(client.get("pyr:%d" % i), str(i))
         client.close()
 
-    def test_goes_on_when_a_node_dies_and_when_it_is_back(self):
+    def test_goes_on_when_the_master_dies_and_when_it_is_back(self):
         with Cluster(3, node_timeout=1000) as ring, \
              contextlib.redirect_stderr(io.StringIO()):  # this version prints what it retries
+            master = ring.master()
+            other = next(node for node in ring.nodes if node is not master)
+
             def connect():
-                return RedisCluster(host="127.0.0.1", port=ring.nodes[0].port, socket_timeout=5)
+                return RedisCluster(host="127.0.0.1", port=other.port, socket_timeout=5)
             client = connect()
-            keys = ["pyk:%d" % i for i in range(30)]  # of all three nodes
+            keys = ["pyk:%d" % i for i in range(30)]
 
             def ask(key):
                 """redis-py 4.3.4 copies itself to ask for the slots again, and that copy can
@@ -350,9 +351,9 @@ class ClusterClient(WithThreeNodes):
                         counts[key] = answer
             counts = dict.fromkeys(keys, 0)
             increment(1)
-            ring.nodes[1].kill()
+            master.kill()
             increment(3)
-            ring.nodes[1].start()
+            master.start()
             ring.wait_ready()
             increment(1)
             client.close()

@@ -20,7 +20,8 @@ class SecureClientsTest(unittest.TestCase):
     def setUpClass(cls):
         cls.authority = Authority(cls.enterClassContext(tempfile.TemporaryDirectory()))
         ring = cls.enterClassContext(
-            Cluster(3, tls=cls.authority.client(), moved="yes", **cls.authority.options()))
+            Cluster(3, tls=cls.authority.client(), moved="yes", redis_mode="cluster",
+                    **cls.authority.options()))
         cls.port = ring.nodes[0].port
         with ring.nodes[0].connect() as admin:
             admin.call("ACL", "SETUSER", "app", "on", ">pw", "~app:*",

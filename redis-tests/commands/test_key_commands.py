@@ -244,38 +244,30 @@ class OverTheRing(RingOfThree):
         self.assertIsInstance(reply, ReplyError)
         self.assertTrue(str(reply).startswith("ERR SWAPDB is not supported"), reply)
 
-    def test_nobody_is_a_replica(self):
-        ids = [node.call("CLUSTER", "MYID").decode() for node in self.nodes]
+    def test_the_master_has_all_replicas(self):
+        master, *others = (node[2] for node in self.nodes[0].call("CLUSTER", "SLOTS")[0][2:])
         for connection in self.nodes:
             for word in ("REPLICAS", "SLAVES"):
-                for name in ids:
-                    self.assertEqual(connection.raw("CLUSTER", word, name), b"*0\r\n")
+                self.assertEqual(connection.call("CLUSTER", word, master),
+                                 connection.call("CLUSTER", "NODES").splitlines()[1:])
+                self.assertEqual(connection.raw("CLUSTER", word, others[0]),
+                                 b"-ERR The specified node is not a master\r\n")
                 self.assertEqual(connection.raw("CLUSTER", word, "abc"),
                                  b"-ERR Unknown node abc\r\n")
                 self.assertEqual(connection.raw("CLUSTER", word),
                                  b"-ERR wrong number of arguments for 'cluster|%s' command\r\n" %
                                  word.lower().encode())
 
-    def test_the_maps_merge_equal_neighbours_and_name_every_host(self):
-        slots = self.nodes[0].call("CLUSTER", "SLOTS")
-        for one, next_one in zip(slots, slots[1:]):
-            self.assertEqual(one[1] + 1, next_one[0])
-            self.assertNotEqual(one[2:], next_one[2:])
-        for run in slots:
+    def test_the_maps_name_every_host(self):
+        for run in self.nodes[0].call("CLUSTER", "SLOTS"):
             for node in run[2:]:
                 self.assertNotEqual(node[0], b"")
         for shard in self.nodes[0].call("CLUSTER", "SHARDS"):
-            shard = pairs(shard)
-            numbers = shard["slots"]
-            self.assertTrue(all(a + 1 < b for a, b in zip(numbers[1::2], numbers[2::2])))
-            for node in map(pairs, shard["nodes"]):
+            for node in map(pairs, pairs(shard)["nodes"]):
                 self.assertNotEqual(node["ip"], b"")
                 self.assertNotEqual(node["endpoint"], b"")
         for line in self.nodes[0].call("CLUSTER", "NODES").decode().splitlines():
-            words = line.split()
-            self.assertNotEqual(words[1].split(":")[0], "")
-            runs = [[int(end) for end in word.split("-")] for word in words[8:]]
-            self.assertTrue(all(a[-1] + 1 < b[0] for a, b in zip(runs, runs[1:])), line)
+            self.assertNotEqual(line.split()[1].split(":")[0], "")
 
     def test_a_node_bound_to_every_address_names_a_real_one(self):
         with Cluster(1, bind="0.0.0.0", protected_mode="no", cluster_secret="sixteen bytes it") as one:

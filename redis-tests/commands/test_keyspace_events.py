@@ -2,7 +2,7 @@
 
 import unittest
 
-from cluster import Cluster, RedisServer, ReplyError
+from cluster import Cluster, RedisServer, ReplyError, wait_until
 
 # Each command goes to both servers. Both must send the same events for it.
 COMMANDS = """
@@ -105,7 +105,7 @@ class SameEventsAsRedis(unittest.TestCase):
 
 class InARing(unittest.TestCase):
 
-    def test_expiry_is_told_by_every_node_with_a_copy(self):
+    def test_expiry_is_told_at_every_node(self):
         with Cluster(3) as ring:
             hearing = []
             for node in ring.nodes:
@@ -119,8 +119,7 @@ class InARing(unittest.TestCase):
                 self.assertEqual(connection.read()[1][2], b"soon")
                 connection.close()
             with ring.nodes[0].connect() as connection:
-                stats = connection.call("INFO", "stats").decode()
-                self.assertIn("expired_keys:1\r\n", stats)
+                wait_until(lambda: b"expired_keys:1\r\n" in connection.call("INFO", "stats"))
 
     def test_a_class_that_is_none_is_refused(self):
         with Cluster(1) as ring, ring.nodes[0].connect() as connection:

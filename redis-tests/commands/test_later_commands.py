@@ -103,10 +103,6 @@ class LaterCommands(unittest.TestCase):
             self.assertEqual(counts(), [b"1", b"0"])
         self.assertRegex(self.client.call("CLIENT", "INFO"), rb" watch=0\s")
 
-    def test_a_shard_has_the_id_of_its_node(self):
-        self.assertEqual(self.client.call("CLUSTER", "MYSHARDID"),
-                         self.client.call("CLUSTER", "MYID"))
-
     def test_a_read_of_the_last_entry_waits_for_an_empty_stream(self):
         writer = self.enterContext(self.ring.nodes[0].connect())
         self.client.send("XREAD", "BLOCK", 0, "STREAMS", "x", "y", "+", "+")

@@ -106,12 +106,11 @@ class AcrossNodes(unittest.TestCase):
             subscriber.call("SSUBSCRIBE", "news")
         for i, publisher in enumerate(publishers):
             text = b"from \x00 %d" % i
-            # PUBLISH counts only the subscribers at its own node, as in Redis Cluster.
-            self.assertEqual(publisher.call("PUBLISH", "news", text), 2)
+            self.assertEqual(publisher.call("PUBLISH", "news", text), 6)
             for subscriber in subscribers:
                 self.assertEqual(subscriber.read()[1], [b"message", b"news", text])
                 self.assertEqual(subscriber.read()[1], [b"pmessage", b"n*", b"news", text])
-            self.assertEqual(publisher.call("SPUBLISH", "news", text), 1)
+            self.assertEqual(publisher.call("SPUBLISH", "news", text), 3)
             for subscriber in subscribers:
                 self.assertEqual(subscriber.read()[1], [b"smessage", b"news", text])
         for connection in subscribers + publishers:

@@ -116,8 +116,9 @@ class Calls(unittest.TestCase):
 
     def test_commands_of_the_server_answer_as_in_redis(self):
         self.listen("SSUBSCRIBE", "s")
-        with RedisServer() as redis, redis.connect() as theirs, redis.connect() as listener:
-            listener.call("SSUBSCRIBE", "s")
+        with RedisServer() as redis, redis.connect() as theirs:
+            for _ in self.ring.nodes:
+                self.enterContext(redis.connect()).call("SSUBSCRIBE", "s")
             scripts = ["return redis.call('%s')" % "', '".join(line.split()) for line in (
                 "spublish s 1", "pubsub shardnumsub s t", "pubsub shardchannels s", "pubsub numpat",
                 "command getkeys set a b", "slowlog get x", "info nothing", "config get port")]

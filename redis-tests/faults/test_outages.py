@@ -157,8 +157,8 @@ class OutagesTest(unittest.TestCase):
                 int(info["cluster_slots_fail"]))
 
     def assert_shown(self, connection, cluster, down):
-        """Exactly the nodes in `down` must be down in NODES, SHARDS and DYN.NODES, and last in
-        SLOTS."""
+        """Exactly the nodes in `down` must be down in NODES, SHARDS and DYN.NODES, and missing
+        in SLOTS."""
         def in_nodes():
             lines = [line.split() for line in connection.call("CLUSTER", "NODES").decode().splitlines()]
             self.assertEqual(len(lines), len(cluster.nodes))
@@ -167,12 +167,11 @@ class OutagesTest(unittest.TestCase):
             return {line[0] for line in lines if line[7] == "disconnected"}
         wait_until(lambda: in_nodes() == set(down))
         shards = [pairs(shard) for shard in connection.call("CLUSTER", "SHARDS")]
-        health = {pairs(shard["nodes"][0])["id"].decode(): pairs(shard["nodes"][0])["health"]
-                  for shard in shards}
+        health = {pairs(node)["id"].decode(): pairs(node)["health"]
+                  for shard in shards for node in shard["nodes"]}
         self.assertEqual({node for node, is_ in health.items() if is_ == b"fail"}, set(down))
         for _, _, *nodes in connection.call("CLUSTER", "SLOTS"):
-            are_down = [node[2].decode() in down for node in nodes]
-            self.assertEqual(are_down, sorted(are_down))
+            self.assertEqual({node[2].decode() for node in nodes}, set(health) - set(down))
 
     def test_keys_whose_replicas_are_gone_are_written_and_read(self):
         with Cluster(5) as cluster:

@@ -41,8 +41,7 @@ def replies_until_closed(client):
         return replies
 
 
-def events_by_key(subscriber, admin):
-    admin.call("PUBLISH", "__keyspace@end", "end")
+def events_by_key(subscriber):
     events = collections.defaultdict(list)
     while (message := subscriber.read()[1])[3] != b"end":
         events[message[2]].append(message[3])
@@ -85,11 +84,11 @@ class RandomPipelines(BesideRedis):
                     for count in (3, 12, 80):
                         self.expect_as_redis(*pair, commands.take(count))
                     self.expect_as_redis(*pair, commands.reads())
-                    expected = events_by_key(subscribers[-1], self.admins[-1])
-                    self.assertEqual(events_by_key(subscribers[at], self.admins[at]), expected)
+                    for admin in (self.admins[at], self.admins[-1]):
+                        admin.call("PUBLISH", "__keyspace@end", "end")
+                    *heard, expected = map(events_by_key, subscribers)
+                    self.assertEqual(heard, [expected] * self.size)
                     self.assertEqual(bool(expected), bool(events))
-                    for subscriber in subscribers[:at] + subscribers[at + 1:-1]:
-                        self.assertEqual(subscriber.read()[1][3], b"end")
 
     def test_random_pipelines(self):
         self.play()

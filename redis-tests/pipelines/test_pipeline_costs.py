@@ -4,7 +4,7 @@ import itertools
 import re
 import unittest
 
-from cluster import ReplyError, pairs
+from cluster import ReplyError, pairs, wait_until
 from pipeline_rings import CACHE, SHARDED, STRICT, UNSHARDED, SharedRing
 from random_pipelines import CALL, sha_of
 
@@ -28,14 +28,20 @@ class Messages(SharedRing):
         self.assertEqual([reply for reply in replies if isinstance(reply, ReplyError)], [])
         return self.received() - before
 
-    def expect_few_messages(self, user=None):
+    def expect_few_messages(self, user=None, listens=False):
         """A request that travels alone needs at least two messages."""
         keys = ["app:{%d}%d" % (i % 2, i) for i in range(8)]
         requests = [request for key in keys for request in requests_on(key)]
         for db, place in itertools.product(self.databases, (0, -1)):
             with self.subTest(db=db, at_home=place == 0):
-                client = self.connect(self.ring.in_order_of(keys[0], db)[place], db, user)
-                together = min(self.cost(client, sum(requests, [])) for _ in range(TRIES))
+                node = self.ring.in_order_of(keys[0], db)[place]
+                client = self.connect(node, db, user)
+                with node.connect() as subscriber:  # at another node, each event is a message
+                    if listens:
+                        subscriber.call("PSUBSCRIBE", "__key*")
+                    wait_until(lambda: sum(admin.call("PUBLISH", "__key", "")
+                                           for admin in self.admins) == listens * self.size)
+                    together = min(self.cost(client, sum(requests, [])) for _ in range(TRIES))
                 self.assertGreater(together, 0)
                 self.assertLessEqual(together, len(requests))
 
@@ -48,9 +54,7 @@ class Messages(SharedRing):
     def test_so_does_one_with_events(self):
         for admin in self.admins:
             admin.call("CONFIG", "SET", "notify-keyspace-events", "KEA")
-        for node in self.ring.nodes:
-            self.connect(node, 0).call("PSUBSCRIBE", "__key*")
-        self.expect_few_messages()
+        self.expect_few_messages(listens=True)
 
 
 class Ring(Messages, unittest.TestCase):

@@ -223,14 +223,13 @@ class ThreeNodes(unittest.TestCase):
         for link in links:
             self.assertLess(abs(link["create-time"] - time.time() * 1000), 600000)
 
-    def test_preflist_heads_the_slots_of_the_cluster_map(self):
+    def test_preflist_heads_the_slots_of_the_ring(self):
         a = self.nodes[0]
-        slots = a.call("CLUSTER", "SLOTS")
+        runs = a.call("DYN.RING")
         for key in ("a", "b", "{tag}x", "some longer key"):
             slot = a.call("CLUSTER", "KEYSLOT", key)
             preference = [entry[0] for entry in a.call("DYN.PREFLIST", key)]
-            run = [run for run in slots if run[0] <= slot <= run[1]][0]
-            self.assertEqual([node[2] for node in run[2:]], preference)
+            self.assertEqual([run[2] for run in runs if run[0] <= slot <= run[1]], [preference])
 
     def test_explain_names_three_replicas_that_agree(self):
         a, b, _ = self.nodes

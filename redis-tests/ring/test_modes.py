@@ -7,6 +7,7 @@ from cluster import Cluster, RedisServer, ReplyError, pairs, wait_until
 
 LIBRARY = "#!lua name=shop\nredis.register_function('price', function() return %d end)"
 TWO_KEYS = ("EVAL", "return redis.call('COPY', KEYS[1], KEYS[2])", 2, "a", "b")
+COUNTS_IN_SLOT = "return redis.call('CLUSTER', 'COUNTKEYSINSLOT', 15495)"
 TRANSACTION = [("MULTI",), ("SET", "a", 1), ("SET", "b", 1), ("EXEC",)]
 
 
@@ -37,20 +38,6 @@ class Standalone(unittest.TestCase):
             self.assertEqual(ring.nodes[1].status("execs-over-slots"), 0)
             script = "redis.call('SELECT', 2) return redis.call('GET', 'b')"
             self.assertRegex(str(ours.ask("EVAL", script, 1, "a")), "^CROSSSLOT .*one database$")
-
-    def test_an_exec_lists_and_counts_keys_in_its_order(self):
-        looks = [("DBSIZE",), ("KEYS", "*"), ("SCAN", 0), ("RANDOMKEY",), ("SCAN", "no cursor")]
-        commands = [("MULTI",), *looks, ("SET", "a", 1), *looks, ("RENAME", "a", "b"), *looks,
-                    ("DEL", "b"), ("EXEC",), ("MULTI",), *looks, ("EXEC",)]
-        with Cluster(4, redis_mode="standalone") as ring, RedisServer() as redis:
-            for node, version in itertools.product(ring.nodes, (2, 3)):
-                with node.connect() as ours, redis.connect() as theirs:
-                    for client in (ours, theirs):
-                        client.call("HELLO", version)
-                    wait_until(lambda: ours.call("DBSIZE") == 0)
-                    for command in commands:
-                        self.assertEqual(ours.raw(*command), theirs.raw(*command))
-                self.assertEqual(node.status("execs-over-slots"), 0)
 
     def test_cluster_enabled_is_another_name(self):
         for value, mode in (("no", b"standalone"), ("yes", b"cluster")):
@@ -92,6 +79,65 @@ class Both(unittest.TestCase):
             ring.nodes[0].stop()
             self.assertEqual(ring.nodes[0].log().count("redis-mode standalone"), 1)
 
+    def test_an_exec_lists_and_counts_keys_in_its_order(self):
+        looks = [("DBSIZE",), ("KEYS", "*"), ("SCAN", 0), ("RANDOMKEY",), ("SCAN", "no cursor")]
+        commands = [("MULTI",), *looks, ("SET", "a", 1), *looks, ("RENAME", "a", "b"), *looks,
+                    ("DEL", "b"), ("EXEC",), ("MULTI",), *looks, ("EXEC",)]
+        with Cluster(4, together="0-15") as ring, RedisServer() as redis:
+            for node, version in itertools.product(ring.nodes, (2, 3)):
+                with node.connect() as ours, redis.connect() as theirs:
+                    for client in (ours, theirs):
+                        client.call("HELLO", version)
+                    wait_until(lambda: ours.call("DBSIZE") == 0)
+                    for command in commands:
+                        self.assertEqual(ours.raw(*command), theirs.raw(*command))
+                self.assertEqual(node.status("execs-over-slots"), 0)
+
+    def check_map(self, ring, live):
+        """All three maps must name Sentinel's master, with all other nodes as its replicas."""
+        master = ring.master()
+        master_id = master.id().encode()
+        for node in live:
+            with node.connect() as client:
+                (first, last, *nodes), = client.call("CLUSTER", "SLOTS")
+                self.assertEqual((first, last, nodes[0][1]), (0, 16383, master.port))
+                self.assertCountEqual([one[1] for one in nodes], [one.port for one in live])
+                lines = client.call("CLUSTER", "NODES").replace(b"myself,", b"").splitlines()
+                self.assertRegex(lines[0], b"^%s .* master - .* 0-16383$" % master_id)
+                for line in lines[1:]:
+                    self.assertRegex(line, b" slave(,fail)? %s .*connected$" % master_id)
+                shard, = map(pairs, client.call("CLUSTER", "SHARDS"))
+                self.assertEqual([(pairs(one)["id"], pairs(one)["role"]) for one in shard["nodes"]],
+                                 [(master_id, b"master")] +
+                                 [(line[:40], b"replica") for line in lines[1:]])
+                self.assertEqual((shard["slots"], len(lines)), ([0, 16383], len(ring.nodes)))
+                self.assertIn(b"cluster_size:1\r", client.call("CLUSTER", "INFO"))
+                moved = f"MOVED 15495 127.0.0.1:{master.port}"
+                self.assertEqual(str(client.ask("GET", "a")), "None" if node is master else moved)
+                self.assertEqual(client.pipeline([("READONLY",), ("GET", "a")]), ["OK", None])
+
+    def test_the_map_has_one_master_also_after_its_death(self):
+        with Cluster(5, moved="yes") as ring:
+            self.check_map(ring, ring.nodes)
+            master, master_id = ring.master(), ring.master().id()
+            master.kill()
+            live = [node for node in ring.nodes if node is not master]
+            for node in live:
+                node.await_down(master_id)
+            self.check_map(ring, live)
+
+    def test_each_node_knows_the_shard_and_the_keys_of_each_slot(self):
+        keys = sorted(b"{a}%d" % number for number in range(1200))  # more than a page
+        with Cluster(4, engine="memory", w=3) as ring:
+            clients = [self.enterContext(node.connect()) for node in ring.nodes]
+            clients[0].pipeline([("SET", key, 1) for key in [*keys, *range(100)]])
+            self.assertEqual(len({client.call("CLUSTER", "MYSHARDID") for client in clients}), 1)
+            for client in clients:
+                self.assertEqual(client.call("CLUSTER", "COUNTKEYSINSLOT", 15495), len(keys))
+                self.assertEqual(sorted(client.call("CLUSTER", "GETKEYSINSLOT", 15495, 2000)), keys)
+                self.assertEqual(len(client.call("CLUSTER", "GETKEYSINSLOT", 15495, 3)), 3)
+                self.assertIn(client.call("EVAL", COUNTS_IN_SLOT, 0), (0, len(keys)))
+
 
 class ClusterClients(unittest.TestCase):
 
@@ -128,6 +174,16 @@ class ClusterClients(unittest.TestCase):
         self.assertEqual({run[2][1] for run in runs}, {node.port for node in self.ring.nodes})
         self.assertEqual([slot for run in runs for slot in range(run[0], run[1] + 1)],
                          list(range(16384)))
+        self.assertTrue(all(one[2:] != after[2:] for one, after in zip(runs, runs[1:])))
+        for shard in self.clients[0].call("CLUSTER", "SHARDS"):
+            numbers = pairs(shard)["slots"]
+            self.assertTrue(all(a + 1 < b for a, b in zip(numbers[1::2], numbers[2::2])))
+        for line in self.clients[0].call("CLUSTER", "NODES").splitlines():
+            ends = [[int(end) for end in word.split(b"-")] for word in line.split()[8:]]
+            self.assertTrue(all(a[-1] + 1 < b[0] for a, b in zip(ends, ends[1:])), line)
+        own = self.clients[0].call("CLUSTER", "MYID")
+        self.assertEqual(self.clients[0].call("CLUSTER", "REPLICAS", own), [])
+        self.assertEqual(self.clients[0].call("CLUSTER", "MYSHARDID"), own)
 
     def test_a_change_through_every_master_is_no_error(self):
         def tell_all(*command):

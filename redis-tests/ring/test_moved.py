@@ -1,4 +1,4 @@
-"""With `moved`, only a client that asked for the map is sent to a key's first live replica."""
+"""With `moved`, only a client that asked for the map is sent to a key's master."""
 
 import subprocess
 import unittest
@@ -10,7 +10,7 @@ class Moved(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.ring = Cluster(4, n=3, moved="yes").start()
+        cls.ring = Cluster(4, n=3, moved="yes", redis_mode="cluster").start()
         cls.node = cls.ring.nodes[0]
         cls.ports = {node.port for node in cls.ring.nodes}
 
@@ -80,7 +80,7 @@ class Moved(unittest.TestCase):
         self.assertTrue(out.endswith("OK\nfollowed\n"), out)
 
     def test_a_dead_first_replica_is_not_pointed_at(self):
-        with Cluster(3, moved="yes") as ring:
+        with Cluster(3, moved="yes", redis_mode="cluster") as ring:
             with ring.nodes[0].connect() as connection, ring.nodes[0].connect() as plain:
                 connection.call("CLUSTER", "SLOTS")
                 dead = ring.nodes[2]

@@ -142,7 +142,7 @@ class Maps(unittest.TestCase):
         wait_until(agree, lambda: connection.call("CLUSTER", "NODES").decode())
 
     def test_nodes_shards_and_slots_name_the_same_live_node(self):
-        with Cluster(3) as cluster, cluster.nodes[0].connect() as connection:
+        with Cluster(3, redis_mode="cluster") as cluster, cluster.nodes[0].connect() as connection:
             self.wait_for_masters(connection, cluster.nodes)
             cluster.nodes[2].kill()
             self.wait_for_masters(connection, cluster.nodes[:2])

@@ -93,8 +93,7 @@ class RingChangesTest(unittest.TestCase):
             with node.connect() as connection:
                 runs = connection.call("CLUSTER", "SLOTS")
             covered = sum(last - first + 1 for first, last, *_ in runs)
-            firsts = {run[2][1] for run in runs}
-            return covered == 16384 and firsts == ports
+            return covered == 16384 and {one[1] for run in runs for one in run[2:]} == ports
         for node in cluster.nodes:
             wait_until(lambda: is_right(node), "CLUSTER SLOTS does not follow")
 
@@ -251,13 +250,13 @@ class RingChangesTest(unittest.TestCase):
     @unittest.skipUnless(RedisCluster, "python3-redis is not installed")
     def test_a_client_with_an_old_map_is_served(self):
         keys = ["old:%d" % i for i in range(60)]
-        with Cluster(4, node_timeout=1500, gossip_interval=300) as cluster, \
+        with Cluster(4, node_timeout=1500, gossip_interval=300, redis_mode="cluster") as cluster, \
              contextlib.redirect_stderr(io.StringIO()):  # redis-py prints what it retries
             self.asked = cluster.nodes[0]
             client = RedisCluster(host="127.0.0.1", port=self.asked.port, decode_responses=True)
             first_map = {node.port for node in client.get_nodes()}
             self.assertEqual(self.assert_served(client, keys, "1"), 0)
-            self.asked = cluster.add()
+            self.asked = cluster.add(redis_mode="cluster")
             cluster.wait_ready()
             self.assertGreater(self.assert_served(client, keys, "2"), 0)
 

@@ -62,7 +62,7 @@ class RingEvents(unittest.TestCase):
     def wait_for_sweeps(self, keys):
         wait_until(lambda: sum(self.tell_all("DBSIZE")) == keys)
 
-    def check_meetings(self, listeners):
+    def check_meetings(self):
         """Without a sweep, only the commands find the expired keys."""
         with RedisServer("--" + EVENTS, "KA", "--enable-debug-command", "yes") as redis, \
                 redis.connect() as client:
@@ -70,9 +70,9 @@ class RingEvents(unittest.TestCase):
             subscriber = self.subscriber(redis)
             meet_expired_keys(client)
             expected = heard([subscriber], [client])
-        for node, client in zip(self.ring.nodes, self.clients):
+        for client in self.clients:
             self.tell_all("DEBUG", "SET-ACTIVE-EXPIRE", 0)
-            subscribers = [self.subscriber(other) for other in listeners(node)]
+            subscribers = [self.subscriber(other) for other in self.ring.nodes]
             meet_expired_keys(client)
             self.tell_all("DEBUG", "SET-ACTIVE-EXPIRE", 1)
             self.wait_for_sweeps(7 * 5)
@@ -81,11 +81,11 @@ class RingEvents(unittest.TestCase):
 
     def test_a_command_announces_an_expiry_first_and_once(self):
         self.start("both", notify_keyspace_events="KA")
-        self.check_meetings(lambda coordinator: [coordinator])
+        self.check_meetings()
 
-    def test_standalone_subscribers_hear_that_at_every_node(self):
+    def test_so_it_does_in_an_unsharded_database(self):
         self.start("standalone", notify_keyspace_events="KA")
-        self.check_meetings(lambda coordinator: self.ring.nodes)
+        self.check_meetings()
 
     def write_through_all(self):
         """Returns the events to expect, and those that a subscriber at each node has heard."""
@@ -104,8 +104,8 @@ class RingEvents(unittest.TestCase):
         expected, lists = self.write_through_all()
         self.assertEqual(sorted(sum(lists, [])), expected)
 
-    def test_a_standalone_setting_holds_on_all_nodes_also_on_one_that_was_away(self):
-        self.start("standalone")
+    def test_a_setting_holds_on_all_nodes_also_on_one_that_was_away(self):
+        self.start("both")
         away = self.ring.nodes[4]
         away.kill()
         self.clients[0].call("CONFIG", "SET", EVENTS, "KA")
@@ -117,8 +117,8 @@ class RingEvents(unittest.TestCase):
         expected, lists = self.write_through_all()
         self.assertEqual([sorted(events) for events in lists], [expected] * 5)
 
-    def test_standalone_counts_are_those_of_one_redis(self):
-        self.start("standalone")
+    def test_counts_are_those_of_one_redis(self):
+        self.start("both")
         redis = self.enterContext(RedisServer())
         reference = self.enterContext(redis.connect())
 

@@ -15,7 +15,8 @@ class RoundsInMotionTest(unittest.TestCase):
         with Cluster(3) as cluster, cluster.nodes[0].connect() as client:
             first = cluster.nodes[0]
             client.pipeline([("SET", f"ballast:{i}", os.urandom(4000)) for i in range(1000)])
-            led = {slot for run in client.call("CLUSTER", "SLOTS") if run[2][1] == first.port
+            own = first.id().encode()
+            led = {slot for run in client.call("DYN.RING") if run[2][0] == own
                    for slot in range(run[0], run[1] + 1)}
             keys = [key for key in (b"%d" % i for i in range(1000))
                     if binascii.crc_hqx(key, 0) % 16384 in led][:PROGRAMS]

@@ -37,7 +37,8 @@ class RingTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.tls_ports = free_ports(3)
-        cls.ring = Cluster(3, tls_port=cls.tls_ports, moved="yes", **OURS.options()).start()
+        cls.ring = Cluster(3, tls_port=cls.tls_ports, moved="yes", redis_mode="cluster",
+                           **OURS.options()).start()
         cls.addClassCleanup(cls.ring.stop)
         cls.node = cls.ring.nodes[0]
 

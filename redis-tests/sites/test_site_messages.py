@@ -69,7 +69,7 @@ class Relays(WithSubscribers):
         self.await_copies(3, listeners, "EVAL", SCRIPT, 0, "news")
         self.await_copies(1, self.listen(far, "SSUBSCRIBE", "news"), "SPUBLISH", "news")
         texts = [TEXT * 9, b"behind a frame for the other link"]
-        self.assertEqual(self.a.pipeline([("PUBLISH", "news", text) for text in texts]), [0, 0])
+        self.assertEqual(self.a.pipeline([("PUBLISH", "news", text) for text in texts]), [3, 3])
         self.hear(listeners, texts)
         for listener in listeners:
             listener.close()

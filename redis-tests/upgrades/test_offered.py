@@ -174,7 +174,7 @@ def offered():
     """This build's facts, by list and subject."""
     lists = {"options.txt": by_subject([*starts(), *options()]),
              "cartwheelctl.txt": by_subject(ctl_commands())}
-    with ring_with_http(2, enable_debug_command="yes") as ring, ring.nodes[0].connect() as client:
+    with ring_with_http(2, enable_debug_command="yes") as ring, ring.master().connect() as client:
         client.call("HELLO", "3")
         rows = commands(client.call("COMMAND"), client.call("COMMAND", "DOCS"))
         lists["commands.txt"] = by_subject(rows)

@@ -1,11 +1,13 @@
 // CLUSTER and related commands show the ring in the terms of Redis Cluster, for cluster clients and
-// redis-cli. A node is "master" of the slots whose first live replica it is. N - 1 other nodes hold
-// copies of them, too. Any node serves any key, so nothing here moves a client.
+// redis-cli. Any node serves any key, so nothing here moves a client.
+//
+// Clients add up what all masters list, count and publish. In `both` mode each node covers the
+// ring, so the map has one master. In `cluster` mode each node is a master, of the slots whose
+// first live replica it is.
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
-#include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,11 +15,12 @@
 #include "base/sort.h"
 #include "base/text.h"
 #include "server/commands/families.h"
+#include "server/commands/slot_keys.h"
 #include "server/commands/slot_stats.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
 #include "server/execution/ring_view.h"
-#include "storage/record.h"
+#include "server/sentinel/sentinel_master.h"
 
 namespace cartwheel {
 namespace {
@@ -28,6 +31,40 @@ bool IsPort(int64_t number) { return number > 0 && number <= 65535; }
 
 auto AliveAt(const Node& node) {
   return [&node](NodeId id) { return node.cluster().IsAlive(id); };
+}
+
+// Clients look for the line with "myself". So a node that has left its ring lists itself, too.
+std::vector<Member> ShownMembers(const Server& server) {
+  std::vector<Member> members = server.node->cluster().state().members;
+  if (server.node->cluster().ready()) return members;
+  Member& self = members.emplace_back();
+  self.id = server.node->id();
+  self.host = server.options.announce_host;
+  self.port = server.options.announce_port;
+  self.bus_port = server.options.announce_bus_port;
+  return members;
+}
+
+// A master with its slots and replicas, as clients see them.
+struct ShownShard {
+  std::vector<Member> nodes;  // the master comes first
+  std::vector<SlotRun> runs;
+};
+
+std::vector<ShownShard> ShownShards(const Server& server) {
+  const Node& node = *server.node;
+  std::vector<Member> members = ShownMembers(server);
+  if (server.options.ActsAsOneRedis()) {
+    const auto master = std::ranges::find(members, MasterOfRing(node), &Member::id);
+    // An elected leader may just have been removed.
+    if (master != members.end()) std::rotate(members.begin(), master, master + 1);
+    return {{std::move(members), {{0, kSlotCount - 1, {}}}}};
+  }
+  auto runs = FirstReplicaRuns(node.cluster().ring(), AliveAt(node));
+  std::vector<ShownShard> shards;
+  shards.reserve(members.size());
+  for (const Member& member : members) shards.push_back({{member}, std::move(runs[member.id])});
+  return shards;
 }
 
 // With fewer than W live members no write can succeed, so the state is "fail". Some clients then
@@ -43,7 +80,9 @@ void ClusterInfo(Call& call) {
   const bool reads = ready && live >= node.cluster().ring().r();
   const uint32_t slots = ready ? kSlotCount : 0;
   const uint32_t failed = writes && reads ? SlotsOutOfReach(node.cluster().ring(), alive) : slots;
-  const size_t size = ready ? FirstReplicaRuns(node.cluster().ring()).size() : 0;
+  size_t size = ready ? 1 : 0;
+  if (ready && !call.server().options.ActsAsOneRedis())
+    size = FirstReplicaRuns(node.cluster().ring()).size();
   call.Reply().Verbatim("txt",
                         fmt::format("cluster_state:{}\r\n"
                                     "cluster_slots_assigned:{}\r\n"
@@ -64,91 +103,74 @@ void ClusterInfo(Call& call) {
 
 void ClusterMyId(Call& call) { call.Reply().Bulk(FormatNodeId(call.server().node->id())); }
 
-// Clients look for the line with "myself". So a node that has left its ring lists itself, too.
-std::vector<Member> ShownMembers(const Server& server) {
-  std::vector<Member> members = server.node->cluster().state().members;
-  if (server.node->cluster().ready()) return members;
-  Member& self = members.emplace_back();
-  self.id = server.node->id();
-  self.host = server.options.announce_host;
-  self.port = server.options.announce_port;
-  self.bus_port = server.options.announce_bus_port;
-  return members;
+void ClusterMyShardId(Call& call) {
+  if (!call.server().options.ActsAsOneRedis()) return ClusterMyId(call);
+  if (!RingKnown(call)) return;
+  call.Reply().Bulk(FormatNodeId(call.server().node->cluster().state().ring_id));
 }
 
-// Replies with one line per member. This node marks the members that it considers down.
+// A line of CLUSTER NODES, without its end. This node marks the members that it considers down.
+std::string LineOfNode(Call& call, const ShownShard& shard, const Member& member) {
+  const Node& node = *call.server().node;
+  const bool alive = node.cluster().IsAlive(member.id);
+  const NodeId master = shard.nodes.front().id;
+  const bool is_master = member.id == master;
+  std::string line =
+      fmt::format("{} {}:{}@{} {}{}{} {} 0 0 {} {}", FormatNodeId(member.id), member.host,
+                  call.server().PortFor(call.session(), member), member.bus_port,
+                  member.id == node.id() ? "myself," : "", is_master ? "master" : "slave",
+                  alive ? "" : ",fail", is_master ? "-" : FormatNodeId(master),
+                  node.cluster().state().epoch, alive ? "connected" : "disconnected");
+  if (!is_master) return line;
+  for (const SlotRun& run : shard.runs) {
+    line += fmt::format(" {}", run.first);
+    if (run.last != run.first) line += fmt::format("-{}", run.last);
+  }
+  return line;
+}
+
 void ClusterNodes(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
-  const Node& node = *call.server().node;
-  const auto runs = FirstReplicaRuns(node.cluster().ring(), AliveAt(node));
   std::string text;
-  for (const Member& member : ShownMembers(call.server())) {
-    const bool alive = node.cluster().IsAlive(member.id);
-    text += fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}", FormatNodeId(member.id), member.host,
-                        call.server().PortFor(call.session(), member), member.bus_port,
-                        member.id == node.id() ? "myself," : "", alive ? "" : ",fail",
-                        node.cluster().state().epoch, alive ? "connected" : "disconnected");
-    const auto found = runs.find(member.id);
-    if (found != runs.end()) {
-      for (const SlotRun& run : found->second) {
-        text += fmt::format(" {}", run.first);
-        if (run.last != run.first) text += fmt::format("-{}", run.last);
-      }
-    }
-    text += '\n';
+  for (const ShownShard& shard : ShownShards(call.server())) {
+    for (const Member& member : shard.nodes) text += LineOfNode(call, shard, member) + '\n';
   }
   call.Reply().Verbatim("txt", text);
 }
 
-// Clients keep one role for each node, and scan only the masters. So in `cluster` mode, where each
-// node lists only its own keys, no node may appear as a replica.
-std::vector<SlotRun> ShownRuns(const Server& server) {
-  const Node& node = *server.node;
-  if (server.options.mode != RedisMode::kCluster)
-    return ReplicaRuns(node.cluster().ring(), AliveAt(node));
-  std::vector<SlotRun> shown;
-  for (const auto& [master, runs] : FirstReplicaRuns(node.cluster().ring(), AliveAt(node))) {
-    for (const SlotRun& run : runs) shown.push_back({run.first, run.last, {master}});
-  }
-  Sort(&shown, {}, &SlotRun::first);
-  return shown;
-}
-
+// As in Redis, it leaves out the replicas that are down.
 void ClusterSlots(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
-  const Node& node = *call.server().node;
-  const std::vector<SlotRun> runs = ShownRuns(call.server());
+  const auto alive = AliveAt(*call.server().node);
+  std::vector<ShownShard> shards = ShownShards(call.server());
+  std::vector<std::pair<SlotRun, const ShownShard*>> runs;
+  for (ShownShard& shard : shards) {
+    const NodeId master = shard.nodes.front().id;
+    std::erase_if(shard.nodes,
+                  [&](const Member& one) { return one.id != master && !alive(one.id); });
+    for (const SlotRun& run : shard.runs) runs.emplace_back(run, &shard);
+  }
+  Sort(&runs, {}, [](const auto& run) { return run.first.first; });
   ReplyWriter reply = call.Reply();
   reply.Array(runs.size());
-  for (const SlotRun& run : runs) {
-    reply.Array(2 + run.nodes.size());
+  for (const auto& [run, shard] : runs) {
+    reply.Array(2 + shard->nodes.size());
     reply.Integer(run.first);
     reply.Integer(run.last);
-    for (const NodeId id : run.nodes) {
-      const Member* member = node.cluster().state().Find(id);
+    for (const Member& member : shard->nodes) {
       reply.Array(4);
-      reply.Bulk(member != nullptr ? std::string_view(member->host) : "");
-      reply.Integer(member != nullptr ? call.server().PortFor(call.session(), *member) : 0);
-      reply.Bulk(FormatNodeId(id));
+      reply.Bulk(member.host);
+      reply.Integer(call.server().PortFor(call.session(), member));
+      reply.Bulk(FormatNodeId(member.id));
       reply.Map(0);
     }
   }
 }
 
-void WriteShard(Call& call, ReplyWriter* reply, const Member& member, bool alive,
-                const std::vector<SlotRun>& runs) {
+void WriteNodeOfShard(Call& call, ReplyWriter* reply, const Member& member, bool is_master) {
   const uint16_t tls_port = call.server().TlsPortOf(member.id);
-  reply->Map(2);
-  reply->Bulk("slots");
-  reply->Array(2 * runs.size());
-  for (const SlotRun& run : runs) {
-    reply->Integer(run.first);
-    reply->Integer(run.last);
-  }
-  reply->Bulk("nodes");
-  reply->Array(1);
   reply->Map(tls_port != 0 ? 8 : 7);
   reply->Bulk("id");
   reply->Bulk(FormatNodeId(member.id));
@@ -163,103 +185,58 @@ void WriteShard(Call& call, ReplyWriter* reply, const Member& member, bool alive
   reply->Bulk("endpoint");
   reply->Bulk(member.host);
   reply->Bulk("role");
-  reply->Bulk("master");
+  reply->Bulk(is_master ? "master" : "replica");
   reply->Bulk("replication-offset");
   reply->Integer(0);
   reply->Bulk("health");
-  reply->Bulk(alive ? "online" : "fail");
+  reply->Bulk(call.server().node->cluster().IsAlive(member.id) ? "online" : "fail");
 }
 
-// A shard is one node, with the slots whose first live replica it is. Their copies are spread over
-// all other nodes. A node belongs to only one shard, so none is listed as a replica.
 void ClusterShards(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
   const Node& node = *call.server().node;
-  const auto runs = FirstReplicaRuns(node.cluster().ring(), AliveAt(node));
+  std::vector<ShownShard> shards = ShownShards(call.server());
+  std::erase_if(shards, [&node](const ShownShard& shard) {
+    return node.cluster().state().Find(shard.nodes.front().id) == nullptr;
+  });
   ReplyWriter reply = call.Reply();
-  reply.Array(node.cluster().state().members.size());
-  for (const Member& member : node.cluster().state().members) {
-    const auto found = runs.find(member.id);
-    WriteShard(call, &reply, member, node.cluster().IsAlive(member.id),
-               found != runs.end() ? found->second : std::vector<SlotRun>{});
+  reply.Array(shards.size());
+  for (const ShownShard& shard : shards) {
+    reply.Map(2);
+    reply.Bulk("slots");
+    reply.Array(2 * shard.runs.size());
+    for (const SlotRun& run : shard.runs) {
+      reply.Integer(run.first);
+      reply.Integer(run.last);
+    }
+    reply.Bulk("nodes");
+    reply.Array(shard.nodes.size());
+    for (const Member& member : shard.nodes)
+      WriteNodeOfShard(call, &reply, member, member.id == shard.nodes.front().id);
   }
 }
 
-// REPLICAS and SLAVES are always empty: every node is a master of its slots.
 void ClusterReplicas(Call& call) {
   if (!RingKnown(call)) return;
   const NodeId id = ParseNodeId(call.arg(2));
   if (id == 0 || call.server().node->cluster().state().Find(id) == nullptr) {
     return call.Error("ERR Unknown node " + std::string(call.arg(2).substr(0, 128)));
   }
-  call.Reply().Array(0);
+  for (const ShownShard& shard : ShownShards(call.server())) {
+    if (shard.nodes.front().id != id) continue;
+    call.Reply().Array(shard.nodes.size() - 1);
+    for (const Member& member : std::span(shard.nodes).subspan(1))
+      call.Reply().Bulk(LineOfNode(call, shard, member));
+    return;
+  }
+  call.Error("ERR The specified node is not a master");
 }
 
 void ClusterKeySlot(Call& call) {
   if (!RingKnown(call)) return;
   call.Reply().Integer(
       call.server().node->cluster().state().settings.keys.SlotOf(call.db(), call.arg(2)));
-}
-
-// Counts only the copies on this node.
-void ClusterCountKeysInSlot(Call& call) {
-  const auto slot = ParseInteger(call.arg(2));
-  if (!slot) return call.Error("ERR value is not an integer or out of range");
-  if (*slot < 0 || *slot >= kSlotCount) return call.Error("ERR Invalid slot");
-  call.Reply().Integer(static_cast<int64_t>(
-      call.server().engine->ValueCount(call.db(), static_cast<uint16_t>(*slot))));
-}
-
-// A slot may hold millions of keys, with few in this db. Serve other clients after this many.
-constexpr uint32_t kSliceRecords = 10'000;
-constexpr int64_t kSlotPauseUs = 1000;
-
-struct SlotKeysState : CallState {
-  Position from;
-  uint64_t count = 0;
-  std::vector<std::string> keys;
-};
-
-void ListKeysInSlot(Call& call) {
-  SlotKeysState& state = call.StateAs<SlotKeysState>();
-  uint32_t looked = 0;
-  bool more = false;
-  const auto visit = [&](const Position& position, ScannedRecord& met) {
-    if (looked++ == kSliceRecords) {
-      state.from = position;
-      more = true;
-      return false;
-    }
-    const auto& record = met.Head();
-    if (record && record->has_value && record->db == call.db()) {
-      state.keys.emplace_back(record->key);
-    }
-    return state.keys.size() < state.count;
-  };
-  if (state.count > 0) {
-    const auto scanned = call.server().engine->Scan(
-        state.from, Position{state.from.slot, UINT64_MAX, UINT64_MAX}, visit);
-    if (!scanned) return call.Error("ERR " + scanned.error().message);
-  }
-  if (more) return call.Later(kSlotPauseUs, ListKeysInSlot);
-  ReplyWriter reply = call.Reply();
-  reply.Array(state.keys.size());
-  for (const std::string& key : state.keys) reply.Bulk(key);
-}
-
-void ClusterGetKeysInSlot(Call& call) {
-  const auto slot = ParseInteger(call.arg(2));
-  const auto count = ParseInteger(call.arg(3));
-  if (!slot || !count) return call.Error("ERR value is not an integer or out of range");
-  if (*slot < 0 || *slot >= kSlotCount || *count < 0) {
-    return call.Error("ERR Invalid slot or number of keys");
-  }
-  auto state = std::make_unique<SlotKeysState>();
-  state->from.slot = static_cast<uint16_t>(*slot);
-  state->count = static_cast<uint64_t>(*count);
-  call.state = std::move(state);
-  ListKeysInSlot(call);
 }
 
 void ClusterLinks(Call& call) {
@@ -319,15 +296,20 @@ void ClusterForget(Call& call) {
   call.Start(RemoveOperation{{id}, false}, ReplyDecided);
 }
 
+constexpr std::string_view kShownShards =
+    "shows one shard, whose master is Sentinel's; in cluster mode, each node is a shard without "
+    "replicas, and has the slots whose first live replica it is";
+
 constexpr CommandRow kClusterTable[] = {
     {"cluster|countkeysinslot", 3, kStale, kNoKeys, ClusterCountKeysInSlot, "3.0.0",
-     "How many keys of a slot this node holds.", "slot", "covers only this node's copies"},
+     "How many keys a slot has.", "slot",
+     "in cluster mode and in scripts, covers only this node's copies"},
     {"cluster|forget", 3, kAdmin | kNoAsyncLoading | kStale, kNoKeys, ClusterForget, "3.0.0",
      "Takes a node that will not come back out of the ring.", "node-id",
      "removes the node from the whole ring for good, as DYN.REMOVE does; needs a majority; fails "
      "if a member still hears the node"},
-    {"cluster|getkeysinslot", 4, kStale, kNoKeys, ClusterGetKeysInSlot, "3.0.0",
-     "Keys of a slot that this node holds.", "slot count", "covers only this node's copies"},
+    {"cluster|getkeysinslot", 4, kStale, kNoKeys, ClusterGetKeysInSlot, "3.0.0", "Keys of a slot.",
+     "slot count", "in cluster mode, covers only this node's copies"},
     {"cluster|info", 2, kStale, kNoKeys, ClusterInfo, "3.0.0", "The cluster in a few numbers.", "",
      "cluster_state is fail only while fewer than W nodes are alive"},
     {"cluster|keyslot", 3, kStale, kNoKeys, ClusterKeySlot, "3.0.0", "The slot of a key.", "key"},
@@ -337,28 +319,24 @@ constexpr CommandRow kClusterTable[] = {
      "Joins this node, whose ring is empty, to that node's ring.", "ip port [cluster-bus-port]",
      "joins this node, whose ring must be empty, to that node's ring; takes host names, too"},
     {"cluster|myid", 2, kStale, kNoKeys, ClusterMyId, "3.0.0", "The id of this node."},
-    {"cluster|myshardid", 2, kStale, kNoKeys, ClusterMyId, "7.2.0", "The id of this node's shard.",
-     "", "every node is a shard of its own, which has the node's id"},
+    {"cluster|myshardid", 2, kStale, kNoKeys, ClusterMyShardId, "7.2.0",
+     "The id of this node's shard.", "", kShownShards},
     {"cluster|nodes", 2, kStale, kNoKeys, ClusterNodes, "3.0.0",
-     "A line for each node, with the slots whose first live replica it is.", "",
-     "every node is a master; a slot's master is its first live replica"},
+     "A line for each node, with its role and slots.", "", kShownShards},
     {"cluster|replicas", 3, kAdmin | kStale, kNoKeys, ClusterReplicas, "5.0.0",
-     "An empty list: every node is a master.", "node-id", "always empty: every node is a master"},
+     "The lines of a master's replicas.", "node-id", kShownShards},
     {"cluster|shards", 2, kAnytime, kNoKeys, ClusterShards, "7.0.0",
-     "Each node, with the slots whose first live replica it is.", "",
-     "every node is a shard of its own; a slot belongs to the shard of its first live replica"},
+     "Each master, with its slots and replicas.", "", kShownShards},
     {"cluster|slaves", 3, kAdmin | kStale, kNoKeys, ClusterReplicas, "3.0.0",
-     "The old name of REPLICAS.", "node-id", "always empty: every node is a master"},
+     "The old name of REPLICAS.", "node-id", kShownShards},
     {"cluster|slot-stats", -4, kAnytime, kNoKeys, ClusterSlotStatsCommand, "8.2.0",
      "The keys, time and bytes of slots.",
      "filter:(SLOTSRANGE start-slot:integer end-slot:integer | ORDERBY metric [LIMIT "
      "limit:integer] order:[ASC | DESC])",
-     "also lists other masters' slots that this node's clients have used; a time includes the wait "
-     "for replicas; has no memory-bytes"},
+     "a node lists the slots whose first live replica it is, and those that its clients have used; "
+     "a time includes the wait for replicas; has no memory-bytes"},
     {"cluster|slots", 2, kAnytime, kNoKeys, ClusterSlots, "3.0.0",
-     "Runs of slots, each with the nodes that hold it.", "",
-     "lists a slot's replicas in the order of its preference list; nodes that are down come last; "
-     "in cluster mode it lists only the first"},
+     "Runs of slots, each with its master and replicas.", "", kShownShards},
 };
 
 // Cluster clients send these. But every node already serves reads and writes of every key.

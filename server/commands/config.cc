@@ -149,7 +149,7 @@ void ConfigSet(Call& call) {
     const std::string obstacle = TakeValue(&changed, *row, CutComment(*row, call.arg(index + 1)));
     if (!obstacle.empty()) return call.Error(SetFailure(row->name, obstacle));
     last = row->name;
-    shares_events = shares_events || (changed.IsStandalone() && last == kEventsOption);
+    shares_events = shares_events || (changed.ActsAsOneRedis() && last == kEventsOption);
   }
   if (changed.requirepass != call.server().options.requirepass &&
       call.server().users.HaveDefault()) {

@@ -84,9 +84,9 @@ void Subscribe(Call& call, Subscription kind) {
   }
   const bool may_be_skipped =
       server.node != nullptr && server.node->services().audience->MayBeSkipped();
-  if (!server.options.IsStandalone() && !may_be_skipped) return SendChanges(call);
-  // Once a node has confirmed a subscription, no peer's message skips it. If the node is
-  // standalone, all live nodes also count it, and those of its site send their events.
+  if (!server.options.ActsAsOneRedis() && !may_be_skipped) return SendChanges(call);
+  // Once a node has confirmed a subscription, no peer's message skips it. Outside `cluster` mode,
+  // all live nodes also count it, and those of its site send their events.
   call.Start(AudienceOperation{}, [](Call& known, Answer&) { SendChanges(known); });
 }
 
@@ -181,7 +181,7 @@ void PubSubNumPat(Call& call) {
 constexpr uint32_t kListening = kPubSub | kNoScript | kAnytime | kWhileSubscribed | kBarrier;
 constexpr uint32_t kPublishing = kPubSub | kAnytime | kFast | kMayReplicate;
 constexpr uint32_t kAsking = kPubSub | kAnytime;
-constexpr std::string_view kOwnNode = "counts other nodes' subscribers only in standalone mode";
+constexpr std::string_view kOwnNode = "in cluster mode, counts only this node's subscribers";
 
 constexpr CommandRow kPubSubTable[] = {
     {"pubsub|channels", -2, kAsking, kNoKeys, PubSubChannels, "2.8.0", "Channels with subscribers.",
@@ -201,7 +201,7 @@ constexpr CommandRow kPubSubCommands[] = {
      "Listens to the channels that match patterns.", "pattern ..."},
     {"publish", 3, kPublishing, kNoKeys, PublishCommand, "2.0.0",
      "Sends a message to the subscribers of a channel at every node.", "channel message",
-     "the reply counts other nodes' subscribers only in standalone mode; in RESP3, a message to "
+     "in cluster mode, the reply counts only this node's subscribers; in RESP3, a message to "
      "the publisher follows the reply, as since Redis 7.2"},
     {"pubsub", -2, 0, kNoKeys, nullptr, "2.8.0", "Shows channels and counts their subscribers.", "",
      "", kPubSubTable},

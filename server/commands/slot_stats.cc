@@ -35,8 +35,8 @@ bool IsCounted(const Call& call, const SlotColumn& column) {
   return (call.server().options.slot_metrics & column.needs) == column.needs;
 }
 
-// Only a slot's master counts its keys, and each node counts the load of its own clients. So the
-// replies of all nodes add up to the ring's numbers.
+// Only a slot's first live replica counts its keys, and each node counts the load of its own
+// clients. So the replies of all nodes add up to the ring's numbers.
 std::vector<SlotRow> SlotRows(const Call& call, int64_t first, int64_t last) {
   const Server& server = call.server();
   const Node& node = *server.node;

@@ -98,7 +98,7 @@ bool WritesOutsideHome(const QueuedCommand& queued) {
 bool RunsAtHome(const QueuedCommand& queued) { return IsProgram(queued) || queued.in_script; }
 
 // A single Redis also isolates the commands that list or count keys. A home runs those for scripts.
-// So on a standalone ring, each of them joins the call as a script of one line. In a strict
+// So outside `cluster` mode, each of them joins the call as a script of one line. In a strict
 // database, FLUSHDB does so too.
 bool FitsScript(const QueuedCommand& queued) {
   constexpr size_t kMostWords = 100;  // Lua's stack is small
@@ -109,7 +109,7 @@ bool FitsScript(const QueuedCommand& queued) {
 void ChooseCommandsForScripts(Call& call) {
   const Node& node = *call.server().node;
   const bool is_strict = IsInStrictDatabase(call);
-  if ((!call.server().options.IsStandalone() && !is_strict) || !node.cluster().serves() ||
+  if ((!call.server().options.ActsAsOneRedis() && !is_strict) || !node.cluster().serves() ||
       !node.cluster().state().settings.keys.together.Contains(call.db()))
     return;
   Transaction& transaction = call.session().transaction;

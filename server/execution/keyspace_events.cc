@@ -82,8 +82,7 @@ void NoteAnswer(Server* server, const ExpectedEvent& event, const Answer& answer
 void NoteEvicted(Server* server, const Key& key) {
   ++server->counters.evicted_keys;
   if ((server->options.notifications & kNotifyEvicted) == 0) return;
-  if (server->options.mode != RedisMode::kBoth && !server->node->keys().IsFirstLiveReplica(key))
-    return;
+  if (!server->node->keys().IsFirstLiveReplica(key)) return;
   PublishEvent(server, key, "evicted", kNotifyEvicted);
 }
 

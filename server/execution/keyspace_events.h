@@ -1,7 +1,8 @@
 // Keyspace events: changes made through this node. Its subscribers get them on
 // __keyspace@<db>__:<key> and __keyevent@<db>__:<event>, as notify-keyspace-events asks
 // (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/). So do the subscribers of
-// standalone peers. The core announces "expired" (cluster/pubsub/expired_events.h).
+// its peers, except in `cluster` mode. The core announces "expired"
+// (cluster/pubsub/expired_events.h).
 #pragma once
 
 #include <cstdint>

@@ -172,8 +172,8 @@ constexpr OptionRow kTable[] = {
     {"partitioner", "slot", "the hash that places a key: slot (Redis's hash slot) or md5", false,
      ReadPartitioner, PrintPartitioner},
     {"redis-mode", "both",
-     "what clients see: standalone (one Redis; a new ring keeps all databases together), cluster, "
-     "or both",
+     "what clients see: standalone (one Redis; a new ring keeps all databases together), cluster "
+     "(each node is a master), or both (one Redis, which cluster clients see as one master)",
      false, ReadRedisMode, PrintRedisMode},
     {"together", "1-15",
      "databases whose keys share one slot, so that commands on them are atomic (0-15, 1-3,7, none)",

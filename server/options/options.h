@@ -182,6 +182,8 @@ struct Options : PlainOptions {
   // Those that `strict` names, in ascending order. The ring may have others.
   std::vector<uint32_t> StrictDatabases() const;
   bool IsStandalone() const { return mode == RedisMode::kStandalone; }
+  // Whether each node's lists, counts and events cover the ring.
+  bool ActsAsOneRedis() const { return mode != RedisMode::kCluster; }
   // For INFO and HELLO.
   std::string_view ShownMode() const { return IsStandalone() ? "standalone" : "cluster"; }
   std::string_view ShownZone() const {

@@ -63,10 +63,10 @@ std::string MovedText(const Server& server, const Session& session, const Comman
   if ((command.keys[0].flags & kKeyNotKey) != 0 || !node.cluster().ready()) return {};
   const std::optional<uint16_t> slot = SlotOfFirstKey(server, session, command, words);
   if (!slot) return {};
-  const NodeId master = MasterOf(node, *slot);
+  const bool has_one_master = server.options.ActsAsOneRedis();
+  const NodeId master = has_one_master ? MasterOfRing(node) : MasterOf(node, *slot);
   if (master == node.id() || !node.cluster().IsAlive(master)) return {};
-  const auto replicas = node.cluster().ring().Replicas(*slot);
-  const bool holds = std::find(replicas.begin(), replicas.end(), node.id()) != replicas.end();
+  const bool holds = has_one_master || Contains(node.cluster().ring().Replicas(*slot), node.id());
   if (holds && session.readonly && (command.flags & kReadonly) != 0) return {};
   return MovedTo(server, session, *slot, master);
 }

@@ -17,8 +17,7 @@ constexpr std::string_view kSwitchChannel = "+switch-master";
 
 const Member* HomeOfFirstDatabase(const Node& node) {
   if (!node.cluster().ready()) return nullptr;
-  return node.cluster().state().Find(
-      node.keys().HomeInReach(node.cluster().state().settings.keys.SlotOf(0, "")));
+  return node.cluster().state().Find(MasterOfRing(node));
 }
 
 uint16_t SentinelPortOf(const Server& server, NodeId member) {
@@ -65,6 +64,10 @@ void TellOfSentinel(const Server& server, std::string_view channel, const Member
 }
 
 }  // namespace
+
+NodeId MasterOfRing(const Node& node) {
+  return node.keys().HomeInReach(node.cluster().state().settings.keys.SlotOf(0, ""));
+}
 
 const Member* SentinelMaster(const Server& server) {
   return HealthOf(server).why_not_serving.empty() ? HomeOfFirstDatabase(*server.node) : nullptr;

@@ -1,6 +1,6 @@
 // The node that the SENTINEL commands name as the master, and the other Sentinels. The master is
 // the home of database 0, so all nodes name the same, and its clients' programs need no further
-// hop. The loop's thread only.
+// hop. With `redis-mode both`, it is also the master of all slots. The loop's thread only.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,8 @@
 
 namespace cartwheel {
 
+// The node must know its ring.
+NodeId MasterOfRing(const Node& node);
 // nullptr while this node cannot serve. Its opinion is then worth little, so clients ask the next.
 const Member* SentinelMaster(const Server& server);
 

@@ -1,5 +1,5 @@
-// Tests ioredis and node-redis as cluster clients while one node of three is killed. It runs with
-// `node:test`. The arguments are the nodes' client ports. VICTIM holds the last node's process id.
+// Tests ioredis and node-redis as cluster clients while their master is killed. It runs with
+// `node:test`. The arguments are the nodes' client ports. VICTIM holds the master's process id.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { names, ports, require, story } from "./harness.mjs";
@@ -7,7 +7,7 @@ import { names, ports, require, story } from "./harness.mjs";
 const { Cluster } = require("ioredis");
 const { createCluster } = require("redis");
 
-const keys = names("failover", 30); // of all three nodes
+const keys = names("failover", 30);
 const counts = new Map(keys.map((key) => [key, 0]));
 
 // Increments every key for a while. A failed try may have counted. So may a try that the client
@@ -44,7 +44,7 @@ async function heard(cluster, publish, inbox) {
   }
 }
 
-story("both go on when a node dies, and hear what is published", async (t) => {
+story("both go on when the master dies, and hear what is published", async (t) => {
   const nodes = ports.map((port) => ({ host: "127.0.0.1", port }));
   const io = new Cluster(nodes, { redisOptions: { commandTimeout: 3000 } });
   io.on("error", () => {});

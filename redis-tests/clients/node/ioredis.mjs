@@ -34,7 +34,7 @@ story("is ready with its defaults, ready check and all", async (t) => {
   assert.equal(client.condition.protocol, 3); // the client did not fall back to RESP2
   const cluster = connectCluster(t);
   await once(cluster, "ready");
-  assert.equal(cluster.nodes("master").length, 3);
+  assert.deepEqual([cluster.nodes("master").length, cluster.nodes("slave").length], [1, 2]);
 });
 
 story("selects a database, prefixes keys, gives a name and a password", async (t) => {
@@ -141,7 +141,7 @@ for (const protocol of [2, 3]) {
     await once(cluster, "ready");
     const nodes = cluster.nodes("master");
     const pages = await Promise.all(nodes.map((node) => collect(node.scanStream(options))));
-    assert.deepEqual([...new Set(pages.flat())].sort(), keys);
+    assert.deepEqual(pages.flat().sort(), keys);
   });
 
   story(`connects again after CLIENT KILL, and subscribes again, RESP${protocol}`, async (t) => {

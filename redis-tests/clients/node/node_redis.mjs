@@ -55,7 +55,7 @@ for (const RESP of [2, 3]) {
 
   story(`cluster: sets and gets, RESP${RESP}`, async (t) => {
     const cluster = await connectCluster(t, { RESP });
-    assert.equal(cluster.masters.length, 3);
+    assert.equal(cluster.masters.length, 1);
     await setAndGet(cluster, cluster, `nrc:r${RESP}`);
   });
 

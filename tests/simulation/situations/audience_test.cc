@@ -1,4 +1,4 @@
-// Standalone nodes know each other's subscribers, whatever has happened to them and their links.
+// Nodes know each other's subscribers, whatever has happened to them and their links.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -12,11 +12,9 @@ namespace {
 
 class AudienceTest : public testing::Test {
  protected:
-  static WorldOptions Standalone() {
+  static WorldOptions Three() {
     WorldOptions options;
     options.nodes = 3;
-    options.mode = RedisMode::kStandalone;
-    options.settings.keys.together = {0, 15};
     return options;
   }
   RingSubscriptions& At(int node) const { return *ring_.world.node(node).services().audience; }
@@ -29,7 +27,7 @@ class AudienceTest : public testing::Test {
     return sum;
   }
 
-  SmallWorld ring_{Standalone()};
+  SmallWorld ring_{Three()};
 };
 
 TEST_F(AudienceTest, EventsGoOnlyToNodesThatListen) {
@@ -56,6 +54,17 @@ TEST_F(AudienceTest, ARestartedNodeLosesItsSubscribersAndLearnsThoseOfOthers) {
   ring_.Run(2000);
   EXPECT_EQ(ClientsKnownTo(1), kMany);
   EXPECT_EQ(ClientsKnownTo(2), kMany);
+}
+
+TEST_F(AudienceTest, ARingWithoutSubscribersSendsNoUpdates) {
+  int updates = 0;
+  ring_.world.set_tamper(
+      [&updates](Delivery* delivery) { updates += delivery->Is(AudienceUpdate::kType) ? 1 : 0; });
+  ring_.Run(2000);
+  EXPECT_EQ(updates, 0);
+  At(1).SetOwnCount(Subscription::kChannel, "news", 1);
+  ring_.Run(100);
+  EXPECT_GT(updates, 0);
 }
 
 TEST_F(AudienceTest, TwoSettingsAtOnceEndAsOne) {

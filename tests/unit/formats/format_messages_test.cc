@@ -253,7 +253,7 @@ void CheckLevel1(Frames* frames) {
   frames->Check("ReachRequest", ReachRequest{.request = kRequest, .epoch = kEpoch, .node = kNodeB});
   frames->Check("ReachResponse", ReachResponse{.request = kRequest, .node = kNodeB, .hears = true});
   frames->Check("AudienceUpdate", AudienceUpdate{.request = kRequest, .epoch = kEpoch,
-      .follows = 300, .standalone = true, .setting = {400, 500},
+      .follows = 300, .covers_ring = true, .setting = {400, 500},
       .counts = {{Subscription::kChannel, "a", 1}, {Subscription::kPattern, "b*", 200},
                  {Subscription::kShard, "c", 0}}});
   frames->Check("AudienceHeard", AudienceHeard{.request = kRequest, .taken = true});
@@ -283,7 +283,7 @@ void CheckDraining(Frames* frames) {
   frames->Check("Publish.large", Publish{.epoch = kEpoch, .sharded = true, .channel = "channel",
       .message = "message", .large = 300});
   frames->Check("AudienceUpdate.drains", AudienceUpdate{.request = kRequest, .epoch = kEpoch,
-      .follows = 300, .standalone = true, .setting = {400, 500},
+      .follows = 300, .covers_ring = true, .setting = {400, 500},
       .counts = {{Subscription::kShard, "c", 0}}, .drains = true});
   frames->Check("AudienceHeard.large", AudienceHeard{.request = kRequest, .taken = true,
       .last_large = 300});

@@ -157,6 +157,7 @@ TEST_F(PipelineTest, APauseWithinATransactionBeginsBehindIt) {
 }
 
 TEST_F(PipelineTest, ACommandThatIsABarrierWaitsForAllAndHoldsUpAll) {
+  core_.server()->options.mode = RedisMode::kCluster;  // there SUBSCRIBE waits for no peer
   Send("SET a 1\r\nSUBSCRIBE c\r\n");
   EXPECT_FALSE(pipeline_->WantsInput());
   core_.Answer("a");
