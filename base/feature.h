@@ -20,6 +20,7 @@ enum class Feature : uint32_t {
   kToldConsole = 5,       // a pong has the port of its sender's console
   kNewestPrograms = 5,    // the rows with kFromLevel5
   kScriptsOfRedis74 = 5,  // numbers become short words; calls name the user, and ask for reads
+  kEndedLeases = 5,       // a change of the libraries ends the other nodes' leases on them
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -101,6 +101,7 @@ struct EndWaitOperation {
 // kind.
 struct ScriptsOperation {
   ScriptKind kill = ScriptKind::kNone;
+  bool libraries_changed = false;  // each peer also sets Effects::libraries_changed
 };
 
 // One page of the ring's keys of a db, from a cursor on.
@@ -274,6 +275,7 @@ struct RepairAnswer {
 struct ScriptsAnswer {
   bool killed = false;
   RunningScript oldest;  // the oldest script that still runs
+  size_t peers = 0;      // how many have answered
 };
 // What one node holds, in the order of the SyncOperation's keys and slots.
 struct SyncReport {

@@ -40,7 +40,7 @@ void Effects::Clear() {
   memory_wanted.clear();
   blocked.clear();
   stop.reset();
-  departed = false;
+  libraries_changed = departed = false;
 }
 
 }  // namespace cartwheel

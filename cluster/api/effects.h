@@ -110,7 +110,10 @@ struct Effects {
   std::vector<MemoryWanted> memory_wanted;
   std::vector<uint64_t> blocked;    // operations that have begun to wait for keys
   std::optional<std::string> stop;  // why this node must exit with 1, such as its removal
-  bool departed = false;            // this node has left the ring, and must exit with 0
+  // A peer has changed the libraries of functions. The driver must end its lease on them before it
+  // sends any frame.
+  bool libraries_changed = false;
+  bool departed = false;  // this node has left the ring, and must exit with 0
 
   Effects();
   Effects(Effects&&) noexcept;

@@ -22,7 +22,9 @@ bool UnpackScriptWords(std::string_view bytes, std::vector<std::string>* words) 
 }  // namespace
 
 bool Layout(auto& frame, Is<ScriptsRequest> auto& m) {
-  return frame.Number(m.request).Number(m.epoch).Number(m.kill, ScriptKind::kFunction).End();
+  frame.Number(m.request).Number(m.epoch).Number(m.kill, ScriptKind::kFunction);
+  if (frame.GoesOn(m.libraries_changed)) frame.Flags(m.libraries_changed);
+  return frame.End();
 }
 
 bool Layout(auto& frame, Is<ScriptsResponse> auto& m) {

@@ -1,5 +1,6 @@
-// The messages of SCRIPT KILL, FUNCTION KILL and FUNCTION STATS (cluster/requests/script_survey.h).
-// They are data messages, as those of cluster/messages/messages.h.
+// The messages of SCRIPT KILL, FUNCTION KILL and FUNCTION STATS, and the notice of changed
+// libraries (cluster/requests/script_survey.h). They are data messages, as those of
+// cluster/messages/messages.h.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,7 @@ struct ScriptsRequest {
   uint64_t request = 0;
   uint64_t epoch = 0;
   ScriptKind kill = ScriptKind::kNone;
+  bool libraries_changed = false;  // Feature::kEndedLeases
 };
 struct ScriptsResponse {
   static constexpr uint8_t kType = 95;

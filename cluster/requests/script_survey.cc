@@ -12,7 +12,8 @@ ScriptsAnswer ScriptSurvey::AskHere(const NodeStep& step, ScriptKind kill) {
 }
 
 void ScriptSurvey::Start(const NodeStep& step, uint64_t client, const ScriptsOperation& operation) {
-  const ScriptsRequest request{context_->NewOperation(), context_->epoch(), operation.kill};
+  const ScriptsRequest request{context_->NewOperation(), context_->epoch(), operation.kill,
+                               operation.libraries_changed};
   Survey survey = AskLivePeers(*context_, step, context_->state->MemberIds(), request,
                                context_->timeouts.ReplicaUs());
   surveys_.Add(request.request, std::move(survey), {client, AskHere(step, operation.kill)});
@@ -20,6 +21,7 @@ void ScriptSurvey::Start(const NodeStep& step, uint64_t client, const ScriptsOpe
 }
 
 void ScriptSurvey::OnRequest(const NodeStep& step, NodeId from, const ScriptsRequest& request) {
+  if (request.libraries_changed) step.effects->libraries_changed = true;
   ScriptsAnswer here = AskHere(step, request.kill);
   step.Respond(from, ScriptsResponse{request.request, here.killed, std::move(here.oldest)});
 }
@@ -28,6 +30,7 @@ void ScriptSurvey::OnResponse(const NodeStep& step, NodeId from, const ScriptsRe
   Tally* const tally = surveys_.StrikeOff(response.request, from);
   if (tally == nullptr) return;
   ScriptsAnswer& answer = tally->answer;
+  ++answer.peers;
   answer.killed = answer.killed || response.killed;
   if (response.oldest.duration_us > answer.oldest.duration_us) answer.oldest = response.oldest;
   Tick(step);

@@ -1,6 +1,6 @@
 // ScriptSurvey: asks every live member for its long scripts, and tells it to kill them. A script
 // runs at the home of its keys, so SCRIPT KILL cannot know where. A member that stays silent for
-// replica-timeout counts as having no script.
+// replica-timeout counts as having no script. The question may also tell of changed libraries.
 #pragma once
 
 #include <cstdint>

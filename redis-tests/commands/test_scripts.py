@@ -3,6 +3,7 @@ every node knows every script, and a failed script leaves nothing behind."""
 
 import hashlib
 import shutil
+import time
 import unittest
 
 from cluster import Cluster, RedisServer, encoded, pairs, wait_until
@@ -216,6 +217,38 @@ class ScriptTest(unittest.TestCase):
                 theirs.call("FUNCTION", "DELETE", changed)
                 self.assertEqual(load(ours, "late", "h"), "b'late'")
                 ours.call("FUNCTION", "FLUSH")
+
+    def test_after_the_reply_to_a_change_no_node_runs_the_old_code(self):
+        def library(version):
+            return "#!lua name=a\nredis.register_function('f', function() return %d end)" % version
+
+        def check(changer, change, reply):
+            changer.call("FUNCTION", *change)
+            for client in clients:
+                calls = client.pipeline([("FCALL", "f", 1, "k"), ("FCALL", "f", 0)])
+                self.assertEqual(list(map(str, calls)), [reply] * 2, change)
+        with Cluster(3) as ring:
+            clients = [self.enterContext(node.connect()) for node in ring.nodes]
+            check(clients[0], ("LOAD", library(0)), "0")
+            dump, gone = clients[0].call("FUNCTION", "DUMP"), "ERR Function not found"
+            for turn, (change, reply) in enumerate([
+                    (("LOAD", "REPLACE", library(1)), "1"), (("RESTORE", dump, "REPLACE"), "0"),
+                    (("DELETE", "a"), gone), (("LOAD", library(2)), "2"),
+                    (("RESTORE", dump, "FLUSH"), "0"), (("FLUSH",), gone),
+                    (("LOAD", library(3)), "3")]):
+                check(clients[turn % 3], change, reply)
+            script = ("EVALSHA", clients[0].call("SCRIPT", "LOAD", "return 1"), 0)
+            self.assertEqual([client.call(*script) for client in clients], [1] * 3)
+            clients[1].call("SCRIPT", "FLUSH")
+            self.assertEqual({str(client.ask(*script))[:8] for client in clients}, {"NOSCRIPT"})
+            # A node that does not answer may still have its lease.
+            silent = ring.nodes[2].id()
+            ring.nodes[2].kill()
+            ring.nodes[0].await_down(silent)
+            del clients[2]
+            began = time.monotonic()
+            check(clients[0], ("LOAD", "REPLACE", library(4)), "4")
+            self.assertGreater(time.monotonic() - began, 1)
 
     def test_every_node_knows_every_script(self):
         with Cluster(3) as ring:

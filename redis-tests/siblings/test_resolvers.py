@@ -231,9 +231,12 @@ class Resolvers(WithSharedRing):
         self.register(self.cart("copied"), "changes")
         load("new")
         self.assert_shows("copied", b"old")
-        self.register("copied", "changes")
+        for number, client in enumerate(self.clients):
+            load(number)
+            self.register("copied", "changes", client)
+            self.assert_shows("copied", b"%d" % number)
         self.client.call("FUNCTION", "DELETE", "changing")
-        self.assert_shows("copied", b"new")
+        self.assert_shows("copied", b"2")
 
     def test_a_change_invalidates_the_caches_of_clients(self):
         key = self.cart("tracked")

@@ -170,10 +170,12 @@ class TwoSites(StrictTest):
         ring = self.enterContext(ProxiedCluster(2, site=["a", "b"], bootstrap=["yes", "no"],
                                                 n=1, r=1, w=1, **{**STRICT, "strict": 0}))
         near, far = map(self.connect, ring.nodes)
+        not_strict = self.connect(ring.nodes[1], NOT_STRICT)
         wait_until(lambda: str(near.call("DYN.SITES")).count("normal") == 2, "both sites vote")
         ring.proxy.ask("delay", 0, 1, 400)
         for version in range(2):
             near.call("FUNCTION", "LOAD", "REPLACE", library(version))
+            self.assertEqual(not_strict.call("FCALL", "f", 0), version)
             self.assertEqual(far.call("FCALL", "f", 0), version)
         ring.nodes[1].kill()
         wait_until(lambda: "silent" in str(near.call("DYN.SITES")), "the site is silent")

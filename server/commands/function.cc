@@ -17,6 +17,7 @@
 #include "commands/scripting/script_engine.h"
 #include "io/time/clocks.h"
 #include "server/commands/families.h"
+#include "server/commands/library_leases.h"
 #include "server/execution/command.h"
 #include "server/execution/flush_log.h"
 #include "server/execution/ring_scripts.h"
@@ -76,30 +77,15 @@ void WithCatalog(Call& call, void (*then)(Call& call, Texts& none)) {
   WithLibraries(call, then, false);
 }
 
-// Whether other nodes may call functions in a strict database.
-bool HasStrictPeers(const Call& call) {
-  const ClusterState& state = call.server().node->cluster().whole_state();
-  return !state.strict.empty() && state.members.size() > 1;
-}
-
 void ReplyChanged(Call& call) {
   call.Reply().Encoded(std::move(call.StateAs<FunctionState>().reply));
 }
 
-// Replies when no FCALL in a strict database can use a catalog from before `stored_us` any more.
-void ReplyAfterLeases(Call& call, int64_t stored_us) {
-  if (!HasStrictPeers(call)) return ReplyChanged(call);
-  constexpr int64_t kLeaseUs = FunctionCatalog::kStrictLeaseUs;
-  // The margin is for clocks of different speeds, and for the replicas beyond W.
-  const int64_t left_us = stored_us + kLeaseUs + kLeaseUs / 4 - call.now().mono_us;
-  left_us > 0 ? call.Later(left_us, ReplyChanged) : ReplyChanged(call);
-}
-
 // Each site reads its own replicas of the libraries.
 void AskForAllSites(Call& call) {
-  if (!HasStrictPeers(call)) return;
-  const auto sites =
-      std::ranges::count_if(call.server().node->cluster().whole_state().sites, &Site::votes);
+  const ClusterState& state = call.server().node->cluster().whole_state();
+  if (!state.has_several_sites()) return;
+  const auto sites = std::ranges::count_if(state.sites, &Site::votes);
   call.set_sites(std::max(static_cast<uint8_t>(sites), call.session().sites));
 }
 
@@ -123,7 +109,7 @@ void NoteChange(Call& call, Answer& answer) {
   call.server().functions.Apply(std::move(state.changes), &ScriptsOf(call));
   call.server().functions.set_changed_us(now_us);
   // A node that lacks a function reads the libraries at once.
-  state.only_adds ? ReplyChanged(call) : ReplyAfterLeases(call, now_us);
+  state.only_adds ? ReplyChanged(call) : AfterLibraryLeases<ReplyChanged>(call, now_us);
 }
 
 // A change begins with this, and then asks the catalog about the libraries that it has read.
@@ -202,7 +188,8 @@ void StoreChange(Call& call, LibraryChanges changes, std::string reply) {
   }
   // Another client may have made the same change just now.
   if (program.commands.empty())
-    return ReplyAfterLeases(call, catalog.KnownSinceUs(state.version, MonotonicUs()));
+    return AfterLibraryLeases<ReplyChanged>(call,
+                                            catalog.KnownSinceUs(state.version, MonotonicUs()));
   if (!std::exchange(state.has_sites, true)) AskForAllSites(call);
   std::string bytes;
   EncodeCall(program, &bytes);
@@ -475,8 +462,7 @@ constexpr CommandRow kFunctionTable[] = {
     {"function|list", -2, kNoScript, kNoKeys, FunctionList, "7.0.0", "All libraries.",
      "[LIBRARYNAME library-name-pattern] [WITHCODE]"},
     {"function|load", -3, kChanges | kDenyOom, kNoKeys, FunctionLoad, "7.0.0", "Adds a library.",
-     "[REPLACE] function-code",
-     "outside strict databases, other nodes may use a replaced library for one more second"},
+     "[REPLACE] function-code", kWholeRing},
     {"function|restore", -3, kChanges | kDenyOom, kNoKeys, FunctionRestore, "7.0.0",
      "Adds the libraries of a FUNCTION DUMP.", "serialized-value policy:[FLUSH | APPEND | REPLACE]",
      kWholeRing},

@@ -187,6 +187,10 @@ void Driver::CarryOut() {
     HoldWriters(hold);
   const Sequences reached = engine_->sequences();
   for (const NodeId peer : std::exchange(effects_.silent_links, {})) bus_->HangUp(peer);
+  if (effects_.libraries_changed) {
+    effects_.libraries_changed = false;
+    server_.functions.EndLease(MonotonicUs());
+  }
   frame_sender_->Release(reached, &effects_);
   ReleaseSyncs(reached);
   bus_->Flush();

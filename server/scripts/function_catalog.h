@@ -24,9 +24,10 @@ class FunctionCatalog {
   using Changes =
       std::map<std::string, std::optional<std::string>, std::less<>>;  // no text deletes
 
-  // This node sees another node's change after this time at the latest.
+  // This node sees another node's change after this time at the latest. The change waits so long
+  // before its reply, unless all nodes confirm that they have ended their leases.
   static constexpr int64_t kLeaseUs = 1'000'000;
-  // The same for an FCALL in a strict database. A change waits so long before its reply.
+  // The lease for an FCALL in a strict database. A node of level 4 waits only so long.
   static constexpr int64_t kStrictLeaseUs = 200'000;
 
   // The catalog has each change that was stored before this time, in mono_us.
@@ -42,6 +43,11 @@ class FunctionCatalog {
   void Apply(Changes&& changes, ScriptEngine* engine);
   // A read that began before this time may lack such a change, so it gives no lease.
   void set_changed_us(int64_t mono_us) { changed_us_ = mono_us; }
+  // For a change that another node has stored before this time.
+  void EndLease(int64_t mono_us) {
+    changed_us_ = mono_us;
+    read_us_ = -kLeaseUs;
+  }
 
   // A stored hash whose elements without `names` have this sum equals the catalog, but for these
   // names. So a read that follows a change need not look at the other libraries.

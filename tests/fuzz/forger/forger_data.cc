@@ -192,7 +192,9 @@ void Forger::Fill(TicketWake* m) { *m = {Epoch(), Flag() ? 0 : Ticket()}; }
 void Forger::Fill(TicketReturn* m) { *m = {Epoch(), Ticket()}; }
 void Forger::Fill(TicketsRequest* m) { *m = {Epoch(), Flag(), Number(), Tickets()}; }
 void Forger::Fill(TicketsResponse* m) { *m = {Flag(), Tickets()}; }
-void Forger::Fill(ScriptsRequest* m) { *m = {Request(), Epoch(), Small(ScriptKind::kFunction)}; }
+void Forger::Fill(ScriptsRequest* m) {
+  *m = {Request(), Epoch(), Small(ScriptKind::kFunction), Flag()};
+}
 void Forger::Fill(ScriptsResponse* m) {
   *m = {Request(), Flag(), {Small(ScriptKind::kFunction), Flag(), static_cast<int64_t>(Number())}};
   m->oldest.name = Bytes();

@@ -438,6 +438,8 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   Frames level5(5, &sampled);
   level5.Check("SeedAnswer.level",
                SeedAnswer{.asked = "asked", .settings = {}, .refusal = {}, .level = 300});
+  level5.Check("ScriptsRequest.libraries_changed",
+               ScriptsRequest{.request = kRequest, .epoch = kEpoch, .libraries_changed = true});
   Frames level3(3, &sampled);
   level3.Check(
       "SeedAnswer_with_weight",
