@@ -21,6 +21,7 @@ enum class Feature : uint32_t {
   kNewestPrograms = 5,    // the rows with kFromLevel5
   kScriptsOfRedis74 = 5,  // numbers become short words; calls name the user, and ask for reads
   kEndedLeases = 5,       // a change of the libraries ends the other nodes' leases on them
+  kUnsyncedReports = 5,   // WAIT asks for the reports of WAITAOF, without a sync
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

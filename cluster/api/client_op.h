@@ -164,13 +164,14 @@ struct AudienceOperation {};
 // Waits until the live peers have this node's users (cluster/users/ring_users.h).
 struct UsersOperation {};
 
-// For WAITAOF: asks the live nodes what they hold of these keys and slots, and has them sync it.
-// The answer comes when all have reported, or after `patience_us`.
+// For WAIT and WAITAOF: asks the live nodes what they hold of these keys and slots, and has them
+// sync it. The answer comes when all have reported, or after `patience_us`.
 struct SyncOperation {
   std::vector<NodeId> nodes;
   std::vector<Key> keys;
   std::vector<uint16_t> slots;
   int64_t patience_us = 0;
+  bool skips_sync = false;
 };
 
 // Compares this node's data with its live peers now. It has no deadline while it makes progress.
@@ -285,7 +286,7 @@ struct SyncReport {
   std::vector<uint64_t> sums = {};           // a fallback gives 1 if it has hints there, else 0
 };
 struct SyncAnswer {
-  std::vector<SyncReport> reports;  // a peer has synced all that it reports
+  std::vector<SyncReport> reports;  // a peer has synced all that it reports, if asked to
   uint64_t own_sequence = 0;        // this node's report is on its disk once this is synced
 };
 struct BackupAnswer {

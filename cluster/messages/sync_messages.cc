@@ -6,7 +6,9 @@ namespace cartwheel {
 namespace coding {
 
 bool Layout(auto& frame, Is<SyncRequest> auto& m) {
-  return frame.Number(m.request).Number(m.epoch).End(m.keys, m.slots);
+  frame.Number(m.request).Number(m.epoch);
+  if (frame.GoesOn(m.skips_sync)) frame.Flags(m.skips_sync);
+  return frame.End(m.keys, m.slots);
 }
 
 bool Layout(auto& frame, Is<SyncResponse> auto& m) {

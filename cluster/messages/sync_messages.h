@@ -1,4 +1,4 @@
-// The messages of WAITAOF (cluster/requests/sync_survey.h). They are
+// The messages of WAIT and WAITAOF (cluster/requests/sync_survey.h). They are
 // data messages, as those of cluster/messages/messages.h.
 #pragma once
 
@@ -14,8 +14,9 @@ struct SyncRequest {
   static constexpr uint8_t kType = 130;
   uint64_t request = 0;
   uint64_t epoch = 0;
-  std::string_view keys;   // { db:varint key:bytes }
-  std::string_view slots;  // varints
+  std::string_view keys;    // { db:varint key:bytes }
+  std::string_view slots;   // varints
+  bool skips_sync = false;  // answer without a sync; Feature::kUnsyncedReports
 };
 // A SyncReport (cluster/api/client_op.h).
 struct SyncResponse {

@@ -42,13 +42,16 @@ void SyncSurvey::Start(const NodeStep& step, uint64_t client, const SyncOperatio
   for (const uint16_t slot : operation.slots) PutVarint(&encoded_slots, slot);
 
   const uint64_t request = context_->NewOperation();
-  Survey survey = AskLivePeers(*context_, step, operation.nodes,
-                               SyncRequest{request, context_->epoch(), encoded_keys, encoded_slots},
-                               operation.patience_us);
+  const SyncRequest question{
+      request, context_->epoch(), encoded_keys, encoded_slots,
+      operation.skips_sync && context_->state->Has(Feature::kUnsyncedReports)};
+  Survey survey = AskLivePeers(*context_, step, operation.nodes, question, operation.patience_us);
   Tally tally{client, keys.size(), operation.slots.size()};
   if (auto own = ReportHere(keys, operation.slots)) tally.answer.reports.push_back(*std::move(own));
-  tally.answer.own_sequence = context_->replica.disk().sequences().applied;
-  context_->replica.disk().SyncSoon(tally.answer.own_sequence);
+  if (!operation.skips_sync) {
+    tally.answer.own_sequence = context_->replica.disk().sequences().applied;
+    context_->replica.disk().SyncSoon(tally.answer.own_sequence);
+  }
   if (survey.IsComplete()) return Finish(step, std::move(tally));
   surveys_.Add(request, std::move(survey), std::move(tally));
 }
@@ -85,8 +88,10 @@ void SyncSurvey::OnRequest(const NodeStep& step, NodeId from, const SyncRequest&
   }
   std::string sums;
   for (const uint64_t sum : report->sums) PutFixed64(&sums, sum);
-  step.RespondSynced(from, SyncResponse{request.request, report->has_disk, contexts, sums},
-                     context_->replica.disk().sequences().applied);
+  const SyncResponse response{request.request, report->has_disk, contexts, sums};
+  const uint64_t applied = context_->replica.disk().sequences().applied;
+  request.skips_sync ? step.Respond(from, response, applied)
+                     : step.RespondSynced(from, response, applied);
 }
 
 void SyncSurvey::OnResponse(const NodeStep& step, NodeId from, const SyncResponse& response) {

@@ -1,6 +1,6 @@
-// SyncSurvey: asks nodes what they hold of some keys and slots. Each peer answers once that is on
-// its disk, whatever its fsync policy. The survey only collects the reports. The server judges them
-// (server/execution/sync_tally.h).
+// SyncSurvey: asks nodes what they hold of some keys and slots. For WAITAOF, each peer answers once
+// that is on its disk, whatever its fsync policy. The survey only collects the reports. The server
+// judges them (server/execution/sync_tally.h).
 #pragma once
 
 #include <cstdint>

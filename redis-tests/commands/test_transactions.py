@@ -186,7 +186,28 @@ class InARing(unittest.TestCase):
             leave("SET", "never", "v")
             other.call("CLIENT", "UNPAUSE")
 
-    def test_wait_counts_the_replicas_of_the_last_write(self):
+    def test_wait_covers_all_earlier_writes(self):
+        with Cluster(4) as ring:
+            asked, _, dead, spare = ring.in_order_of("{a}")
+            whole = next(key for key in range(1000) if ring.in_order_of(key)[3] is dead)
+            dead.kill()
+            ways = [[("SET", "{a}1", 1)], [("MSET", "{a}2", 1, whole, 1)],
+                    [("MULTI",), ("INCR", "{a}3"), ("EXEC",)], [("DYN.PUT", "{a}4", "", 1)],
+                    [("EVAL", "redis.call('SET', '{a}5', 1)", 1, "{a}")],
+                    [("SET", "{a}6", 1)] + [("SET", whole, 1)] * 1000]
+            clients = [self.enterContext(node.connect()) for node in [asked, spare] * 3]
+            for client, commands in zip(clients, ways):
+                client.call("SET", whole, 1)
+                self.assertEqual(client.call("WAIT", 2, 0), 2)
+                client.pipeline(commands + [("SET", whole, 2)])
+                self.assertEqual(client.call("WAIT", 1, 0), 1, commands[0])
+                client.call("SET", whole, 3)
+                self.assertLess(client.call("WAIT", 2, 50), 2, commands[0])
+                self.assertLess(sum(client.call("WAITAOF", 0, 3, 50)), 3, commands[0])
+            dead.start()
+            self.assertEqual([client.call("WAIT", 2, 0) for client in clients], [2] * len(ways))
+
+    def test_wait_counts_the_other_replicas(self):
         with self.ring.nodes[0].connect() as connection:
             connection.call("SET", "waited", "v")
             self.assertEqual(connection.call("WAIT", 2, 0), 2)

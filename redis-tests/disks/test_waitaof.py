@@ -82,6 +82,7 @@ class WaitAof(unittest.TestCase):
             resume = self.hang_syncs(hanging)
             client.call("INCR", "k")
             self.assertEqual(client.call("WAITAOF", *most, 0), most)
+            self.assertEqual(client.call("WAIT", 2, 0), 2)  # it needs no sync
             client.send("WAITAOF", 1, 2, 0)
             wait_until(lambda: admin.call("CLIENT", "UNBLOCK", number, "ERROR") == 1, "the wait")
             self.assertIsInstance(client.read()[1], ReplyError)

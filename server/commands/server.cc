@@ -143,7 +143,7 @@ void InfoCommand(Call& call) {
   if (!server.node->cluster().serves())
     return call.Reply().Verbatim("txt", InfoText(server, sections));
   if (!BeginInfoText(server, sections, &call.scratch)) return ReplyInfo(call);
-  const bool may_repeat = !call.session().unsynced.TakeHasWritten() && sections.empty() &&
+  const bool may_repeat = !call.session().written.TakeHasWritten() && sections.empty() &&
                           server.node->cluster().state().members.size() > 1;
   if (const std::string* const lines =
           may_repeat ? RecentKeyspaceOf(call).TryRepeat(server.now.mono_us) : nullptr) {

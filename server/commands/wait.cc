@@ -1,5 +1,5 @@
-// WAIT: how many replicas hold this connection's last write. WAITAOF: how many have all its writes
-// on their disks.
+// WAIT: how many replicas hold all writes of this connection. WAITAOF: how many have them on their
+// disks.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "commands/copies_to_sync.h"
 #include "commands/programs.h"
+#include "commands/siblings/sibling_host.h"
 #include "commands/timeout.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
@@ -45,53 +46,6 @@ bool EndsWait(Call& call, bool enough, int64_t until_us, Joined look) {
   return false;
 }
 
-// --- WAIT
-
-struct WaitState : CallState {
-  Key key;
-  int64_t wanted = 0;
-  int64_t until_us = 0;
-  int64_t holders = 0;  // besides the first, as of the last look
-};
-
-void LookForHolders(Call& call);
-
-// A replica that equals the merge of all answers also holds this connection's last write.
-void CountHolders(Call& call, Answer& answer) {
-  WaitState& state = call.StateAs<WaitState>();
-  const auto* read = std::get_if<ReadAnswer>(&answer.result);
-  if (read != nullptr) {
-    const auto holds = [](const ReplicaAnswer& replica) { return replica.same; };
-    const int64_t holders = std::count_if(read->replicas.begin(), read->replicas.end(), holds);
-    state.holders = std::max<int64_t>(0, holders - 1);
-  }
-  if (EndsWait(call, state.holders >= state.wanted, state.until_us, LookForHolders)) {
-    call.Reply().Integer(state.holders);
-  }
-}
-
-void LookForHolders(Call& call) {
-  call.Start(ReadOperation{call.StateAs<WaitState>().key, call.r(), true}, CountHolders);
-}
-
-// WAIT numreplicas timeout
-void WaitCommand(Call& call) {
-  const auto wanted = ParseInteger(call.arg(1));
-  if (!wanted) return call.Error(kNotAnInteger);
-  const auto until_us = ReadDeadline(call, 2);
-  if (!until_us) return;
-  auto state = std::make_unique<WaitState>();
-  state->wanted = *wanted;
-  state->until_us = *until_us;
-  // A client that has not written asks about a key that nobody holds, so all replicas agree.
-  if (call.session().last_written) state->key = *call.session().last_written;
-  call.session().unblocked = Session::Unblocked::kNo;
-  call.state = std::move(state);
-  LookForHolders(call);
-}
-
-// --- WAITAOF
-
 // A silent peer must not hold up a reply that the others can give. But a slow disk needs its time.
 // So the patience doubles after each survey that has used it up.
 constexpr int64_t kFirstPatienceUs = 100'000;
@@ -102,7 +56,8 @@ struct SyncWaitState : CallState {
   explicit SyncWaitState(SyncTally first) : tally(std::move(first)) {}
 
   SyncTally tally;
-  SyncedCopies wanted;
+  bool needs_disks = false;  // it is WAITAOF
+  SyncedCopies wanted;       // WAIT has no local copy, and counts all copies as replicas
   int64_t until_us = 0;
   int64_t patience_us = kFirstPatienceUs;
   int64_t survey_until_us = 0;
@@ -130,16 +85,19 @@ void CountSyncs(Call& call) {
                   [&node](const SyncReport& report) { return report.node == node.id(); });
   }
   if (is_late) state.patience_us = std::min(2 * state.patience_us, kMostPatienceUs);
+  for (SyncReport& report : state.answer.reports) report.has_disk |= !state.needs_disks;
   state.tally.Add(node.cluster().state(), node.cluster().ring(), state.answer.reports);
   const SyncedCopies count = state.tally.Count(node.cluster().ring());
   if (!EndsWait(call, count.Reach(state.wanted), state.until_us, AskForSyncs)) return;
   const int64_t copies = count.local + count.replicas;
+  Session& session = call.session();
+  UnsyncedWrites& writes = state.needs_disks ? session.awaiting_disks : session.awaiting_replicas;
   if (copies >= node.cluster().ring().n()) {
-    call.session().unsynced = {};
+    writes.Clear();
   } else if (count.Reach(state.wanted) && copies > 0) {
-    call.session().unsynced.NoteSynced(node.cluster().state().settings.keys,
-                                       static_cast<uint8_t>(copies));
+    writes.NoteSynced(node.cluster().state().settings.keys, static_cast<uint8_t>(copies));
   }
+  if (!state.needs_disks) return call.Reply().Integer(std::max<int64_t>(copies - 1, 0));
   call.Reply().Array(2);
   call.Reply().Integer(count.local);
   call.Reply().Integer(count.replicas);
@@ -152,6 +110,7 @@ void AskForSyncs(Call& call) {
   SyncOperation question = state.tally.Question(node.cluster().state(), node.cluster().ring());
   question.patience_us =
       std::clamp<int64_t>(state.until_us - call.now().mono_us, 0, state.patience_us);
+  question.skips_sync = !state.needs_disks;
   state.survey_until_us = call.now().mono_us + question.patience_us;
   call.Start(std::move(question), [](Call& asked, Answer& answer) {
     auto* const syncs = asked.Expect<SyncAnswer>(answer);
@@ -162,15 +121,56 @@ void AskForSyncs(Call& call) {
 }
 
 // Only this site's nodes report, and they may not have such a write yet.
-bool WritesAtAnotherSite(Call& call) {
+bool WritesAtAnotherSite(Call& call, const UnsyncedWrites& writes) {
   const ClusterState& state = call.server().node->cluster().state();
   const auto is_far = [&state](uint32_t db) {
     const auto home = state.home_sites.find(db);
     return home != state.home_sites.end() && home->second.voting_site != state.members.front().site;
   };
   return !state.home_sites.empty() &&
-         (is_far(call.db()) ||
-          std::ranges::any_of(call.session().unsynced.Keys(), is_far, &Key::db));
+         (is_far(call.db()) || std::ranges::any_of(writes.Keys(), is_far, &Key::db));
+}
+
+// Both commands must learn of the writes since the last of them.
+void GatherWrites(Call& call) {
+  const ClusterState& state = call.server().node->cluster().state();
+  Session& session = call.session();
+  session.written.FollowLayouts(state.layouts.epoch);
+  for (UnsyncedWrites* const earlier : {&session.awaiting_replicas, &session.awaiting_disks}) {
+    earlier->FollowLayouts(state.layouts.epoch);
+    earlier->Add(state.settings.keys, session.written);
+  }
+  session.written.Clear();
+}
+
+void BeginWait(Call& call, std::unique_ptr<SyncWaitState> state, int64_t until_us) {
+  state->until_us = until_us;
+  call.session().unblocked = Session::Unblocked::kNo;
+  call.state = std::move(state);
+  AskForSyncs(call);
+}
+
+// WAIT numreplicas timeout
+void WaitCommand(Call& call) {
+  const auto number = ParseInteger(call.arg(1));
+  if (!number) return call.Error(kNotAnInteger);
+  const auto until_us = ReadDeadline(call, 2);
+  if (!until_us || !RingKnown(call)) return;
+  const int64_t replicas = std::clamp<int64_t>(*number, 0, UINT8_MAX);
+  GatherWrites(call);
+  const UnsyncedWrites& writes = call.session().awaiting_replicas;
+  if (WritesAtAnotherSite(call, writes)) {
+    if (replicas == 0) return call.Reply().Integer(0);
+    return call.Error("ERR WAIT works only at the database's home site: use DYN.QUORUM SITES");
+  }
+  const Node& node = *call.server().node;
+  auto state = std::make_unique<SyncWaitState>(
+      SyncTally(writes, node.cluster().state().settings.keys, node.id(), false, {0, replicas}));
+  state->tally.CountHints();
+  if (node.services().siblings->is_cache()) state->tally.AllowForEviction();
+  // The first copy stands for Redis's master.
+  state->wanted.replicas = replicas > 0 ? replicas + 1 : 0;
+  BeginWait(call, std::move(state), *until_us);
 }
 
 // WAITAOF numlocal numreplicas timeout
@@ -183,24 +183,23 @@ void WaitAofCommand(Call& call) {
   const bool has_disk = call.server().options.engine != EngineKind::kMemory;
   if (wanted.local != 0 && !has_disk) return call.Error(kNoDiskToSync);
   if (!RingKnown(call)) return;
-  if (WritesAtAnotherSite(call)) {
+  GatherWrites(call);
+  const UnsyncedWrites& writes = call.session().awaiting_disks;
+  if (WritesAtAnotherSite(call, writes)) {
     return call.Error("ERR WAITAOF works only at the database's home site: use DYN.QUORUM SITES");
   }
   const Node& node = *call.server().node;
-  call.session().unsynced.FollowLayouts(node.cluster().state().layouts.epoch);
-  auto state = std::make_unique<SyncWaitState>(SyncTally(
-      call.session().unsynced, node.cluster().state().settings.keys, node.id(), has_disk, wanted));
+  auto state = std::make_unique<SyncWaitState>(
+      SyncTally(writes, node.cluster().state().settings.keys, node.id(), has_disk, wanted));
+  state->needs_disks = true;
   state->wanted = wanted;
-  state->until_us = *until_us;
-  call.session().unblocked = Session::Unblocked::kNo;
-  call.state = std::move(state);
-  AskForSyncs(call);
+  BeginWait(call, std::move(state), *until_us);
 }
 
 constexpr CommandRow kWaitCommands[] = {
     {"wait", 3, kBlocking | kBarrier, kNoKeys, WaitCommand, "3.0.0",
-     "Waits until enough replicas hold this connection's last write.", "numreplicas timeout",
-     "counts the replicas of the last written key, minus one; so the reply is at most N - 1"},
+     "Waits until enough replicas hold this connection's writes.", "numreplicas timeout",
+     "counts the copies of the connection's writes, minus one; so the reply is at most N - 1"},
     {"waitaof", 4, kBlocking | kBarrier, kNoKeys, WaitAofCommand, "7.2.0",
      "Waits until enough replicas have synced this connection's writes.",
      "numlocal:integer numreplicas timeout",

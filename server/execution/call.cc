@@ -170,7 +170,7 @@ void Call::Deliver(Answer&& answer) {
     if (outstanding_ == 0) End();
     return;
   }
-  if (answer.sloppy && (command_->flags & kReadonly) == 0) session_->unsynced.NoteSloppy();
+  if (answer.sloppy && (command_->flags & kReadonly) == 0) session_->written.NoteSloppy();
   if (tracked_ != nullptr) Tracking::NoteAnswer(*command_, answer, has_changed, tracked_.get());
   if (joined_ != nullptr) {
     KeepJoined(std::move(answer));

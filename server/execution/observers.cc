@@ -53,35 +53,31 @@ void NoteBegun(Server* server, Session* session, const Command& command, Command
   session->last_command_at_us = server->now.mono_us;
   if (!NeedsSync(command)) return;
   if (const Node& node = *server->node; node.cluster().serves()) {
-    session->unsynced.FollowLayouts(node.cluster().state().layouts.epoch);
-    session->unsynced.Note(node.cluster().state().settings.keys, command, session->db, words,
-                           CopiesOf(node, *session));
+    session->written.FollowLayouts(node.cluster().state().layouts.epoch);
+    session->written.Note(node.cluster().state().settings.keys, command, session->db, words,
+                          CopiesOf(node, *session));
   }
-  session->NoteLastWritten(command, words);
 }
 
-// A run knows its slots, and only its last write matters to WAIT.
+// A run knows its slots.
 void NoteBegun(Server* server, Session* session, const ClientRun& run, size_t commands) {
   const Node& node = *server->node;
   const uint8_t w = CopiesOf(node, *session);
-  session->unsynced.FollowLayouts(node.cluster().whole_state().layouts.epoch);
-  std::pair<const CommandRow*, CommandRun::Words> written;
+  session->written.FollowLayouts(node.cluster().whole_state().layouts.epoch);
   for (const CommandRun::Command& command : std::span(run.commands).first(commands)) {
     if (command.only_reads) continue;
     if (command.RunsScript()) {
-      session->unsynced.NoteSlot(command.at.slot, w);
+      session->written.NoteSlot(command.at.slot, w);
       continue;
     }
     if (command.keys.count == 1)
-      session->unsynced.NoteKey({command.db, run.KeyOf(command)}, command.at.slot, w);
+      session->written.NoteKey({command.db, run.KeyOf(command)}, command.at.slot, w);
+    if (command.keys.count <= 1) continue;
     run.ForEachPart(command, [&](const CommandRow& row, CommandRun::Words words) {
-      if (!NeedsSync(row)) return;
-      written = {&row, words};
-      if (command.keys.count > 1)
-        session->unsynced.Note(node.cluster().state().settings.keys, row, command.db, words, w);
+      if (NeedsSync(row))
+        session->written.Note(node.cluster().state().settings.keys, row, command.db, words, w);
     });
   }
-  if (written.first != nullptr) session->NoteLastWritten(*written.first, written.second);
   const CommandRun::Command& last = run.commands[commands - 1];
   session->last_command = last.Has(CommandRun::kTransaction) ? RowOfExec().name : last.row->name;
   session->last_command_at_us = server->now.mono_us;

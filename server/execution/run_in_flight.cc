@@ -274,7 +274,7 @@ void RunInFlight::Take(const Result& result) {
   Item& item = items_[step.command];
   place_->reply_buffer().WaitFor(reply.after);
   if (reply.sloppy && !run_.commands[step.command].only_reads)
-    place_->session().unsynced.NoteSloppy();
+    place_->session().written.NoteSloppy();
   if (!tracked_.empty()) {
     const auto& tracked =
         tracked_[item.spread != 0 ? spreads_[item.spread - 1].first : step.command];

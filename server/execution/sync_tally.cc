@@ -84,7 +84,7 @@ void SyncTally::AddForKey(const Witnesses& witnesses, size_t index, KeyProof* pr
   }
 }
 
-void SyncTally::AddForSlot(const Witnesses& witnesses, size_t index, SlotProof* proof) {
+void SyncTally::AddForSlot(const Witnesses& witnesses, size_t index, SlotProof* proof) const {
   int64_t with_hints = 0;
   int64_t not_synced = witnesses.silent;
   for (const SyncReport* report : witnesses.fallbacks) {
@@ -103,13 +103,17 @@ void SyncTally::AddForSlot(const Witnesses& witnesses, size_t index, SlotProof* 
     }
     if (outside < witnesses.w || equals_proven) proof->synced.push_back(report->node);
   }
+  if (counts_hints_) not_synced -= std::min(witnesses.silent, with_hints);
   proof->least_copies = std::max(proof->least_copies, witnesses.w - not_synced);
 }
 
 void SyncTally::Add(const ClusterState& state, const Ring& ring,
                     std::span<const SyncReport> reports) {
   for (size_t index = 0; index < keys_.size(); ++index) {
-    AddForKey(WitnessesOf(keys_[index].slot, state, ring, reports), index, &keys_[index]);
+    KeyProof& proof = keys_[index];
+    const Witnesses witnesses = WitnessesOf(proof.slot, state, ring, reports);
+    AddForKey(witnesses, index, &proof);
+    if (evicts_) proof.least_copies = std::max(proof.least_copies, witnesses.w - witnesses.silent);
   }
   for (size_t index = 0; index < slots_.size(); ++index) {
     AddForSlot(WitnessesOf(slots_[index].slot, state, ring, reports), index, &slots_[index]);
@@ -123,7 +127,7 @@ SyncedCopies SyncTally::Count(const Ring& ring) const {
     least = {std::min(least.local, local), std::min(least.replicas, copies - local)};
   };
   for (const KeyProof& proof : keys_) {
-    lower(std::ssize(proof.synced),
+    lower(std::max(std::ssize(proof.synced), proof.least_copies),
           Contains(proof.synced, self_) || !Contains(ring.Replicas(proof.slot), self_));
   }
   for (const SlotProof& proof : slots_) {

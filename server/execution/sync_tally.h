@@ -1,5 +1,6 @@
-// SyncTally: how many disks hold a connection's writes, by the reports of SyncOperations. It counts
-// only what it can prove, so the true number may be higher. Pure state.
+// SyncTally: how many disks hold a connection's writes, by the reports of SyncOperations. For WAIT,
+// every node counts as a disk. It counts only what it can prove, so the true number may be higher.
+// Pure state.
 //
 // Each acknowledged write has reached W nodes. If fewer than W nodes stand outside a group, the
 // group therefore has the write.
@@ -39,6 +40,12 @@ class SyncTally {
   SyncTally(const UnsyncedWrites& writes, const KeyPlacement& placement, NodeId self, bool has_disk,
             const SyncedCopies& wanted);
 
+  // In a cache, a replica may have evicted a key since. So W copies count for a key as for a slot.
+  void AllowForEviction() { evicts_ = true; }
+  // For WAIT: a fallback with hints in a slot counts for a silent node. Otherwise the sloppy writes
+  // of a slot could not be proven before that node is back.
+  void CountHints() { counts_hints_ = true; }
+
   SyncOperation Question(const ClusterState& state, const Ring& ring) const;
   // The reports answer Question, and all that they show is synced.
   void Add(const ClusterState& state, const Ring& ring, std::span<const SyncReport> reports);
@@ -53,6 +60,7 @@ class SyncTally {
     uint16_t slot = 0;
     std::optional<CausalContext> needed = {};  // covers the writes
     Nodes synced = {};
+    int64_t least_copies = 0;
   };
   struct SlotProof {
     uint16_t slot = 0;
@@ -70,10 +78,12 @@ class SyncTally {
   Witnesses WitnessesOf(uint16_t slot, const ClusterState& state, const Ring& ring,
                         std::span<const SyncReport> reports) const;
   static void AddForKey(const Witnesses& witnesses, size_t index, KeyProof* proof);
-  static void AddForSlot(const Witnesses& witnesses, size_t index, SlotProof* proof);
+  void AddForSlot(const Witnesses& witnesses, size_t index, SlotProof* proof) const;
 
   NodeId self_;
   bool has_disk_;
+  bool evicts_ = false;
+  bool counts_hints_ = false;
   bool sloppy_;
   uint8_t w_;
   std::optional<int64_t> earlier_copies_;  // of the slots that it does not ask about

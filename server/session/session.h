@@ -72,21 +72,10 @@ struct Session {
     return subscriptions[0].size() + subscriptions[1].size() + subscriptions[2].size();
   }
   size_t subscription_bytes = 0;  // the memory of these sets
-  // The key of its last write, for WAIT.
-  std::optional<Key> last_written;
-  void NoteLastWritten(const CommandRow& command, std::span<const std::string_view> words) {
-    if (command.keys[0].first == 0 || (command.flags & kWrite) == 0) return;
-    if (!last_written) last_written.emplace();
-    auto written = static_cast<size_t>(command.keys[0].first);
-    // For RENAME and COPY, note the destination rather than the source.
-    const KeyRange& second = command.keys[1];
-    if ((second.flags & kKeyOverwrite) != 0) {
-      ForEachKey(second, words, [&written](size_t index) { written = index; });
-    }
-    last_written->db = db;
-    last_written->bytes.assign(words[written]);
-  }
-  UnsyncedWrites unsynced;  // for WAITAOF
+  // A write is noted once, in `written`. WAIT and WAITAOF move those notes to the other two.
+  UnsyncedWrites written;
+  UnsyncedWrites awaiting_replicas;  // of WAIT
+  UnsyncedWrites awaiting_disks;     // of WAITAOF
 
   std::string import;  // DYN.IMPORT AS: the import whose writes it sends
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/coding.h"
+#include "base/text.h"
 
 namespace cartwheel {
 namespace {
@@ -20,7 +21,9 @@ void ForEachNotedKey(std::string_view keys, const Visit& visit) {
 void UnsyncedWrites::Note(const KeyPlacement& placement, const CommandRow& command, uint32_t db,
                           std::span<const std::string_view> words, uint8_t w) {
   // DYN.PUT and DYN.DEL may bring a W of their own.
-  least_w_ = std::min<uint8_t>(least_w_, command.name.starts_with("dyn.") ? 1 : w);
+  const auto is_w = [](std::string_view word) { return EqualsIgnoreCase(word, "W"); };
+  if (command.name.starts_with("dyn.") && std::ranges::any_of(words, is_w)) w = 1;
+  least_w_ = std::min(least_w_, w);
   has_written_ = true;
   bool names_keys = false;
   ForEachKey(command, words, [&](size_t index) {
@@ -50,6 +53,23 @@ void UnsyncedWrites::NoteSlot(uint16_t slot, uint8_t w) {
   least_w_ = std::min(least_w_, w);
   has_written_ = true;
   ChangeSlots().set(slot);
+}
+
+void UnsyncedWrites::Add(const KeyPlacement& placement, const UnsyncedWrites& later) {
+  least_w_ = std::min(least_w_, later.least_w_);
+  sloppy_ = sloppy_ || later.sloppy_;
+  if (later.slots_ != nullptr) ChangeSlots() |= *later.slots_;
+  if (!later.keys_.empty() && keys_.size() + later.keys_.size() > kMostKeyBytes)
+    KeepOnlySlots(placement);
+  keys_ += later.keys_;
+}
+
+void UnsyncedWrites::Clear() {
+  keys_.clear();
+  slots_.reset();
+  least_w_ = UINT8_MAX;
+  synced_copies_ = 0;
+  sloppy_ = false;
 }
 
 void UnsyncedWrites::NoteSynced(const KeyPlacement& placement, uint8_t copies) {

@@ -1,6 +1,6 @@
-// UnsyncedWrites: what a connection has written since WAITAOF last found all of it on all disks. It
-// has the names of some keys, and only the slots of other writes, so its size is bounded.
-// The loop's thread only.
+// UnsyncedWrites: writes of a connection that WAIT has not found on all replicas yet, or WAITAOF on
+// all disks. It has the names of some keys, and only the slots of other writes, so its size is
+// bounded. The loop's thread only.
 #pragma once
 
 #include <bitset>
@@ -32,7 +32,11 @@ class UnsyncedWrites {
   }
   // A fallback has stood in for a replica.
   void NoteSloppy() { sloppy_ = true; }
-  // All writes so far are on this many disks.
+  // Adds the notes of later writes, which have followed the same layouts.
+  void Add(const KeyPlacement& placement, const UnsyncedWrites& later);
+  // Forgets the notes, but not that the connection has written.
+  void Clear();
+  // All writes so far have this many copies.
   void NoteSynced(const KeyPlacement& placement, uint8_t copies);
 
   // Whether the connection has written since the last call.
@@ -43,7 +47,7 @@ class UnsyncedWrites {
   // Each acknowledged write has reached at least this many nodes.
   uint8_t least_w() const { return least_w_; }
   bool sloppy() const { return sloppy_; }
-  // The writes that Slots() stands for are on at least this many disks.
+  // The writes that Slots() stands for have at least this many copies.
   uint8_t synced_copies() const { return synced_copies_; }
 
  private:

@@ -358,7 +358,7 @@ void Forger::Fill(SyncRequest* m) {
     PutBytes(&keys, Key());
     PutVarint(&slots, Mostly(random_.Below(kSlotCount)));
   }
-  *m = {Request(), Epoch(), KeepEncoded(std::move(keys)), KeepEncoded(std::move(slots))};
+  *m = {Request(), Epoch(), KeepEncoded(std::move(keys)), KeepEncoded(std::move(slots)), Flag()};
 }
 void Forger::Fill(SyncResponse* m) { *m = {Request(), Flag(), Bytes(), Bytes()}; }
 void Forger::Fill(HoldsRequest* m) { *m = {Request(), Epoch(), Db(), Key(), EncodedContext()}; }

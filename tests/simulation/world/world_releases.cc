@@ -10,6 +10,7 @@ namespace {
 // Give each message, or field of one, that only this release knows an overload here.
 bool NeedsHighestLevel(const auto& /*message*/) { return false; }
 bool NeedsHighestLevel(const ScriptsRequest& request) { return request.libraries_changed; }
+bool NeedsHighestLevel(const SyncRequest& request) { return request.skips_sync; }
 
 }  // namespace
 

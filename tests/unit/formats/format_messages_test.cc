@@ -440,6 +440,7 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
                SeedAnswer{.asked = "asked", .settings = {}, .refusal = {}, .level = 300});
   level5.Check("ScriptsRequest.libraries_changed",
                ScriptsRequest{.request = kRequest, .epoch = kEpoch, .libraries_changed = true});
+  level5.Check("SyncRequest.skips_sync", SyncRequest{kRequest, kEpoch, "keys", "slots", true});
   Frames level3(3, &sampled);
   level3.Check(
       "SeedAnswer_with_weight",

@@ -98,6 +98,15 @@ TEST_F(SyncTallyTest, AScriptsSlotCountsByEqualSumsOrElseByW) {
   EXPECT_EQ(Count({2, 2, kSilent, 1, 0}), (SyncedCopies{1, 0}));
 }
 
+TEST_F(SyncTallyTest, ForWaitAHintStandsInForOneSilentNode) {
+  Write({"eval", "text", "1", "k"});
+  writes_.NoteSloppy();
+  SyncTally tally = Tally();
+  tally.CountHints();
+  EXPECT_EQ(Report(&tally, {2, kSilent, kSilent, 1, 0}), (SyncedCopies{1, 0}));
+  EXPECT_EQ(Report(&tally, {2, 2, kSilent, 1, 1}), (SyncedCopies{1, 1}));
+}
+
 TEST_F(SyncTallyTest, AnEarlierProofHoldsUntilASlotIsWrittenAgain) {
   Write({"set", "k", "v"});
   writes_.NoteSynced(state_.settings.keys, 2);
@@ -106,6 +115,31 @@ TEST_F(SyncTallyTest, AnEarlierProofHoldsUntilASlotIsWrittenAgain) {
   EXPECT_EQ(Count({2, 2, 2}), (SyncedCopies{1, 2}));
   Write({"eval", "text", "1", "k"});
   EXPECT_EQ(Count({1, 2, kSilent}), (SyncedCopies{1, 0}));
+}
+
+TEST_F(SyncTallyTest, InACacheWCopiesOfAnEvictedKeyCount) {
+  Write({"set", "k", "v"});
+  SyncTally tally = Tally();
+  tally.AllowForEviction();
+  EXPECT_EQ(Report(&tally, {2, 0, kSilent}), (SyncedCopies{1, 0}));
+  EXPECT_EQ(Report(&tally, {2, 0, 0}), (SyncedCopies{1, 1}));
+}
+
+TEST_F(SyncTallyTest, AddedNotesKeepTheirKeysSlotsAndW) {
+  Write({"eval", "text", "1", "k"}, 1);
+  writes_.NoteSloppy();
+  UnsyncedWrites all;
+  for (int i = 0; i < 1000; ++i) {
+    Write({"set", "{j}" + std::to_string(i), "v"});
+    all.Add(state_.settings.keys, writes_);
+    writes_.Clear();
+  }
+  EXPECT_LT(all.Keys().size(), 200U);
+  EXPECT_EQ(all.Keys().back().bytes, "{j}999");
+  EXPECT_EQ(all.Slots().size(), 2U);
+  EXPECT_EQ(all.least_w(), 1);
+  EXPECT_TRUE(all.sloppy());
+  EXPECT_TRUE(writes_.TakeHasWritten());
 }
 
 TEST_F(SyncTallyTest, ManyWritesLeaveFewKeysAndAllTheirSlots) {
