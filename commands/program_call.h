@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "commands/execution.h"
 #include "commands/reply_bound.h"
 
@@ -96,11 +97,6 @@ uint64_t WatchedVersion(const Object& object, const View& view);
 bool IsLiveVersion(uint64_t watched);
 // Takes either kind of version.
 bool HasChangedSince(uint64_t version, const Object& object, const View& view);
-
-// A program's remaining writes may take this many bytes, or be one value of any size.
-inline constexpr size_t kMostWrittenBytes = 64 << 20;
-// A program may read this many bytes. It may also write and replace as many.
-inline constexpr size_t kMostMovedBytes = 1 << 30;
 
 // The most bytes that a command of the call can create from nothing, as SETBIT does.
 uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/memory_budgets.h"
 #include "storage/record.h"
 
 namespace cartwheel {

@@ -35,9 +35,6 @@ class KeySource;
 
 using Versions = std::vector<SiblingCopy>;
 
-// The keys of one program may take this much memory: 1 GiB of values, and room for their heads.
-inline constexpr size_t kMostLoadedBytes = size_t{1040} << 20;
-
 class Workspace {
  public:
   static constexpr Actor kNobody = {1, 1};

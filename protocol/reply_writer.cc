@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/check.h"
+#include "base/memory_budgets.h"
 #include "protocol/double_text.h"
 
 namespace cartwheel {
@@ -15,13 +16,12 @@ constexpr size_t kLargeBulk = 64 << 10;
 // A reply has 1 GiB at most. Doubling could pass that by far, and would copy it once more. So a
 // reply that outgrows kHugeReply gets all its room at once.
 constexpr size_t kHugeReply = 256 << 20;
-constexpr size_t kLargestReply = 1088 << 20;
 
 [[gnu::noinline]] void MakeRoom(size_t bytes, std::string* out) {
   constexpr size_t kFramingBytes = 32;
   if (out->size() + bytes + kFramingBytes <= out->capacity()) return;
   const size_t wanted = out->size() + bytes + kLargeBulk;
-  out->reserve(out->capacity() > kHugeReply ? std::max(wanted, kLargestReply) : wanted);
+  out->reserve(out->capacity() > kHugeReply ? std::max(wanted, kLargestReplyBytes) : wanted);
 }
 
 // One type byte, a number and CR LF.

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "search/cells.h"
 #include "search/language.h"
 #include "search/option_words.h"
@@ -15,7 +16,6 @@ namespace {
 
 // Tags, numbers, places and vectors are read in one step, which these bound.
 constexpr size_t kMostDocumentValues = 100'000;
-constexpr size_t kMostDocumentBytes = 16 << 20;
 // Each field gets so many values, however large the fields before it are.
 constexpr size_t kSureValues = 16;
 constexpr size_t kSureValueBytes = 128 << 10;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/memory_budgets.h"
 #include "search/language.h"
 #include "search/long_work.h"
 
@@ -33,7 +34,7 @@ size_t AppendTextTokens(const IndexDefinition& definition, size_t field, std::st
 }
 
 void LongTexts::Add(size_t field, std::string_view text) {
-  const size_t room = texts_.size() < kMostWords ? kMostBytes - bytes_ : 0;
+  const size_t room = texts_.size() < kMostWords ? kMostLongTextBytes - bytes_ : 0;
   is_cut_ = is_cut_ || text.size() > room;
   if (room == 0) return;
   bytes_ += texts_.emplace_back(Text{field, std::string(text.substr(0, room))}).bytes.size();

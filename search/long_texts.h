@@ -22,7 +22,6 @@ void AppendCellToken(std::string_view word, std::string_view stem, bool begins_v
 class LongTexts {
  public:
   static constexpr size_t kMostWords = 1'000'000;
-  static constexpr size_t kMostBytes = 16 << 20;
   // So much text of a document is read at once, and needs no LongTexts.
   static constexpr size_t kMostShortBytes = 32 << 10;
 

@@ -13,10 +13,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_budgets.h"
+
 namespace cartwheel {
 
-// A filter grows up to these bounds.
-inline constexpr uint64_t kMostBloomBytes = uint64_t{512} << 20;
+// A filter grows up to this bound, and to kMostBloomBytes.
 inline constexpr uint64_t kMostBloomLayers = 1024;
 // Each site may reach them during a network partition, and the merged filter's dump must load.
 inline constexpr uint64_t kMostLoadedBloomBytes = 8 * kMostBloomBytes;

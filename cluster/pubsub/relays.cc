@@ -2,14 +2,13 @@
 
 #include <algorithm>
 
+#include "base/memory_budgets.h"
 #include "cluster/pubsub/ring_subscriptions.h"
 #include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 namespace {
 
-constexpr size_t kMostRelayCopyBytes = 64 << 20;  // past this, messages go directly
-constexpr size_t kMostRelayEarlyBytes = 256 << 20;
 constexpr int64_t kRelayAnswerUs = 50'000;   // one answer serves the messages of this time
 constexpr int64_t kRelayUsPerByte = 8;       // 1 Mbit/s
 constexpr int64_t kRelayGapUs = 60'000'000;  // a live origin closes a gap much sooner
@@ -35,7 +34,8 @@ void RelaySender::Send(const NodeStep& step, const Publish& publish,
   if (named.id == 0 && MayTakeLargeLink(named)) named.id = context_->NewOperation();
   NodeList together;
   for (const NodeId& to : recipients) {
-    if (copied_bytes_ < kMostRelayCopyBytes && step.now.mono_us >= streams_[to].direct_until_us) {
+    if (copied_bytes_ < context_->options.budgets.RelayCopies() &&
+        step.now.mono_us >= streams_[to].direct_until_us) {
       together.push_back(to);
     } else {
       SendVia(step, named, to, {&to, 1});
@@ -191,7 +191,7 @@ void RelayReceiver::Take(const NodeStep& step, const RelayPublish& publish,
     if (inbox->early.empty()) inbox->gap_until_us = step.now.mono_us + kRelayGapUs;
     const auto [at, is_new] = inbox->early.emplace(own.number, OwnPublish(publish));
     if (is_new) early_bytes_ += at->second.bytes();
-    if (early_bytes_ > kMostRelayEarlyBytes) PassGaps(step, inbox);
+    if (early_bytes_ > context_->options.budgets.EarlyRelays()) PassGaps(step, inbox);
     return;
   }
   const bool is_late = own.number <= inbox->passed;

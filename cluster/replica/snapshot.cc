@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
+
 namespace cartwheel {
 namespace {
 
@@ -47,7 +49,7 @@ bool Snapshot::IsAhead(const Position& position) const {
     kept_.push_back({{key.db, std::string(key.bytes)}, std::move(version.object)});
     kept_bytes_ += KeptBytesOf(kept_.back());
   }
-  if (kept_bytes_ + written_.size() * sizeof(Position) > kMostKeptBytes) {
+  if (kept_bytes_ + written_.size() * sizeof(Position) > kMostSnapshotBytes) {
     failure_ = Status{ErrorCode::kFull, "clients have changed over 1 GiB that was not yet written"};
   }
   if (!failure_) return;

@@ -26,9 +26,6 @@ class Snapshot {
   };
   enum class Progress : uint8_t { kGoesOn, kWaitsForDisk, kDone };
 
-  // Past this bound on the records and positions that writes have left here, the snapshot fails.
-  static constexpr size_t kMostKeptBytes = size_t{1} << 30;
-
   Snapshot(Replica* replica, uint16_t first_slot, uint16_t last_slot);
   ~Snapshot();
   Snapshot(const Snapshot&) = delete;

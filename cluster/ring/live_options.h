@@ -3,6 +3,7 @@
 
 #include <cstdint>
 
+#include "base/memory_budgets.h"
 #include "cluster/api/effects.h"
 #include "commands/execution.h"
 
@@ -29,6 +30,7 @@ struct LiveOptions : PlainOptions {
   ProgramSettings programs;              // the node sets `level`, `scripts` and `pages` itself
   Evicts evicts = Evicts::kNothing;
   uint64_t index_bytes = 0;  // the bound on all search indexes of this node; 0: none
+  MemoryBudgets budgets;
 };
 
 }  // namespace cartwheel

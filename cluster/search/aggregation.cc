@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "base/work_meter.h"
 #include "protocol/reply_writer.h"
 
@@ -17,7 +18,6 @@ constexpr uint64_t kTestedHitWork = 4000;
 constexpr uint32_t kRoundGrowth = 8;
 constexpr size_t kRoundBytes = 8 << 20;
 
-constexpr size_t kMostAggregateReplyBytes = 32 << 20;
 constexpr size_t kCursorPageBytes = 4 << 20;
 
 void WriteProperty(ReplyWriter reply, const aggregate::Value& value) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/memory_budgets.h"
 #include "storage/position.h"
 
 namespace cartwheel::searching {

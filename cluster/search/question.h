@@ -30,7 +30,6 @@
 namespace cartwheel::searching {
 
 inline constexpr uint32_t kMostListedHits = 4 * kMostSearchResults;
-inline constexpr size_t kMostFoundBytes = 64 << 20;
 
 struct Question {
   uint32_t db = 0;

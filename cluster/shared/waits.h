@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "cluster/api/status_counters.h"
 #include "cluster/replica/replica.h"
 #include "cluster/ring/node_options.h"
@@ -92,7 +93,6 @@ class Waits {
   // Past these bounds, the oldest messages run without their records. The loop then waits for the
   // disk, and so takes no new messages.
   static constexpr size_t kMostParked = 8192;
-  static constexpr size_t kMostParkedBytes = 64 << 20;
   // More messages that wait for large values are dropped, as a link may do.
   static constexpr size_t kMostForValues = 1024;
 
@@ -112,7 +112,9 @@ class Waits {
   bool MayWait(const Needs& needs) const {
     return needs.value_bytes != 0 ? IsLarge(needs.value_bytes) : replica_->MayBeCold();
   }
-  bool IsCrowded() const { return for_disk_.size() > kMostParked || bytes_ > kMostParkedBytes; }
+  bool IsCrowded() const {
+    return for_disk_.size() > kMostParked || bytes_ > options_->budgets.ParkedMessages();
+  }
   // Asks the driver for the missing records. Returns false if none is missing.
   bool Ask(const NodeStep& step, uint64_t id, const Needs& needs);
   // Returns nullptr if the message need not wait.

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/memory_budgets.h"
 #include "cluster/api/slice_timer.h"
 #include "cluster/shared/node_step.h"
 #include "commands/slicer.h"
@@ -25,8 +26,6 @@ namespace cartwheel::sites {
 class Pacer {
  public:
   static constexpr int64_t kSliceUs = 3 * SliceTimer::kSliceUs;
-  // The senders' windows allow far less. More parcels are dropped, as a link may do.
-  static constexpr size_t kMostBytes = 64 << 20;
 
   explicit Pacer(Stopwatch stopwatch) : stopwatch_(stopwatch) {}
 
@@ -66,7 +65,7 @@ class Pacer {
   };
 
   void Keep(const NodeStep& step, NodeId from) {
-    if (bytes_ >= kMostBytes) return;
+    if (bytes_ >= kMostPacedBytes) return;
     if (empty()) due_us_ = step.now.mono_us + Slicer::kPauseUs;
     // A parcel that has waited for the disk is older than all that have not.
     const auto place = step.waited == Waited::kNot

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "commands/json/path/matcher.h"
 #include "commands/programs.h"
 

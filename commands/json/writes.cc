@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "commands/json/command.h"
 #include "commands/json/path/matcher.h"
 #include "commands/json/text/grammar.h"

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstring>
 
+#include "base/memory_budgets.h"
 #include "commands/scripting/libraries.h"
 #include "commands/scripting/lua_replies.h"
 #include "commands/scripting/sandbox.h"
@@ -14,7 +15,6 @@ namespace cartwheel {
 namespace {
 
 constexpr char kViewMark = 0;
-constexpr size_t kMostBuiltBytes = 512 << 20;
 constexpr int kChargedMoves = 256;
 
 // Replaces the function at the top with its guard. Its upvalue stays where it expects it.

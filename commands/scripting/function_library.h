@@ -17,7 +17,6 @@ namespace cartwheel {
 // What the libraries of a ring may have together. Each node reads them all once a second while it
 // calls functions, and before each change.
 inline constexpr size_t kMostLibraries = 10'000;
-inline constexpr size_t kMostLibraryBytes = 128 << 20;
 
 struct FunctionLibrary {
   struct Function {

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/check.h"
+#include "base/memory_budgets.h"
 #include "commands/scripting/libraries.h"
 #include "commands/scripting/script_engine.h"
 
@@ -12,7 +13,6 @@ extern "C" int luaopen_cjson(lua_State* lua);
 namespace cartwheel {
 namespace {
 
-constexpr uint64_t kMostJsonBytes = 64 << 20;
 // Each value counts as this many bytes, plus the length of a string.
 constexpr uint64_t kJsonValueBytes = 16;
 constexpr uint64_t kJsonByteWork = 4;
@@ -40,7 +40,7 @@ class JsonMeasure {
   void Add(uint64_t bytes) {
     constexpr uint64_t kBytesAtOnce = 4096;
     bytes_ += bytes;
-    if (bytes_ > kMostJsonBytes) luaL_error(lua_, "Cannot serialise, the value is too large");
+    if (bytes_ > kMostCjsonBytes) luaL_error(lua_, "Cannot serialise, the value is too large");
     if (bytes_ < charged_bytes_ + kBytesAtOnce) return;
     ScriptEngine::Charge(lua_, (bytes_ - charged_bytes_) * kJsonByteWork);
     charged_bytes_ = bytes_;

@@ -3,13 +3,12 @@
 
 #include <cstddef>
 
+#include "base/memory_budgets.h"
+
 namespace cartwheel {
 
 struct LuaMemory {
-  // A script may build a value of 512 MB in two pieces.
-  static constexpr size_t kMostBytes = size_t{3} << 29;
-
-  size_t most_bytes = kMostBytes;
+  size_t most_bytes = kMostLuaBytes;
   bool is_lowered = false;  // by the node's budgets
   size_t bytes = 0;
 };

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "commands/scripting/lua_replies.h"
 #include "commands/scripting/sandbox.h"
 #include "commands/scripting/script_engine.h"
@@ -17,8 +18,6 @@ constexpr uint64_t kMostPureSteps = 25'000'000;
 // Loading cannot pause, so it gets far less (ScriptEngine::LoadLibrary takes a share of this).
 constexpr uint64_t kPureLoadingSteps = 2'000'000;
 constexpr uint64_t kCompileWorkOfByte = 30;
-// A larger string alone would take that time.
-constexpr size_t kPureRefusedBytes = 64 << 20;
 
 }  // namespace
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/memory_budgets.h"
 #include "commands/scripting/builtins.h"
 #include "commands/scripting/libraries.h"
 #include "commands/scripting/script_engine.h"
@@ -17,7 +18,6 @@ namespace {
 
 // A state gets this much even if others have taken all. So small scripts always run.
 constexpr size_t kAssuredBytes = 8 << 20;
-constexpr size_t kMostIdleBytes = 32 << 20;
 // A run in one piece gives up before it fills such a block.
 constexpr size_t kLargeBlockBytes = 1 << 20;
 // Smaller blocks are not counted: their number differs from run to run.
@@ -296,7 +296,7 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
   return moved;
 }
 
-bool Sandbox::holds_much() const { return bytes_ > kMostIdleBytes; }
+bool Sandbox::holds_much() const { return bytes_ > kMostIdleLuaBytes; }
 
 void Sandbox::Collect() {
   // Each collection only halves the buffer in which Lua joins strings.
@@ -310,7 +310,8 @@ void Sandbox::Collect() {
 void Sandbox::End() {
   is_bounded_ = false;
   meter_ = nullptr;
-  if (std::exchange(has_lacked_memory_, false) || bytes_ > live_bytes_ + kMostIdleBytes) Collect();
+  if (std::exchange(has_lacked_memory_, false) || bytes_ > live_bytes_ + kMostIdleLuaBytes)
+    Collect();
   live_bytes_ = std::min(live_bytes_, bytes_);
   largest_block_ = 0;
   lua_rawgeti(lua(), LUA_REGISTRYINDEX, views_);

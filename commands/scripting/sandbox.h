@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/memory_budgets.h"
 #include "base/work_meter.h"
 #include "commands/scripting/lua_memory.h"
 
@@ -65,9 +66,9 @@ class Sandbox {
 
   LuaMemory* const memory_;
   size_t bytes_ = 0;
-  size_t live_bytes_ = 0;           // after the last full collection; libraries may hold much
-  size_t largest_block_ = 0;        // 0 if all are small
-  size_t refused_bytes_ = 1 << 30;  // filling such a block takes seconds
+  size_t live_bytes_ = 0;     // after the last full collection; libraries may hold much
+  size_t largest_block_ = 0;  // 0 if all are small
+  size_t refused_bytes_ = kRefusedLuaBytes;
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
   WorkMeter* meter_ = nullptr;

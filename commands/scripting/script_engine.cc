@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "base/sha1.h"
 #include "base/text.h"
 #include "commands/programs.h"
@@ -24,7 +25,6 @@ constexpr size_t kStepsAtOnce = 500;
 constexpr size_t kBytesAtOnce = 4 << 20;
 constexpr size_t kLeastSteps = 16;
 constexpr uint64_t kStepWork = 4;
-constexpr size_t kMostRunBytes = size_t{1} << 30;
 // Loading a library may take a script's steps divided by this.
 constexpr uint64_t kLoadingShare = 4;
 constexpr char kScriptSource[] = "@user_script";
@@ -296,7 +296,7 @@ void ScriptEngine::Spend(uint64_t work) {
   x->meter()->Spend(work);
   if (!x->Affords(0)) Stop("ERR the script was stopped");
   if (x->WritesTooMuch()) Stop(kPastMemoryShare);
-  if (x->reads_too_much() || x->written_bytes() > kMostRunBytes) {
+  if (x->reads_too_much() || x->written_bytes() > kMostMovedBytes) {
     Stop("ERR the script has written or read too much");
   }
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/memory_budgets.h"
 #include "base/sort.h"
 #include "base/text.h"
 
@@ -57,7 +58,7 @@ ScriptTable::Scripts ScriptTable::Take(const Choice& is_chosen) {
 
 ScriptTable::Scripts ScriptTable::TakeOldest(const Choice& is_pinned) {
   constexpr uint64_t kPinnedTimes = 3;
-  const uint64_t most_pinned = std::min(kPinnedTimes * most_bytes_, kMostBytes / 2);
+  const uint64_t most_pinned = std::min(kPinnedTimes * most_bytes_, kMostCompiledBytes / 2);
   // The scripts that should stay come first.
   Sort(&scripts_, std::greater(), [&](const std::unique_ptr<Script>& script) {
     return std::pair(is_pinned(*script), script->last_use);

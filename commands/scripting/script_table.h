@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_budgets.h"
+
 namespace cartwheel {
 
 struct Script {
@@ -37,7 +39,7 @@ class ScriptTable {
 
   // For the texts and their code. The table never takes more than its own bound.
   void set_most_bytes(uint64_t bytes) {
-    most_bytes_ = std::min(bytes, kMostBytes);
+    most_bytes_ = std::min(bytes, kMostCompiledBytes);
     kept_bytes_ = 0;
   }
 
@@ -57,7 +59,6 @@ class ScriptTable {
 
  private:
   static constexpr size_t kMostScripts = 5000;
-  static constexpr uint64_t kMostBytes = 128 << 20;
 
   static uint64_t BytesOf(const Script& script);
   uint64_t full_bytes() const { return std::max(most_bytes_, kept_bytes_ + most_bytes_ / 2); }
@@ -67,7 +68,7 @@ class ScriptTable {
     return script;
   }
 
-  uint64_t most_bytes_ = kMostBytes;
+  uint64_t most_bytes_ = kMostCompiledBytes;
   uint64_t bytes_ = 0;
   uint64_t kept_bytes_ = 0;  // that TakeOldest has left
   mutable uint64_t uses_ = 0;

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <set>
 
+#include "base/memory_budgets.h"
 #include "base/work_meter.h"
 #include "search/language.h"
 
@@ -16,7 +17,6 @@ class Mapper final : public Stage {
       : step_(*step), before_(before), account_(account) {}
 
   Pulled Next(Row* row) override {
-    constexpr size_t kMostRowBytes = 32 << 20;
     for (;;) {
       if (!has_row_) {
         if (const Pulled pulled = before_->Next(&row_); pulled != Pulled::kRow) return pulled;

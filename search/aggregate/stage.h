@@ -7,12 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/memory_budgets.h"
 #include "search/aggregate/plan.h"
 
 namespace cartwheel::aggregate {
-
-// The bound of the groups and sorted rows of one aggregation.
-inline constexpr size_t kMostHeldBytes = 64 << 20;
 
 // What the stages of one pipeline share.
 struct Account {
@@ -23,7 +21,7 @@ struct Account {
   }
   void Hold(size_t more) {
     bytes += more;
-    if (bytes > kMostHeldBytes) {
+    if (bytes > kMostHeldRowsBytes) {
       Fail(
           "the groups and sorted rows of this aggregation need more than 64 MiB of memory: "
           "narrow the query, or load less");

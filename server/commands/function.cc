@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/glob.h"
+#include "base/memory_budgets.h"
 #include "base/text.h"
 #include "commands/program_call.h"
 #include "commands/programs.h"

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "io/network/hosts.h"
 #include "io/network/listener.h"
 #include "io/process/random_bytes.h"
@@ -251,7 +252,7 @@ void BusLink::Forgive(int64_t us) {
 
 void BusLink::Send(std::string_view frame) {
   if (closed()) return;
-  if (output_.size() + backlog_.size() + stream_.kept_bytes() + frame.size() > kMaxQueuedBytes) {
+  if (output_.size() + backlog_.size() + stream_.kept_bytes() + frame.size() > kMostLinkBytes) {
     return Close("it does not read: its queue is full");
   }
   // One growing string would take up to three times the bound while it doubles.
@@ -264,7 +265,7 @@ void BusLink::Send(std::string_view frame) {
 
 void BusLink::Send(Rope frame) {
   if (closed()) return;
-  if (shared_bytes_ + stream_.kept_bytes() + frame.size() > kMaxSharedBytes) {
+  if (shared_bytes_ + stream_.kept_bytes() + frame.size() > kMostLargeLinkBytes) {
     return Close("it does not read: its queue is full");
   }
   shared_bytes_ += frame.size();

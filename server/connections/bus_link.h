@@ -48,9 +48,6 @@ struct BusLinkEvents {
 
 class BusLink final : NetStream::Owner {
  public:
-  // The link fails if its unsent frames exceed these bounds.
-  static constexpr size_t kMaxQueuedBytes = 256 << 20;
-  static constexpr size_t kMaxSharedBytes = size_t{1200} << 20;  // two of the largest values
   static constexpr int64_t kHandshakeTimeoutUs = 2'000'000;
   // Many nodes that start at once share their processors among all their key exchanges. If those
   // were given up as early, each would begin anew before any has ended.

@@ -4,7 +4,6 @@
 // no command is refused. The loop's thread only.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -23,12 +22,11 @@ class CallBudget {
   // `operations` is the number that the core has not answered.
   bool IsUsedUp(size_t operations) const {
     if (!options_.BoundsProcess()) return false;
-    const uint64_t most = std::max(options_.maxmemory.bytes / 16, kLeastBytes);
+    const uint64_t most = options_.budgets().Calls();
     return bytes_ >= most || operations * kOperationBytes >= most;
   }
 
  private:
-  static constexpr uint64_t kLeastBytes = 4 << 20;
   static constexpr size_t kOperationBytes = 4 << 10;  // its call, and its state in the core
 
   const Options& options_;

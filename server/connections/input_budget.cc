@@ -8,8 +8,7 @@ namespace cartwheel {
 
 // A buffer may take twice its allowance, and an I/O thread may have read another one.
 size_t InputBudget::TotalBytes() const {
-  uint64_t bytes = 16 << 20;
-  if (options_.BoundsProcess()) bytes = std::min(bytes, options_.maxmemory.bytes / 32);
+  uint64_t bytes = options_.budgets().ReadAhead();
   if (const uint64_t most = options_.MostClientBytes(); most > 0) bytes = std::min(bytes, most / 8);
   return bytes;
 }

@@ -31,12 +31,7 @@ class Leavers {
   void Forget(Client* client) { Count(bytes_ - std::exchange(client->leaver_bytes, 0)); }
 
  private:
-  uint64_t MostBytes() const {
-    constexpr uint64_t kMost = 32 << 20;
-    const Options& options = server_->options;
-    return options.BoundsProcess() ? std::clamp(options.maxmemory.bytes / 16, kMost / 8, kMost)
-                                   : kMost;
-  }
+  uint64_t MostBytes() const { return server_->options.budgets().Leavers(); }
   // A writer that waited would give up in its turn, and then keep its place.
   void Count(uint64_t bytes) {
     bytes_ = bytes;

@@ -4,13 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "commands/program_call.h"
 
 namespace cartwheel {
 namespace {
-
-// The call for each key repeats all other words.
-constexpr size_t kMostBytesOfAllCalls = 64 << 20;
 
 // Returns the command with only one of its keys. The keys must be adjacent.
 ProgramCall::Command WithKey(const ProgramCall::Command& command, const std::vector<size_t>& keys,

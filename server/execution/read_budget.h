@@ -9,7 +9,6 @@
 #include <deque>
 #include <utility>
 
-#include "commands/program_call.h"
 #include "commands/reply_bound.h"
 #include "server/options/options.h"
 #include "server/session/outlet.h"
@@ -23,12 +22,10 @@ class ReadBudget {
 
   explicit ReadBudget(const Options* options) : options_(*options) {}
 
-  // For the replies that no socket has taken yet.
-  uint64_t MostUnreadBytes() const { return ShareOfMemory(8, 8 << 20, 256 << 20); }
-  // For the reads in flight, and those that have ended in this turn. So it also bounds a turn.
-  uint64_t MostReservedBytes() const { return ShareOfMemory(16, 4 << 20, 16 << 20); }
-  // For an MGET or a transaction, which may name one value many times.
-  uint64_t MostJoinedBytes() const { return ShareOfMemory(4, 16 << 20, kMostMovedBytes); }
+  uint64_t MostUnreadBytes() const { return options_.budgets().UnreadReplies(); }
+  // It also bounds a turn.
+  uint64_t MostReservedBytes() const { return options_.budgets().Reads(); }
+  uint64_t MostJoinedBytes() const { return options_.budgets().JoinedReads(); }
 
   // --- reads in flight ---
   bool IsIdle() const { return reserved_ == 0; }
@@ -72,17 +69,6 @@ class ReadBudget {
   size_t deferred = 0;
 
  private:
-  uint64_t ShareOfMemory(uint64_t divisor, uint64_t least, uint64_t most) const {
-    // Each request asks several times, and most nodes have neither bound.
-    if (options_.maxmemory.bytes == 0 && options_.container_bytes == 0) return most;
-    return std::clamp(WholeMemory() / divisor, least, most);
-  }
-  [[gnu::noinline]] uint64_t WholeMemory() const {
-    const MemoryBudgets budgets = options_.budgets();
-    const uint64_t whole = options_.BoundsProcess() ? budgets.Process() : UINT64_MAX;
-    // In a container, readers must wait before the node closes clients for their buffers.
-    return budgets.Clients() != 0 ? std::min(whole, 4 * budgets.Clients()) : whole;
-  }
   uint64_t FreeBytes() const {
     const uint64_t most = MostReservedBytes();
     return unread_ >= MostUnreadBytes() ? 0 : most - std::min(most, reserved_);

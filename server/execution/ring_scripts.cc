@@ -87,8 +87,8 @@ void BoundScripts(Server* server) {
   ScriptEngine& engine = *server->node->services().scripts;
   const MemoryBudgets budgets = server->options.budgets();
   engine.set_most_script_bytes(budgets.CompiledScripts());
-  engine.memory()->is_lowered = budgets.Lua() < LuaMemory::kMostBytes;
-  engine.memory()->most_bytes = std::min<uint64_t>(budgets.Lua(), LuaMemory::kMostBytes);
+  engine.memory()->is_lowered = budgets.Lua() < kMostLuaBytes;
+  engine.memory()->most_bytes = budgets.Lua();
 }
 
 std::optional<AnyOperation> StoreOf(Call& call, const Script& script, ScriptPlace wanted) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/memory_budgets.h"
 #include "base/text.h"
 
 namespace cartwheel {
@@ -53,8 +54,8 @@ void HttpReader::EndHead() {
   request_.body_bytes = (parser_->flags & F_CONTENTLENGTH) != 0 ? parser_->content_length : 0;
   if (request_.headers.contains("transfer-encoding")) {
     refusal_ = HttpLine(411, "a request with a body needs Content-Length");
-  } else if (request_.body_bytes > kMostBodyBytes) {
-    refusal_ = HttpLine(413, fmt::format("a request may have {} MiB", kMostBodyBytes >> 20));
+  } else if (request_.body_bytes > kMostHttpBodyBytes) {
+    refusal_ = HttpLine(413, fmt::format("a request may have {} MiB", kMostHttpBodyBytes >> 20));
   }
 }
 

@@ -47,7 +47,6 @@ std::string HttpHead(const HttpResponse& response, std::optional<size_t> length)
 class HttpReader {
  public:
   static constexpr size_t kMostHeadBytes = 16 << 10;
-  static constexpr uint64_t kMostBodyBytes = 16 << 20;
 
   HttpReader();
   ~HttpReader();

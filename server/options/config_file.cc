@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "base/text.h"
 #include "server/options/config_text.h"
 #include "server/options/redis_directives.h"

@@ -22,9 +22,6 @@ Result<void> RewriteConfigFile(const std::string& path, const Options& options);
 // A value as one word of a line, in quotes if it needs them.
 std::string AsConfigWord(std::string_view value);
 
-// For one file, and for a config with all that it includes.
-inline constexpr size_t kMostTextFileBytes = 16 << 20;
-
 // The errors of these two give only the reason.
 Result<std::string> ReadTextFile(const std::string& path);
 // Replaces a file in one step, and keeps its owner and mode.

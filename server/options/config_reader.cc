@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "base/text.h"
 #include "io/network/hosts.h"
 #include "server/options/acl_file.h"

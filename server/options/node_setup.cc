@@ -15,6 +15,7 @@ LiveOptions LiveOptionsOf(const Options& options) {
   live.programs = options.ForPrograms();
   live.evicts = options.maxmemory_policy.evicts;
   live.index_bytes = options.budgets().Indexes();
+  live.budgets = options.budgets();
   return live;
 }
 

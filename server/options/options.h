@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "base/status.h"
 #include "cluster/api/effects.h"
 #include "cluster/api/read_lease.h"
@@ -22,7 +23,6 @@
 #include "commands/value_options.h"
 #include "io/network/tls_contexts.h"
 #include "server/options/command_names.h"
-#include "server/options/memory_budgets.h"
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/memory/eviction_policy.h"
 #include "storage/position.h"

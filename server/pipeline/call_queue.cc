@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "server/execution/programs.h"
 #include "server/execution/run_in_flight.h"
 #include "server/execution/server.h"
@@ -58,7 +59,7 @@ void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words)
   if ((command.flags & (kReadonly | kRunsScript)) != 0 && !call->is_bounded()) {
     // The reply of KEYS grows with the database, so nothing begins behind it.
     place.reserved_bytes =
-        command.name == "keys" ? kMostBytes : std::max(expected_reply_, kUnboundedReplyBytes);
+        command.name == "keys" ? kMostCallBytes : std::max(expected_reply_, kUnboundedReplyBytes);
   }
   bytes_ += place.held_bytes + place.reserved_bytes;
   reserved_bytes_ += place.reserved_bytes;
@@ -80,7 +81,7 @@ void CallQueue::AppendRun(Call* call, RunInFlight* run, size_t reads, size_t unb
 }
 
 size_t CallQueue::RoomForReads() const {
-  return (kMostBytes - std::min(bytes_, kMostBytes)) / expected_reply_;
+  return (kMostCallBytes - std::min(bytes_, kMostCallBytes)) / expected_reply_;
 }
 
 // A later write may follow only those writes to their home that have left already.

@@ -18,8 +18,6 @@ namespace cartwheel {
 
 class CallQueue {
  public:
-  // The bound of bytes().
-  static constexpr size_t kMostBytes = 16 << 20;
   // The assumed size of a read's reply, until the first one is known.
   static constexpr size_t kFirstReplyBytes = 256 << 10;
 

@@ -259,7 +259,7 @@ void Pipeline::AwaitPause() {
 void Pipeline::Queue(const Command& command) {
   Transaction& transaction = session_.transaction;
   for (const std::string_view word : words_) transaction.bytes += word.size();
-  if (transaction.bytes > Transaction::kMaxBytes) {
+  if (transaction.bytes > kMostQueuedWordBytes) {
     return Reject(command, "ERR the queued commands of this transaction are too large");
   }
   // EXEC holds twice as many copies as a single command does.

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "protocol/request_parser.h"
 #include "server/execution/command.h"
 #include "server/pipeline/admission.h"
@@ -35,9 +36,7 @@ class Pipeline final : public CallOwner {
   // Past these limits the connection begins no command, and takes no input. Only
   // proto-max-bulk-len limits the input of a single command.
   static constexpr size_t kMaxCalls = 1024;
-  static constexpr size_t kMaxCallBytes = CallQueue::kMostBytes;
   static constexpr size_t kMaxHeldInputBytes = 64 << 10;
-  static constexpr size_t kMaxWaiterInputBytes = 16 << 20;  // behind a wait for keys
   static constexpr size_t kMaxBarrierInputBytes = 1 << 10;
   // For a client that has not authenticated. Includes bytes that its socket has not taken yet.
   static constexpr size_t kMaxStrangerOutputBytes = 4 << 10;
@@ -57,7 +56,7 @@ class Pipeline final : public CallOwner {
   // False while the input may not grow: a command waits in it, or a bound is reached.
   bool WantsInput() const {
     // Keep reading during a long wait, to notice a disconnect.
-    if (session_.waits_for) return !closing_ && parser_.pending_bytes() < kMaxWaiterInputBytes;
+    if (session_.waits_for) return !closing_ && parser_.pending_bytes() < kMostWaiterInputBytes;
     if (HeldUp()) return !closing_ && parser_.pending_bytes() < kMaxHeldInputBytes;
     // Most clients send nothing behind a barrier. Stopping the reads would cost two system calls.
     if (const Call* const barrier = calls_.barrier()) {

@@ -2,6 +2,7 @@
 // (docs/internals/server.md).
 #include <algorithm>
 
+#include "base/memory_budgets.h"
 #include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
@@ -12,7 +13,7 @@ size_t Pipeline::MostOutput() const {
   if (server_->reads.IsShort()) return kOfShortBudget;
   const uint64_t hard_bytes = server_->options.output_limits.normal.hard_bytes;
   if (hard_bytes > 0) return hard_bytes;
-  return std::min<uint64_t>(kMaxOutputBytes, server_->reads.MostUnreadBytes() / 8);
+  return std::min<uint64_t>(kMostOutputBytes, server_->reads.MostUnreadBytes() / 8);
 }
 
 bool Pipeline::Full() const {
@@ -20,7 +21,7 @@ bool Pipeline::Full() const {
       output_bytes() + session_.kept_bytes >= kMaxStrangerOutputBytes) {
     return true;
   }
-  return calls_.size() >= kMaxCalls || calls_.bytes() >= kMaxCallBytes || HasMostOutput() ||
+  return calls_.size() >= kMaxCalls || calls_.bytes() >= kMostCallBytes || HasMostOutput() ||
          calls_.deferred().has_any();
 }
 

@@ -2,11 +2,10 @@
 
 #include <utility>
 
+#include "base/memory_budgets.h"
+
 namespace cartwheel {
 namespace {
-
-// The limit for frames that wait until the engine has stored the writes they report.
-constexpr size_t kMaxWaitingBytes = 64 << 20;
 
 // A large frame shares its values with the engine. It must not push out all small ones.
 size_t CountedBytes(const Send& send) { return send.large ? Bytes::kLarge : send.bytes; }
@@ -53,7 +52,7 @@ void FrameSender::Leave(const Send& send, Rope frame) {
 
 void FrameSender::Keep(const Send& send, Rope frame) {
   // If the engine is too far behind, drop the frame. To the peer it looks like a lost message.
-  if (waiting_bytes_ > 0 && waiting_bytes_ + CountedBytes(send) > kMaxWaitingBytes) {
+  if (waiting_bytes_ > 0 && waiting_bytes_ + CountedBytes(send) > kMostUnstoredFrameBytes) {
     ++stats_->frames_dropped;
     ++late_;
     return;

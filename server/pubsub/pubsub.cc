@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "cluster/pubsub/ring_subscriptions.h"
 #include "server/users/rules/acl_user.h"
 
@@ -224,7 +225,7 @@ void PubSub::TellPattern(const Listeners::value_type& pattern, const Message& me
 void PubSub::Defer(const std::string& pattern, const std::shared_ptr<Message>& message,
                    bool matches) {
   if (!waiting_.empty() &&
-      waiting_bytes_ + message->bytes() + sizeof(Waiting) > kMostWaitingBytes) {
+      waiting_bytes_ + message->bytes() + sizeof(Waiting) > kMostUnmatchedBytes) {
     ++dropped_;
     return;
   }

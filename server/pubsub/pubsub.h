@@ -18,6 +18,7 @@
 
 #include "base/clock.h"
 #include "base/glob.h"
+#include "base/memory_budgets.h"
 #include "base/work_meter.h"
 #include "cluster/api/types.h"
 #include "io/time/timers.h"
@@ -61,7 +62,7 @@ class PubSub {
   void Withdraw(Session* client, Subscription kind, std::string_view name);
   void WithdrawAll(Session* client, Subscription kind);
 
-  // Tells the subscribers of this node. Past kMostWaitingBytes, slow patterns miss the message.
+  // Tells the subscribers of this node. Past kMostUnmatchedBytes, slow patterns miss the message.
   std::shared_ptr<const Publication> Publish(bool sharded, std::string_view channel,
                                              std::string_view text);
   // The receivers that Publish would find now. Patterns that are slow to match are left out.
@@ -80,8 +81,6 @@ class PubSub {
 
  private:
   using Listeners = std::map<std::string, std::set<Session*>, std::less<>>;
-
-  static constexpr size_t kMostWaitingBytes = size_t{64} << 20;
 
   struct Message : Publication {
     std::string channel;

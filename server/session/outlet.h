@@ -10,9 +10,6 @@ namespace cartwheel {
 
 class Outlet {
  public:
-  // With this much output, the client must read before it gets more.
-  static constexpr size_t kMaxOutputBytes = 16 << 20;
-
   // A push (an array in RESP2), a line of MONITOR, or a message in the client's protocol.
   virtual void Push(std::span<const std::string_view> words) = 0;
   virtual void PushLine(std::string_view line) = 0;

@@ -30,8 +30,6 @@ struct QueuedCommand {
 using WatchedKeys = std::map<std::pair<uint32_t, std::string>, uint64_t>;
 
 struct Transaction {
-  // The limit for all queued commands of a connection together.
-  static constexpr size_t kMaxBytes = size_t{1} << 30;
   // A watched key takes this much beside its name.
   static constexpr size_t kWatchBytes = 96;
 

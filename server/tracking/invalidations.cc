@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "protocol/reply_writer.h"
 
 namespace cartwheel {
@@ -12,7 +13,7 @@ namespace {
 constexpr int64_t kHeldBehindBlockedUs = 200'000;
 
 bool HasRoomForPush(const Session& receiver) {
-  return receiver.outlet->output_bytes() < Outlet::kMaxOutputBytes;
+  return receiver.outlet->output_bytes() < kMostOutputBytes;
 }
 
 }  // namespace

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/memory_budgets.h"
+
 namespace cartwheel {
 namespace {
 
@@ -16,10 +18,9 @@ CheckpointBounds GrownBounds(const CheckpointBounds& least, const StoreRoom& roo
   // The disk must hold two logs, and the pages that the tree gains from two buffers.
   constexpr uint64_t kFreeDiskPerBuffer = 16;
   constexpr double kMostAgeFactor = 15;
-  // A start must replay up to two buffers.
-  constexpr uint64_t kMostBytes = uint64_t{2} << 30;
-  const uint64_t bytes = std::min({room.rewritten_bytes / kTreePerBuffer, room.buffer_memory_bytes,
-                                   room.free_disk_bytes / kFreeDiskPerBuffer, kMostBytes});
+  const uint64_t bytes =
+      std::min({room.rewritten_bytes / kTreePerBuffer, room.buffer_memory_bytes,
+                room.free_disk_bytes / kFreeDiskPerBuffer, kMostWriteBufferBytes});
   if (bytes <= least.buffer_bytes) return least;
   const double factor = static_cast<double>(bytes) / static_cast<double>(least.buffer_bytes);
   return {

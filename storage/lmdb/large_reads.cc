@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/memory_budgets.h"
 #include "storage/lmdb/tree/tree.h"
 #include "storage/record.h"
 
@@ -34,14 +35,12 @@ const Bytes* LargeReads::Find(const Position& position) const {
 
 void LargeReads::Trim() {
   constexpr std::chrono::seconds kKept{10};
-  // A command reads 1 GiB at most. The rest is room for the heads.
-  constexpr size_t kMostBytes = size_t{1100} << 20;
   size_t bytes = 0;
   for (const auto& [position, copy] : copies_) bytes += copy.image.size();
   const auto oldest =
       std::ranges::min_element(copies_, {}, [](const auto& entry) { return entry.second.asked; });
   if (oldest == copies_.end()) return;
-  const bool is_crowded = bytes > kMostBytes && copies_.size() > 1;
+  const bool is_crowded = bytes > kMostLargeReadBytes && copies_.size() > 1;
   if (is_crowded || Clock::now() - oldest->second.asked > kKept) copies_.erase(oldest);
 }
 

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "storage/engine.h"
 #include "storage/lmdb/cache_limits.h"
 #include "storage/lmdb/checkpoint_policy.h"
@@ -38,14 +39,14 @@ namespace cartwheel {
 struct LmdbOptions {
   std::string dir;  // made when missing (its parent must exist); locked while the engine lives
   FsyncPolicy fsync = FsyncPolicy::kEverySecond;
-  bool recover = false;                // skip damaged records instead of refusing
-  bool compression = false;            // by checkpoints
-  std::function<void()> wake = [] {};  // from helper threads
-  uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
-  uint64_t buffer_growth = 2;          // on a roomy disk a buffer takes so many times that size
-  size_t recent_bytes = 64 << 20;      // of records that were read from the tree
-  uint64_t open_bytes = 128 << 20;     // of open records and their pages
-  uint64_t max_cache_bytes = 0;        // lowers those limits until all fit; 0: no bound
+  bool recover = false;                       // skip damaged records instead of refusing
+  bool compression = false;                   // by checkpoints
+  std::function<void()> wake = [] {};         // from helper threads
+  uint64_t buffer_bytes = kWriteBufferBytes;  // really held, each of two buffers
+  uint64_t buffer_growth = 2;  // on a roomy disk a buffer takes so many times that size
+  size_t recent_bytes = kRecentRecordBytes;
+  uint64_t open_bytes = kOpenRecordBytes;
+  uint64_t max_cache_bytes = 0;    // lowers those limits until all fit; 0: no bound
   uint64_t machine_bytes = 0;      // without that bound, the buffers grow within a tenth of this
   size_t opens_from_bytes = 4096;  // smaller collections stay records
   size_t pages_from_bytes = 32 << 10;      // smaller collections stay in their key's record

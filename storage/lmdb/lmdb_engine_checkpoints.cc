@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "storage/lmdb/lmdb_engine.h"
 
 namespace cartwheel {
 namespace {
 
-// During a checkpoint the next buffer takes this many bytes of large images. From half of that on,
-// their writers wait for the checkpoint. At the bound all writers wait.
-constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
 // On a full disk, a checkpoint begins this soon after a write.
 constexpr std::chrono::milliseconds kFullCheckpointDelay{1000};
 // How often a start or stop looks at a checkpoint that it waits for.
@@ -38,7 +36,7 @@ CheckpointBounds LmdbEngine::BoundsNow() const {
 
 CacheLimits LmdbEngine::LimitsOf(const CheckpointBounds& bounds) const {
   const CacheLimits unbounded{.buffer_bytes = bounds.buffer_bytes,
-                              .large_bytes = kMostLargeBytes,
+                              .large_bytes = kMostLargeImageBytes,
                               .recent_bytes = options_.recent_bytes,
                               .open_bytes = options_.open_bytes};
   return unbounded.Within(max_cache_bytes_);
@@ -163,7 +161,7 @@ WriteHold LmdbEngine::JudgeHold() {
       std::max(ShareOf(UnsavedBytes(), next_room_.buffer_bytes),
                ShareOf(log_->segment_offset() - large_->logged_bytes(), next_room_.log_bytes));
   const double large =
-      ShareOf(layers_.active().large_bytes(), std::min(kMostLargeBytes, most_large));
+      ShareOf(layers_.active().large_bytes(), std::min(kMostLargeImageBytes, most_large));
   if (large >= 1) used = std::max(used, 1.0);
   const double done = checkpointer_->progress();
   checkpointer_->set_late(IsCheckpointLate(done, used));

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/memory_budgets.h"
 #include "cluster/api/types.h"
 #include "cluster/programs/shared/batched.h"
 #include "cluster/programs/shared/program_head.h"

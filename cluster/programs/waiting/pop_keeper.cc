@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "base/memory_budgets.h"
 #include "base/sort.h"
 #include "commands/collections/put_back.h"
 
@@ -52,7 +53,7 @@ void PopKeeper::KeepRound(Round* round, const Now& now) {
 
 void PopKeeper::Keep(NodeId coordinator, uint64_t name, std::string_view call,
                      std::string_view reply, int64_t asked_us, const Now& now) {
-  if (bytes_ + call.size() + reply.size() > kMostBytes) return;
+  if (bytes_ + call.size() + reply.size() > kMostKeptPopBytes) return;
   const auto [place, is_new] = kept_.try_emplace(name);
   if (!is_new) return;
   Pop& pop = place->second;

@@ -53,7 +53,6 @@ class PopKeeper {
   static constexpr int64_t kLookUs = 250'000;
   // Each keeper gives the earlier keepers this much time to put a pop back.
   static constexpr int64_t kTurnUs = 500'000;
-  static constexpr size_t kMostBytes = 32 << 20;
   static constexpr size_t kMostRoundBytes = 4 << 20;
 
   struct Pop {

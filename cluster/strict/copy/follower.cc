@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "cluster/links/link_gauge.h"
 #include "cluster/links/long_turns.h"
 #include "cluster/links/pulls.h"
@@ -24,9 +25,9 @@ void Follower::CheckInvariants() const {
 
 // Batches pile up while a large record travels. As the tails do, they then yield to the data.
 bool Follower::MayQueue() const {
-  constexpr size_t kMostBytes = 128 << 20;
   const NodeContext& context = *group_->context();
-  const size_t most_bytes = copying_ ? 2 * TailBudget::MostBytes(context) : kMostBytes;
+  const size_t most_bytes =
+      copying_ ? 2 * TailBudget::MostBytes(context) : context.options.budgets.QueuedBatches();
   if (queued_bytes_ >= most_bytes + 2 * outrun_bytes_) return false;
   return !copying_ || queued_bytes_ < kSlowBytes || context.replica.HasRoomFor(queued_bytes_);
 }

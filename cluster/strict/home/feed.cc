@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "cluster/links/link_gauge.h"
 #include "cluster/links/segment_sender.h"
 #include "cluster/strict/shared/bundle.h"
@@ -13,7 +14,6 @@ namespace {
 
 // Bound the batches that are not chosen.
 constexpr uint64_t kMostOpenBatches = 64;
-constexpr uint64_t kMostOpenBytes = 16 << 20;
 // Bounds those on their way to one follower.
 constexpr uint64_t kMostFedBytes = 4 << 20;
 constexpr int64_t kBundleEveryUs = 10'000;
@@ -36,7 +36,7 @@ bool Feed::TakesBatch() const {
   const Serial& chosen = copy_->chosen();
   if (chosen.ballot != ballot_) return false;
   return copy_->serial().number - chosen.number < kMostOpenBatches &&
-         copy_->tail().BytesAfter(chosen) < kMostOpenBytes;
+         copy_->tail().BytesAfter(chosen) < kMostUnchosenBytes;
 }
 
 bool Feed::Answers(const Peer& peer) const {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "cluster/pubsub/ring_subscriptions.h"
 
 namespace cartwheel::strict {
@@ -11,10 +12,9 @@ namespace cartwheel::strict {
 namespace {
 
 bool FitBatch(const std::vector<ScriptMessage>& messages) {
-  constexpr size_t kMostBytes = 64 << 20;
   size_t bytes = 0;
   for (const auto& [sharded, channel, text] : messages) bytes += channel.size() + text.size();
-  return bytes <= kMostBytes;
+  return bytes <= kMostPublishedBytes;
 }
 
 void SpreadMessages(const NodeStep& step, std::string_view messages, RingSubscriptions* audience) {

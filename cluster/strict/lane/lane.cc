@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "cluster/programs/in_place/batch_coding.h"
 #include "cluster/strict/shared/far_lane.h"
 
@@ -11,7 +12,6 @@ namespace cartwheel::strict {
 namespace {
 
 constexpr size_t kMostParcelBytes = 256 << 10;
-constexpr size_t kMostUnansweredBytes = 16 << 20;
 constexpr int64_t kSettleEveryUs = 4000;
 constexpr uint64_t kMostRunLeap = uint64_t{1} << 32;
 
@@ -264,7 +264,7 @@ void Lane::Work(const NodeStep& step, const HomeBallot& home, NodeId way, bool h
     is_probing_ = true;
     send(request, {});
   }
-  for (; sent_ < parcels_.size() && sent_bytes_ < kMostUnansweredBytes; ++sent_) {
+  for (; sent_ < parcels_.size() && sent_bytes_ < kMostLaneBytes; ++sent_) {
     Parcel& parcel = parcels_[sent_];
     const Bytes with_texts = parcel.scripts.empty() ? Bytes() : WithScriptTexts(step, parcel);
     told_us_ = parcel.sent_us = now_us;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "cluster/shared/node_context.h"
 
 namespace cartwheel::strict {
@@ -49,8 +50,7 @@ void Tail::Trim(uint64_t needless) {
 // --- the budget ---
 
 uint64_t TailBudget::MostBytes(const NodeContext& context) {
-  constexpr uint64_t kMostBytes = 64 << 20;
-  return std::min(kMostBytes, context.options.programs.max_write_bytes);
+  return std::min(kMostTailBytes, context.options.programs.max_write_bytes);
 }
 
 void TailBudget::DropSpare(uint64_t most_bytes) {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "cluster/shared/node_step.h"
 
 namespace cartwheel::strict {
@@ -17,8 +18,7 @@ class EarlyRequests {
  public:
   // Keeps the step's frame. Past a bound it drops the frame, as a link may do.
   void Keep(const NodeStep& step, NodeId from) {
-    constexpr size_t kMostBytes = 64 << 20;
-    if (bytes_ > kMostBytes) return;
+    if (bytes_ > kMostEarlyRequestBytes) return;
     Request request{from, step.source, {}};
     for (const std::string_view field : step.fields) {
       request.fields.push_back(step.source.Keep(field));

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/memory_budgets.h"
 #include "base/work_meter.h"
 #include "commands/json/text/compact.h"
 #include "storage/collection/interruption.h"

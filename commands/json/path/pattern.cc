@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/memory_budgets.h"
 
 namespace cartwheel {
 
@@ -17,7 +18,7 @@ class JsonPattern::Search {
   Search(const JsonPattern& pattern, std::string_view text)
       : pattern_(pattern), text_(text), work_left_(kBaseWork + kWorkPerByte * text.size()) {
     const uint64_t bits = uint64_t{pattern.joins_} * (text.size() + 1);
-    if (bits <= 8 * kMostMemoryBytes) visited_.resize(bits);
+    if (bits <= 8 * kMostJsonPatternBytes) visited_.resize(bits);
   }
 
   bool Run() {
@@ -38,8 +39,6 @@ class JsonPattern::Search {
   static constexpr uint64_t kBaseWork = 100'000'000;
   static constexpr uint64_t kWorkPerByte = 400;
   static constexpr uint64_t kPaymentWork = 50'000;
-  // For the visited joins, and again for PCRE2's stack.
-  static constexpr uint64_t kMostMemoryBytes = 16 << 20;
   static constexpr int kGoOn = 0;
   static constexpr int kBacktrack = 1;
 
@@ -51,7 +50,7 @@ class JsonPattern::Search {
       return static_cast<Search*>(search)->Step(block->pattern_position, block->current_position);
     };
     pcre2_set_callout(context, step, this);
-    pcre2_set_heap_limit(context, kMostMemoryBytes >> 10);
+    pcre2_set_heap_limit(context, kMostJsonPatternBytes >> 10);
     pcre2_set_match_limit(context, UINT32_MAX);
     pcre2_set_depth_limit(context, UINT32_MAX);
     const auto* const bytes = reinterpret_cast<PCRE2_SPTR>(text_.empty() ? "" : text_.data());

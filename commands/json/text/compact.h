@@ -11,8 +11,6 @@
 
 namespace cartwheel {
 
-// Of an argument. A document may grow larger, and its dump must load again.
-inline constexpr size_t kMostJsonBytes = 64 << 20;
 // The work of scanning one byte.
 inline constexpr uint64_t kJsonByteWork = 3;
 inline constexpr std::string_view kJsonTooDeep =

@@ -5,13 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_budgets.h"
 #include "base/random.h"
 #include "tests/unit/commands/key_runner.h"
 
 namespace cartwheel {
 namespace {
-
-constexpr size_t kMiB = 1 << 20;
 
 ProgramCall Transaction(const std::vector<Words>& commands) {
   ProgramCall call;

@@ -232,7 +232,7 @@ TEST_F(PipelineTest, AClientThatDoesNotReadIsNotServedOn) {
   const std::string echo = "*2\r\n$4\r\nECHO\r\n$1048576\r\n" + large + "\r\n";
   for (int i = 0; i < 40 && pipeline_->WantsInput(); ++i) Send(echo);
   EXPECT_FALSE(pipeline_->WantsInput());
-  EXPECT_LT(pipeline_->output_bytes(), Pipeline::kMaxOutputBytes + 2 * large.size());
+  EXPECT_LT(pipeline_->output_bytes(), kMostOutputBytes + 2 * large.size());
   Output();
   EXPECT_TRUE(pipeline_->WantsInput());
 }
@@ -243,7 +243,7 @@ TEST_F(PipelineTest, BytesOfCommandsInFlightAreBounded) {
     const std::string key = "k" + std::to_string(10 + i);
     Send("*3\r\n$3\r\nSET\r\n$3\r\n" + key + "\r\n$1048576\r\n" + large + "\r\n");
   }
-  EXPECT_EQ(core_.server()->calls.in_flight(), Pipeline::kMaxCallBytes / large.size());
+  EXPECT_EQ(core_.server()->calls.in_flight(), kMostCallBytes / large.size());
   core_.AnswerAll();
   Turn();
   EXPECT_TRUE(pipeline_->WantsInput());

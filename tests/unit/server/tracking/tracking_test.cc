@@ -60,8 +60,8 @@ TEST_F(TrackingTest, NoLoopDoesNotHideTheWriteOfAnotherClient) {
 TEST_F(TrackingTest, AClientThatDoesNotReadLosesAllKeysInsteadOfFillingMemory) {
   Track("BCAST");
   const std::string key(kMaxKeyBytes, 'k');
-  for (size_t i = 0; i < 2 * Pipeline::kMaxOutputBytes / key.size(); ++i) Change(key);
-  EXPECT_LT(Output().size(), Pipeline::kMaxOutputBytes + 2 * key.size());
+  for (size_t i = 0; i < 2 * kMostOutputBytes / key.size(); ++i) Change(key);
+  EXPECT_LT(Output().size(), kMostOutputBytes + 2 * key.size());
   Server& server = *core_.server();
   server.now.mono_us = server.timers.NextDue();
   server.timers.RunDue(server.now.mono_us);

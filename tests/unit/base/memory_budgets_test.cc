@@ -1,4 +1,4 @@
-#include "server/options/memory_budgets.h"
+#include "base/memory_budgets.h"
 
 #include <gtest/gtest.h>
 
