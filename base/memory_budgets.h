@@ -120,7 +120,8 @@ class MemoryBudgets {
   }
   // With lmdb: the engine's buffers and caches. 0: no bound.
   uint64_t Caches() const {
-    return container_bytes_ == 0 ? maxmemory_ : std::min(Wanted(), Share(3) * 2 - Indexes());
+    if (container_bytes_ == 0) return maxmemory_;
+    return std::min(Wanted(), Share(3) * 2 - Indexes() - std::min(Aggregations(), Share(16)));
   }
   // All search indexes. 0: no bound.
   uint64_t Indexes() const {
@@ -209,7 +210,7 @@ class MemoryBudgets {
 
   // All aggregations that the node coordinates.
   uint64_t Aggregations() const {
-    return std::clamp(std::min(Wanted() / 4, Share(8)), 2 * kMiB, 256 * kMiB);
+    return std::clamp(std::min(Wanted() / 4, Share(16)), 2 * kMiB, 256 * kMiB);
   }
   // Those with a cursor get less, so that abandoned ones leave room for the others.
   uint64_t Cursors() const { return Aggregations() / 8 * 7; }

@@ -16,9 +16,6 @@ namespace {
 // first rows, so the first round has only as many as one slice can test.
 constexpr uint64_t kTestedHitWork = 4000;
 constexpr uint32_t kRoundGrowth = 8;
-constexpr size_t kRoundBytes = 8 << 20;
-
-constexpr size_t kCursorPageBytes = 4 << 20;
 
 void WriteProperty(ReplyWriter reply, const aggregate::Value& value) {
   using Type = aggregate::Value::Type;
@@ -119,18 +116,22 @@ void Aggregation::EndRound(SearchFindings* findings) {
     return Refuse("ERR the index was dropped during this aggregation: send it again");
   std::vector<aggregate::Document> documents;
   documents.reserve(findings->hits.size());
+  const size_t round_bytes = turn_->context->options.budgets.AggregatedRound();
   size_t bytes = 1;
   for (SearchFindings::Hit& hit : findings->hits) {
+    // The limit was a guess. If it was far too high, the next round fetches the rest again.
+    if (round_.is_by_key && bytes > 2 * round_bytes) break;
     documents.push_back({std::move(hit.key), hit.score, std::move(hit.contents)});
     bytes += SizeOf(documents.back());
   }
   turn_->Spend(kReadElementWork * documents.size());
-  const bool are_last = !round_.is_by_key || documents.size() < round_.limit;
+  const bool are_last = !round_.is_by_key || (documents.size() == findings->hits.size() &&
+                                              documents.size() < round_.limit);
   if (!are_last) {
     round_.after = SearchHit{"", documents.back().key};
     const size_t most = std::min(kRoundGrowth * round_.limit, kMostSearchResults);
     round_.limit =
-        static_cast<uint32_t>(std::clamp<size_t>(kRoundBytes * round_.limit / bytes, 1, most));
+        static_cast<uint32_t>(std::clamp<size_t>(round_bytes * documents.size() / bytes, 1, most));
   }
   pipeline_->Feed(std::move(documents), findings->total, are_last);
 }
@@ -165,6 +166,7 @@ void Aggregation::WriteRow(const aggregate::Row& row) {
 bool Aggregation::FillPage() {
   using State = aggregate::Pipeline::State;
   const uint32_t page_rows = wanted_rows_ != 0 ? wanted_rows_ : pipeline_->plan().page_rows;
+  const size_t page_bytes = turn_->context->options.budgets.AggregatedRound() / 2;
   aggregate::Row row;
   while (!has_failed_) {
     if (search_) {
@@ -173,7 +175,7 @@ bool Aggregation::FillPage() {
       EndRound(findings.get());
       continue;
     }
-    if (page_rows != 0 && (rows_ == page_rows || body_.size() >= kCursorPageBytes)) return true;
+    if (page_rows != 0 && (rows_ == page_rows || body_.size() >= page_bytes)) return true;
     if (!turn_->MayWork()) return false;
     // The timer must get a look between the parts of a slice.
     const uint64_t granted = std::min<uint64_t>(turn_->work, 100'000);

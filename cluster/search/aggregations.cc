@@ -9,7 +9,6 @@ namespace {
 
 constexpr size_t kMostCursors = 1024;
 constexpr size_t kMostCursorsOfUser = 128;  // on one index
-constexpr size_t kMostAggregationsBytes = 256 << 20;
 constexpr size_t kMostSentReplies = 4096;
 constexpr size_t kNotedCursorRequests = 64;
 constexpr int64_t kExpiryLookUs = 1'000'000;
@@ -175,9 +174,14 @@ bool Aggregations::Run(const std::shared_ptr<Entry>& entry) {
   std::optional<Answer> answer = aggregation.Advance(entry->cursor);
   const size_t before = std::exchange(entry->bytes, aggregation.bytes());
   bytes_ = bytes_ - before + entry->bytes;
-  if (entry->bytes > before && bytes_ > kMostAggregationsBytes && !aggregation.is_over()) {
-    aggregation.Refuse(
-        "OOM this node's aggregations and cursors need more than 256 MiB: end some, and try again");
+  const MemoryBudgets& budgets = turn_->context->options.budgets;
+  const bool opens_cursor = entry->cursor != 0 && entry->idle_until_us == 0;
+  const uint64_t most = opens_cursor ? budgets.Cursors() : budgets.Aggregations();
+  if (entry->bytes > before && bytes_ > most && !aggregation.is_over()) {
+    aggregation.Refuse(fmt::format(
+        "OOM this node's aggregations and cursors need more than {} MiB, which is their share of "
+        "its memory: end some, narrow the query, or load less",
+        most / kMiB));
     answer = aggregation.Advance(entry->cursor);
   }
   if (!answer) return false;
@@ -193,7 +197,9 @@ bool Aggregations::Run(const std::shared_ptr<Entry>& entry) {
 
 // The caller keeps the entry alive.
 void Aggregations::Retire(Entry* entry) {
-  retired_.emplace_back(std::move(entry->aggregation), entry->bytes);
+  // Work frees it at least as fast as others grow. So its bytes need not refuse those.
+  bytes_ -= std::exchange(entry->bytes, 0);
+  retired_.push_back(std::move(entry->aggregation));
   cursors_.erase(entry->cursor);
 }
 
@@ -227,9 +233,8 @@ void Aggregations::Work() {
   running_.splice(running_.end(), served);
   // Freeing has work of its own, so that running aggregations cannot keep it from its turn.
   const uint64_t left = std::exchange(turn_->work, turn_->context->options.programs.slice_work);
-  while (!retired_.empty() && turn_->work != 0 && retired_.front().first->Shed()) {
-    turn_->Spend(retired_.front().first->bytes() / 4);
-    bytes_ -= retired_.front().second;
+  while (!retired_.empty() && turn_->work != 0 && retired_.front()->Shed()) {
+    turn_->Spend(retired_.front()->bytes() / 4);
     retired_.pop_front();
   }
   turn_->work = left;

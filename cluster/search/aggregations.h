@@ -44,8 +44,8 @@ class Aggregations {
     std::unique_ptr<Aggregation> aggregation;
     std::optional<Asker> asker;  // who waits for the present page
     uint64_t cursor = 0;
-    size_t bytes = 0;  // as `bytes_` has counted them
-    int64_t idle_until_us = 0;
+    size_t bytes = 0;                    // as `bytes_` has counted them
+    int64_t idle_until_us = 0;           // 0 until its first page has ended
     std::deque<uint64_t> requests = {};  // the last ones, so that no late repeat skips a page
   };
   struct Forwarded {
@@ -78,11 +78,11 @@ class Aggregations {
   Turn* const turn_;
   std::list<std::shared_ptr<Entry>> running_;
   std::map<uint64_t, std::shared_ptr<Entry>> cursors_;
-  std::deque<std::pair<std::unique_ptr<Aggregation>, size_t>> retired_;  // with their bytes
+  std::deque<std::unique_ptr<Aggregation>> retired_;
   std::list<Forwarded> forwarded_;
   std::map<uint64_t, Sent> sent_;  // by cursor
   std::vector<Answer> answers_;    // for this node's clients, at the end of the turn
-  size_t bytes_ = 0;               // of all entries, retired aggregations and sent replies
+  size_t bytes_ = 0;               // of all entries and sent replies
   int64_t expire_us_ = 0;
 };
 

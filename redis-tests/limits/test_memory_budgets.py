@@ -86,6 +86,19 @@ class OneNode(unittest.TestCase):
             client.call("GET", str(number).ljust(60_000))
         self.assertEqual(client.call("GET", "bystander"), b"1")
 
+    def test_so_do_abandoned_cursors(self):
+        client = self.connect(**CACHE | {"maxmemory": "32mb"})
+        client.call(*"FT.CREATE i PREFIX 1 doc: SCHEMA n NUMERIC".split())
+        client.pipeline([("HSET", f"doc:{n}", "n", n, "body", "b" * 50_000) for n in range(150)])
+        cursor = "FT.AGGREGATE i * LOAD * SORTBY 1 @n MAX 40 WITHCURSOR COUNT 1".split()
+        replies = [client.ask(*cursor) for _ in range(20)]
+        self.assertIn("need more than 7 MiB", str(replies[-1]))
+        # The others keep their cursors, and an aggregation that holds little still has room.
+        self.assertEqual(len(client.call("FT.CURSOR", "READ", "i", replies[0][1])[0]), 2)
+        total = "FT.AGGREGATE i * LOAD * GROUPBY 0 REDUCE COUNT 0 AS n".split()
+        self.assertEqual(client.call(*total), [1, [b"n", b"150"]])
+        self.assertEqual(client.call("DBSIZE"), 151)
+
     def test_so_do_watched_keys(self):
         client = self.connect(**CACHE)
         [error] = first_errors(client, lambda n: [("WATCH", str(n).ljust(60_000))], 500)

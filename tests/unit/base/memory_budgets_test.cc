@@ -14,7 +14,7 @@ uint64_t SumOfBudgets(const MemoryBudgets& budgets, bool in_memory) {
   const uint64_t passing = budgets.Clients() + budgets.Lua();
   if (in_memory) return budgets.Process() + passing;
   return budgets.Caches() + budgets.Indexes() + budgets.CompiledScripts() + budgets.Tracking() +
-         4 * budgets.Libraries() + passing;
+         4 * budgets.Libraries() + budgets.Aggregations() + passing;
 }
 
 TEST(MemoryBudgetsTest, AllBudgetsFitIntoTheContainerWhateverMaxMemorySays) {
