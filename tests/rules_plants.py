@@ -9,6 +9,13 @@ TWICE = ("namespace cartwheel {\nnamespace {\n\nvoid F() {\n}\nconstexpr int kTw
          "}  // namespace\n}\n")
 
 PLANTS = [
+    ("cluster/node/a.cc", "constexpr size_t kMostBytes = 256 << 20;\n", "belongs to base/memory_"),
+    ("search/a.cc", "constexpr auto kBytesOfAll = size_t{1} << 30;\n", "belongs to base/memory_"),
+    ("base/a.h", "struct A { size_t bytes_{64 * 1024 * 1024}; };\n", "belongs to base/memory_"),
+    ("base/a.h", "constexpr size_t kMostBytes =\n    9 * kMiB;\n", "belongs to base/memory_"),
+    ("base/a.h", "constexpr size_t kMostBytes = 100'000'000;\n", "belongs to base/memory_"),
+    ("base/a.h", "constexpr size_t kSliceBytes = 8 << 20;\n", None),
+    ("base/memory_budgets.h", "constexpr size_t kMostBytes = 256 << 20;\n", None),
     ("base/a.cc", "\n" * 501, "more than 500 lines"),
     ("redis-tests/ring/test_a.py", "\n" * 501, "more than 500 lines"),
     ("scripts/a", "\n" * 501, "more than 500 lines"),

@@ -22,6 +22,7 @@
 8. No two classes have one name in one namespace. The linker would mix up their inline functions.
 9. Code asks for a feature by its name (base/feature.h), and compares no level with a number.
 10. A file that calls fmt::join includes <fmt/ranges.h>. Since fmt 11, only that header has it.
+11. A constant of over 8 MiB stands in base/memory_budgets.h, unless it bounds no memory.
 """
 
 import collections
@@ -32,6 +33,7 @@ import re
 import sys
 import tempfile
 
+from rules_budgets import budget_findings
 from rules_plants import PLANTED_TREES, PLANTS, TWICE
 
 # Folder, longest first: the folders of ours that its files may include.
@@ -397,6 +399,7 @@ def find_all(root):
     for path, (raw, code) in files.items():
         folder = folder_of(path)
         found = [*include_findings(path, folder, code), *level_findings(code)]
+        found += budget_findings(path, code)
         if folder in CORE:
             found += banned_findings(path, code)
             found += engine_findings(path, code)
