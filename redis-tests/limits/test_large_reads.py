@@ -58,6 +58,12 @@ class Ring(unittest.TestCase):
             self.assertTrue(all(self.client.read()[1] == reply for _ in range(READS)), command)
         self.assert_unharmed()
 
+    def test_a_pipeline_that_shows_little_of_large_copies(self):
+        self.client.call("SET", "{k}value", VALUE * 3)
+        self.client.send_bytes(encoded("DYN.EXPLAIN", "{k}value") * READS)
+        self.assertTrue(all(isinstance(self.client.read()[1], list) for _ in range(READS)))
+        self.assert_unharmed()
+
     def test_many_clients_that_give_up(self):
         clients = [self.connect() for _ in range(300)]
         for client in clients:

@@ -20,7 +20,7 @@ void Call::KeepForRepeat(std::span<const std::string_view> words) {
 
 void Call::ApplyBound(AnyOperation* operation) {
   if (auto* const read = std::get_if<ReadOperation>(operation)) {
-    if (!read->explain) read->bound = bounded_.bound;
+    read->bound = bounded_.bound;
     // RunProgram has left the program there, and will run it on the object.
     if (command_->handler == RunProgram && !scratch.empty())
       scratch = WithBound(scratch, bounded_.bound);
@@ -41,6 +41,8 @@ bool Call::Drops(const Answer& answer) {
     drops = drops || (shows && bytes > bounded_.bound.bytes());
   }
   bounded_.bytes += bytes;
+  if (bytes > ReadBudget::kSmall.bytes() && command_->name == "dyn.explain")
+    bounded_.bytes *= server_->node->cluster().ring().n();  // each replica sends its copy
   if (command_->name == "mget" && bounded_.bytes > server_->reads.MostJoinedBytes()) {
     outstanding_ -= to_submit_.size();
     to_submit_.clear();
