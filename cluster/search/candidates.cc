@@ -105,7 +105,7 @@ Candidates::State Candidates::Advance(Turn* turn, uint32_t db, uint8_t r, Answer
       answer->result = Status{ErrorCode::kBusy, "a page of a matching key is damaged: try again"};
       return State::kFailed;
     }
-    if (bytes_ > kMostFoundBytes) return State::kTooLarge;
+    if (bytes_ > turn->context->options.budgets.FoundDocuments()) return State::kTooLarge;
   }
   Sort();
   if (!StartReads(turn, db, r) || !reads_.empty()) return State::kReads;

@@ -85,9 +85,11 @@ void ClientSearch::Fail(decltype(Answer::result) failure) {
 
 void ClientSearch::EndTooLarge() {
   is_too_large_ = true;
-  End(Outcome::kRefused, round_ ? "ERR the documents of this aggregation are too large: load less"
-                                : "ERR the documents of this search are too large: use a lower "
-                                  "LIMIT, RETURN or NOCONTENT");
+  End(Outcome::kRefused,
+      fmt::format("ERR the documents of this {} are too large: {}. They may take {} MiB",
+                  round_ ? "aggregation" : "search",
+                  round_ ? "load less" : "use a lower LIMIT, RETURN or NOCONTENT",
+                  context_->options.budgets.FoundDocuments() / kMiB));
 }
 
 // --- the definitions ---
@@ -370,7 +372,7 @@ void ClientSearch::Show(uint64_t matches, std::vector<FoundDocument> best) {
     rest_->offset -= std::min(rest_->offset, kMostSearchResults);
     rest_->limit -= static_cast<uint32_t>(best.size());
     for (const FoundDocument& found : best) rest_->bytes += sizeof(found) + BytesOf(found);
-    if (rest_->bytes > kMostFoundBytes) return EndTooLarge();
+    if (rest_->bytes > context_->options.budgets.FoundDocuments()) return EndTooLarge();
   }
   for (FoundDocument& found : best)
     findings_.hits.push_back({std::move(found.hit.key), std::move(found.contents), found.score});

@@ -84,7 +84,8 @@ MatchesStatus LocalSearch::Advance(Turn* turn) {
     if (!Search(turn)) return MatchesStatus::kWorks;
     Conclude(*turn->context, *index);
   }
-  if (pass_.bytes > kMostFoundBytes) return MatchesStatus::kTooLarge;
+  if (pass_.bytes > turn->context->options.budgets.FoundDocuments())
+    return MatchesStatus::kTooLarge;
   return question_.is_strict ? LoadContents(turn, *index) : MatchesStatus::kDone;
 }
 
@@ -226,7 +227,8 @@ MatchesStatus LocalSearch::LoadContents(Turn* turn, const KeptIndex& index) {
     if (!early && (!trial || trial->test() != DocumentTest::kMatch)) return MatchesStatus::kRefused;
     hits[pass_.loaded] = early ? std::move(early.mapped()) : trial->TakeFound();
     pass_.bytes += BytesOf(hits[pass_.loaded]);
-    if (pass_.bytes > kMostFoundBytes) return MatchesStatus::kTooLarge;
+    if (pass_.bytes > turn->context->options.budgets.FoundDocuments())
+      return MatchesStatus::kTooLarge;
   }
   pass_.lease.reset();
   barrier_ = turn->StartBarrier(question_.db);

@@ -9,6 +9,18 @@
 #include "server/execution/server.h"
 
 namespace cartwheel {
+namespace {
+
+// For a read without a ReplyBound. The reply of KEYS grows with the database, so nothing begins
+// behind it. That of a search may have many whole keys, so only a few run together.
+size_t AssumedReplyBytes(const Command& command) {
+  constexpr size_t kMostSearches = 4;
+  if (command.name == "keys") return kMostCallBytes;
+  return command.group == "search" ? kMostCallBytes / kMostSearches
+                                   : CallQueue::kUnboundedReplyBytes;
+}
+
+}  // namespace
 
 CallQueue::CallQueue(Server* server, Outlet* connection, ClientOutput* output)
     : pool_(&server->calls), output_(output), keys_(server), deferred_(server, connection) {}
@@ -56,11 +68,8 @@ void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words)
   for (const std::string_view word : words) place.held_bytes += word.size();
   const Command& command = call->command();
   if (!MayWrite(command)) place.reserved_bytes = expected_reply_;
-  if ((command.flags & (kReadonly | kRunsScript)) != 0 && !call->is_bounded()) {
-    // The reply of KEYS grows with the database, so nothing begins behind it.
-    place.reserved_bytes =
-        command.name == "keys" ? kMostCallBytes : std::max(expected_reply_, kUnboundedReplyBytes);
-  }
+  if ((command.flags & (kReadonly | kRunsScript)) != 0 && !call->is_bounded())
+    place.reserved_bytes = std::max(expected_reply_, AssumedReplyBytes(command));
   bytes_ += place.held_bytes + place.reserved_bytes;
   reserved_bytes_ += place.reserved_bytes;
 }
