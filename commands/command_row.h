@@ -71,6 +71,8 @@ enum CommandFlag : uint32_t {
   kDangerous = 1 << 28,
   // Ours: does not count as a use of its keys, for eviction.
   kPeeks = 1 << 23,
+  // Ours: a write whose reply has stored values that stay. So each repeat of it shows them again.
+  kShowsValues = 1 << 22,
   // Ours: a home of release 0.5.0 does not know it (commands/level_gate.h).
   kFromLevel5 = 1U << 31,
 };

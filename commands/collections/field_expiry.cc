@@ -244,7 +244,7 @@ constexpr CommandRow kFieldExpiryPrograms[] = {
      "The Unix times at which fields of a hash expire.", kFieldList},
     {"hgetdel", -5, kFastWrite, OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete), HGetDel, "8.0.0",
      "Reads fields of a hash, and removes them.", kFieldList, kBothMayTake},
-    {"hgetex", -5, kFastWrite, OneKey(kChangesKey), HGetEx, "8.0.0",
+    {"hgetex", -5, kFastWrite | kShowsValues, OneKey(kChangesKey), HGetEx, "8.0.0",
      "Reads fields of a hash, and changes when they expire.",
      "key expiration:[EX seconds | PX milliseconds | EXAT unix-time-seconds | "
      "PXAT unix-time-milliseconds | PERSIST] FIELDS fields:(numfields:integer field ...)",

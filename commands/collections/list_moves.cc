@@ -26,15 +26,15 @@ constexpr uint32_t kGivesKey = kKeyReadWrite | kKeyAccess | kKeyDelete;
 constexpr KeyRange kReceiver = {2, 2, 1, kKeyReadWrite | kKeyInsert};
 
 constexpr CommandRow kListMovePrograms[] = {
-    {"lmove", 5, kValueWrite | kOneSlot, KeyRanges(OneKey(kGivesKey), kReceiver), LMove, "6.2.0",
-     "Moves an element from one list to another.",
+    {"lmove", 5, kValueWrite | kOneSlot | kShowsValues, KeyRanges(OneKey(kGivesKey), kReceiver),
+     LMove, "6.2.0", "Moves an element from one list to another.",
      "source destination wherefrom:(LEFT | RIGHT) whereto:(LEFT | RIGHT)", kBothMayTake},
     {"lmpop", -4, kWrite | kMovableKeys, CountedKeys(1, kGivesKey), LMPop, "7.0.0",
      "Takes elements from an end of the first list that has any.",
      "numkeys:integer key ... where:(LEFT | RIGHT) [COUNT count:integer]", kBothMayTake},
-    {"rpoplpush", 3, kValueWrite | kOneSlot, KeyRanges(OneKey(kGivesKey), kReceiver), RPopLPush,
-     "1.2.0", "Moves the last element of a list to the front of another.", "source destination",
-     kBothMayTake},
+    {"rpoplpush", 3, kValueWrite | kOneSlot | kShowsValues, KeyRanges(OneKey(kGivesKey), kReceiver),
+     RPopLPush, "1.2.0", "Moves the last element of a list to the front of another.",
+     "source destination", kBothMayTake},
 };
 
 }  // namespace

@@ -325,10 +325,10 @@ void XNack(Execution& x) {
 }
 
 constexpr CommandRow kStreamClaimPrograms[] = {
-    {"xautoclaim", -6, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), XAutoClaim, "6.2.0",
-     "Takes over pending entries that have been idle for a given time.",
+    {"xautoclaim", -6, kFastWrite | kShowsValues, OneKey(kKeyReadWrite | kKeyDelete), XAutoClaim,
+     "6.2.0", "Takes over pending entries that have been idle for a given time.",
      "key group consumer min-idle-time start:string [COUNT count] [JUSTID]"},
-    {"xclaim", -6, kFastWrite, OneKey(kKeyReadWrite | kKeyUpdate), XClaim, "5.0.0",
+    {"xclaim", -6, kFastWrite | kShowsValues, OneKey(kKeyReadWrite | kKeyUpdate), XClaim, "5.0.0",
      "Takes over entries from other consumers.",
      "key group consumer min-idle-time id ... [IDLE ms:integer] "
      "[TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]"},

@@ -454,7 +454,7 @@ constexpr CommandRow kStreamReadPrograms[] = {
     {"xread", -4, kReadonly | kBlocking | kBarrier | kMovableKeys, StreamKeys(1, kReadsKey), XRead,
      "5.0.0", "Reads the entries of streams after the given ids.",
      "[COUNT count] [BLOCK milliseconds] STREAMS streams:(key:key#0 ... id ...)"},
-    {"xreadgroup", -7, kWrite | kBlocking | kBarrier | kMovableKeys | kOneSlot,
+    {"xreadgroup", -7, kWrite | kBlocking | kBarrier | kMovableKeys | kOneSlot | kShowsValues,
      StreamKeys(4, kReadsKey), XReadGroup, "5.0.0",
      "Reads entries that no other consumer of the group has received.",
      "GROUP group-block:(group consumer) [COUNT count] [BLOCK milliseconds] [CLAIM "

@@ -262,7 +262,7 @@ constexpr CommandRow kStringPrograms[] = {
      "key", "shows the newest sibling; DYN.GET shows all siblings"},
     {"getdel", 2, kFastWrite, OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete), GetDel, "6.2.0",
      "Reads a value and deletes it.", "key", kConcurrentUpdates},
-    {"getex", -2, kFastWrite, OneKey(kChangesKey), GetEx, "6.2.0",
+    {"getex", -2, kFastWrite | kShowsValues, OneKey(kChangesKey), GetEx, "6.2.0",
      "Reads a value and sets when it expires.",
      "key expiration:[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
      "unix-time-milliseconds | PERSIST]"},

@@ -68,8 +68,11 @@ void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words)
   for (const std::string_view word : words) place.held_bytes += word.size();
   const Command& command = call->command();
   if (!MayWrite(command)) place.reserved_bytes = expected_reply_;
-  if ((command.flags & (kReadonly | kRunsScript)) != 0 && !call->is_bounded())
+  if ((command.flags & (kReadonly | kRunsScript | kShowsValues)) != 0 && !call->is_bounded())
     place.reserved_bytes = std::max(expected_reply_, AssumedReplyBytes(command));
+  // Such replies cannot wait for the budget of reads. If that is small, fewer of them begin.
+  if (place.reserved_bytes != 0 && !call->is_bounded())
+    place.reserved_bytes *= kMostCallBytes / call->server().reads.MostReservedBytes();
   bytes_ += place.held_bytes + place.reserved_bytes;
   reserved_bytes_ += place.reserved_bytes;
 }

@@ -224,7 +224,8 @@ bool RunBuilder::SuitsTracking(const CommandRun::Command& next) const {
   }
   const size_t parts = ClientRun::IsSpread(*next) ? next->keys.count : 1;
   const bool may_read = next->only_reads || next->RunsScript() ||
-                        next->Has(CommandRun::kTransaction) || next->row->name == "getex";
+                        next->Has(CommandRun::kTransaction) ||
+                        (next->row->flags & kShowsValues) != 0;
   const size_t reads = may_read ? parts : 0;
   parts_ += parts;
   if (parts_ > ClientRun::kMostParts || reads_ + reads > most_reads_ ||
