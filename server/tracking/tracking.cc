@@ -1,6 +1,7 @@
 #include "server/tracking/tracking.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/hash.h"
 
@@ -12,6 +13,9 @@ constexpr int64_t kTrackingTickUs = 100'000;
 constexpr int64_t kFollowOnUs = 2'000'000;
 constexpr size_t kChangePlaces = 1 << 16;
 constexpr int kEvictionsAtOnce = 5000;
+// What an invalidation, and each of its keys, counts beside the names. It stands for their work.
+constexpr size_t kMessageBytes = 256;
+constexpr size_t kKeyBytes = 32;
 
 // If the client is writing the key, counts the change: Tracking::EndWrites decides about it.
 bool DeferToOwnWrite(Session* client, const std::string& key) {
@@ -19,6 +23,14 @@ bool DeferToOwnWrite(Session* client, const std::string& key) {
   if (found == client->tracking.own_writes.end()) return false;
   ++found->second.heard;
   return true;
+}
+
+// The same for all changed keys with that prefix, without a look at each.
+void CountOwnWrites(Session* client, std::string_view prefix, std::span<const std::string> sorted) {
+  for (auto& [key, own] : client->tracking.own_writes) {
+    if (key.starts_with(prefix))
+      own.heard += static_cast<uint32_t>(std::ranges::equal_range(sorted, key).size());
+  }
 }
 
 }  // namespace
@@ -73,14 +85,31 @@ void Tracking::OnChanged(const ChangedKeys& changed) {
   if (last_changes_.empty()) return;
   ++changes_;
   if (changed.all) return InvalidateAll();
+  if (std::exchange(turn_us_, now_->mono_us) != now_->mono_us)
+    spare_bytes_ = options_->budgets().Invalidations();
   for (const std::string& key : changed.keys) {
     LastChangeOf(key) = changes_;
     for (const uint64_t id : table_.Take(key)) {
       Session* const client = FindReader(id);
-      if (client != nullptr && !DeferToOwnWrite(client, key)) invalidations_.Send(client, key);
+      if (client == nullptr || DeferToOwnWrite(client, key)) continue;
+      if (spare_bytes_ == 0) {
+        left_out_.insert(id);
+        continue;
+      }
+      Charge(kMessageBytes + key.size());
+      invalidations_.Send(client, key);
     }
   }
   if (!by_prefix_.empty()) Broadcast(changed.keys);
+  if (!left_out_.empty()) InvalidateLeftOut();
+}
+
+// One short message for each client takes the place of one for each key.
+void Tracking::InvalidateLeftOut() {
+  for (const uint64_t id : std::exchange(left_out_, {})) {
+    Session* const client = invalidations_.Find(id);
+    if (client != nullptr) invalidations_.Send(client, std::span<const std::string_view>());
+  }
 }
 
 void Tracking::InvalidateAll() {
@@ -103,8 +132,15 @@ void Tracking::Broadcast(std::span<const std::string> keys) {
     for (const uint64_t id : ids) {
       Session* const client = invalidations_.Find(id);
       if (client == nullptr) continue;
+      if (spare_bytes_ == 0) {
+        left_out_.insert(id);
+        CountOwnWrites(client, prefix, sorted);
+        continue;
+      }
       message.clear();
+      Charge(kMessageBytes);
       for (auto key = first; key != sorted.end() && key->starts_with(prefix); ++key) {
+        Charge(kKeyBytes + key->size());
         if (DeferToOwnWrite(client, *key)) continue;
         if (message.empty() || message.back() != *key) message.emplace_back(*key);
       }

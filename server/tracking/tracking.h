@@ -5,6 +5,7 @@
 // changes are in tracking.cc, calls in tracking_calls.cc. The loop's thread only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -63,6 +64,8 @@ class Tracking {
   void Tick();
   void InvalidateAll();
   void Broadcast(std::span<const std::string> keys);
+  void Charge(uint64_t bytes) { spare_bytes_ -= std::min(spare_bytes_, bytes); }
+  void InvalidateLeftOut();
   void Evict();
   // The client, if it still tracks the keys that it reads.
   Session* FindReader(uint64_t id) const;
@@ -79,6 +82,10 @@ class Tracking {
   std::set<uint64_t> clients_;
   std::map<std::string, std::set<uint64_t>> by_prefix_;  // the clients with BCAST
   int64_t follow_until_us_ = 0;
+  // The invalidations of a turn have one budget. Past it, a client is told to drop all its keys.
+  int64_t turn_us_ = -1;
+  uint64_t spare_bytes_ = 0;
+  std::set<uint64_t> left_out_;
   ChangeCount changes_ = kBeforeAllChanges + 1;
   ChangeCount last_change_of_all_ = changes_;
   // Indexed by the hash of a key, so keys may share an entry. Empty while the node does not follow.
