@@ -48,6 +48,7 @@ namespace cartwheel {
 
 class ScriptEngine;
 class SiblingHost;
+class WorkSum;
 
 // Settings of the node that runs the programs.
 struct ProgramSettings {
@@ -69,6 +70,7 @@ struct ProgramSettings {
   ScriptEngine* scripts = nullptr;   // of the node; without one there are no scripts
   PageCache* pages = nullptr;        // of the node, if it has any
   SiblingHost* siblings = nullptr;   // of the node; without one, no contexts and no resolvers
+  WorkSum* work_sum = nullptr;       // of the node; without one, each program gets `inline_work`
 };
 
 inline constexpr std::string_view kPastMemoryShare =

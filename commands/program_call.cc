@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "commands/programs.h"
+#include "commands/work_sum.h"
 #include "storage/collection/deadlines.h"
 #include "storage/shown.h"
 
@@ -143,13 +144,18 @@ bool WorksForReply(const ProgramCall& call) {
   return (call.commands[0].row->flags & kRunsScript) == 0;
 }
 
+uint64_t InlineWorkNow(const ProgramSettings& settings) {
+  const WorkSum* const turn = settings.work_sum;
+  return turn != nullptr ? turn->Allowed(settings.inline_work) : settings.inline_work;
+}
+
 // Making a large reply only to refuse it would cost the most when the node is busiest. So a low
 // bound also bounds the work. Returns the bytes of replies at which the call stops.
 size_t LimitWork(const ProgramCall& call, const ProgramSettings& settings, WorkMeter* meter) {
   constexpr uint64_t kWorkOfByte = 32;
   if (meter->pauses() || !WorksForReply(call)) return kMostMovedBytes;
   const uint64_t work = call.bound.bytes() * kWorkOfByte;
-  if (work < settings.inline_work / 4) *meter = WorkMeter(work);
+  if (work < InlineWorkNow(settings) / 4) *meter = WorkMeter(work);
   return call.bound.bytes();
 }
 
@@ -337,8 +343,10 @@ bool RunCallAtOnce(const ProgramCall& call, const ProgramSettings& settings, int
                    Workspace* workspace, ProgramOutcome* outcome) {
   PageReader reader(settings.pages, PageReader::IfCold::kInterrupt);
   const PageReader::Scope scope(&reader);
-  *workspace->meter() = WorkMeter(settings.inline_work);
-  return RunCall(call, settings, now_ms, reader, workspace, outcome);
+  *workspace->meter() = WorkMeter(InlineWorkNow(settings));
+  const bool has_run = RunCall(call, settings, now_ms, reader, workspace, outcome);
+  if (settings.work_sum != nullptr) settings.work_sum->Add(workspace->meter()->spent());
+  return has_run;
 }
 
 bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,

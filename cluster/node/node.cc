@@ -59,6 +59,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
       std::move(options), engine, Births(parsed->births, now.wall_ms, leap), !control.empty());
   parts->context.options.programs.pages = parts->context.replica.page_cache();
   parts->context.options.programs.siblings = &parts->siblings;
+  parts->context.options.programs.work_sum = &parts->context.work_sum;
   const auto restored = parts->membership.Restore(parsed->membership, parsed->level);
   if (!restored) return tl::unexpected(restored.error());
   if (!parts->context.users.Restore(parsed->users)) {
@@ -101,6 +102,7 @@ void Node::Reconfigure(const Now& now, const LiveOptions& options) {
   own.programs.scripts = scripts_.get();
   own.programs.pages = parts_->context.replica.page_cache();
   own.programs.siblings = &parts_->siblings;
+  own.programs.work_sum = &parts_->context.work_sum;
   parts_->ApplyOptions(now, false);
 }
 
@@ -233,6 +235,7 @@ void Node::EndTurn(const Now& now, Effects* effects) {
   parts_->reporter.Flush(step);
   parts_->coordinator.keeper().EndTurn(step);
   if (parts_->sites.is_in_use()) parts_->sites.Collect(step);
+  parts_->context.work_sum.EndTurn(now.mono_us);
 }
 
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
@@ -258,6 +261,7 @@ NodeServices Node::services() const {
   return {.scripts = scripts_.get(),
           .siblings = &parts_->siblings,
           .pages = context.replica.page_cache(),
+          .work_sum = &context.work_sum,
           .slicer = &context.slicer,
           .audience = &context.audience,
           .users = &context.users,

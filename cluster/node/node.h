@@ -54,6 +54,7 @@ struct NodeServices {
   ScriptEngine* scripts;  // runs the scripts of the node's programs
   SiblingHost* siblings;
   PageCache* pages;             // for ProgramSettings
+  WorkSum* work_sum;            // likewise
   Slicer* slicer;               // runs the node's long programs, a slice in each Tick
   RingSubscriptions* audience;  // the subscribers of the ring
   RingUsers* users;

@@ -36,6 +36,7 @@
 #include "cluster/shared/witness.h"
 #include "commands/program_call.h"
 #include "commands/slicer.h"
+#include "commands/work_sum.h"
 #include "storage/collection/patch.h"
 #include "storage/collection/pausing_work.h"
 
@@ -96,6 +97,7 @@ struct NodeContext : KnownRing, HigherParts {
   LoadGauge load;
   Witness witness;
   KeyQuestions key_questions;
+  WorkSum work_sum;
   Slicer slicer{&options.programs};
   LocalWrites local_writes{&options, this, &replica, &counters};
   Homes homes{this, &liveness};

@@ -473,6 +473,7 @@ ProgramSettings SettingsOf(const Server& server) {
   ProgramSettings settings = server.options.ForPrograms();
   settings.scripts = server.node->services().scripts;
   settings.pages = server.node->services().pages;
+  settings.work_sum = server.node->services().work_sum;
   settings.siblings = server.node->services().siblings;
   if (server.node->cluster().serves()) settings.level = server.node->cluster().state().level;
   return settings;

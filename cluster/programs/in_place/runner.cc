@@ -261,8 +261,16 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
   outcome_.Clear();
   PageReader reader(settings.pages, PageReader::IfCold::kInterrupt);
   const PageReader::Scope scope(&reader);
-  *workspace_.meter() = WorkMeter(work);
-  return cartwheel::RunCall(call, settings, wall_ms, reader, &workspace_, &outcome_);
+  WorkSum& turn = context_->work_sum;
+  *workspace_.meter() = WorkMeter(turn.Allowed(work));
+  const bool has_run = cartwheel::RunCall(call, settings, wall_ms, reader, &workspace_, &outcome_);
+  if (const uint64_t spent = workspace_.meter()->spent(); spent > WorkSum::kLightWork)
+      [[unlikely]] {
+    turn.Add(spent);
+    // The journal of a key keeps each large change until the key is stored. So the group ends here.
+    if (outcome_.changed && !group_.empty()) group_.resize(1);
+  }
+  return has_run;
 }
 
 [[gnu::flatten, gnu::noinline]] bool Runner::Take(const KeyRef& key,

@@ -7,6 +7,7 @@
 
 #include "base/memory_budgets.h"
 #include "base/random.h"
+#include "commands/work_sum.h"
 #include "tests/unit/commands/key_runner.h"
 
 namespace cartwheel {
@@ -34,6 +35,25 @@ TEST(ProgramCallTest, ATransactionSeesItsOwnWritesAndSaysWhereEachReplyEnds) {
   EXPECT_TRUE(runner.outcome().changed);
   EXPECT_EQ(runner.WrittenTo("a"), kRemoved);
   EXPECT_EQ(runner.WrittenTo("b"), One("3"));
+}
+
+TEST(ProgramCallTest, PastTheWorkOfATurnOnlyLightProgramsRunAtOnce) {
+  WorkSum turn;
+  const ProgramSettings settings{.work_sum = &turn};
+  const auto runs = [&settings](size_t bytes) {
+    Workspace workspace;
+    workspace.Add({0, "k"}, kView, Holding(std::string(bytes, 'v')));
+    ProgramOutcome outcome;
+    return RunCallAtOnce(CallOf({"bitcount", "k"}), settings, kWall, &workspace, &outcome);
+  };
+  for (const int64_t now_us : {1, 2}) {
+    int count = 0;
+    while (count < 1000 && runs(2 * kMiB)) ++count;
+    EXPECT_GT(count, 2);
+    EXPECT_LT(count, 1000);
+    EXPECT_TRUE(runs(100));
+    turn.EndTurn(now_us);
+  }
 }
 
 TEST(ProgramCallTest, ACommandThatFailsLeavesTheOthersOfItsTransaction) {
