@@ -344,7 +344,11 @@ void Call::Reset() {
   heads_only_ = false;
   joined_bytes_ = 0;
   read_bytes_ = 0;
-  if (bounded_.is_on) bounded_ = {};
+  if (bounded_.is_on) {
+    bounded_ = {};
+    // A string keeps its capacity when it is assigned an empty one.
+    if (bounded_.words.capacity() > CallReply::kKeptBytes) bounded_.words.shrink_to_fit();
+  }
   joined_ = nullptr;
   answers_.clear();
   if (answers_.capacity() > kKeptAnswers) answers_.shrink_to_fit();
