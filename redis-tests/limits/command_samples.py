@@ -8,7 +8,7 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from cluster import Connection, pairs
+from cluster import Connection, ReplyError, pairs, wait_until
 
 Words = list[Any]
 
@@ -29,10 +29,11 @@ WRITTEN = {
     "bf.scandump": "K 1", "bitfield": "K INCRBY u8 0 1", "bitop": "NOT D K",
     "client|setinfo": "LIB-NAME V", "client|setname": "V", "command|getkeys": "get V",
     "command|getkeysandflags": "get V", "config|get": "*", "copy": "K D REPLACE",
-    "dyn.put": "K '' V", "dyn.restore-siblings": "D REPLACE 0 V", "getex": "K; K EX 9999",
+    "dyn.del": "D ''", "dyn.put": "D '' V",
+    "dyn.restore-siblings": "D REPLACE 0 V", "getex": "K; K EX 9999",
     "eval": "SCRIPT 1 string V", "eval_ro": "SCRIPT 1 string V", "evalsha": "SHA 1 string V",
     "evalsha_ro": "SHA 1 string V", "fcall": "f 1 string V", "fcall_ro": "f 1 string V",
-    "ft.aggregate": "index * LOAD *; index * LOAD * SORTBY 1 @n MAX 999 WITHCURSOR COUNT 1",
+    "ft.aggregate": "index * LOAD *; index * LOAD * SORTBY 1 @n WITHCURSOR COUNT 1 MAXIDLE 100",
     "ft.info": "index", "ft.search": "index * LIMIT 0 999", "ft.tagvals": "index tag",
     "function|list": "WITHCODE", "function|load": "REPLACE LIBRARY", "geopos": "K m",
     "georadiusbymember": "K m 9999 km", "georadiusbymember_ro": "K m 9999 km",
@@ -102,6 +103,16 @@ def table_of(client: Connection) -> dict[str, dict[str, Any]]:
     return table
 
 
+def call_with_room(client: Connection, words: Words) -> None:
+    """The late writes of an earlier sample may fill a node for a moment."""
+    def has_run() -> bool:
+        reply = client.ask(*words)
+        if isinstance(reply, ReplyError) and "used memory > 'maxmemory'" not in str(reply):
+            raise reply
+        return not isinstance(reply, ReplyError)
+    wait_until(has_run, "the node has room again")
+
+
 class Samples:
     """The samples for keys and texts of about `size` bytes."""
 
@@ -127,20 +138,28 @@ class Samples:
                        ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "K", ">"]],
             "json": [["JSON.SET", "K", "$", json.dumps({"a": names, "s": half, "n": 1})]],
             "bf": [["BF.RESERVE", "K", 0.01, size * 3 // 4], ["BF.ADD", "K", "m"]]}
+        self.shared: list[Words] = [
+            ["DEL", "list"], ["SET", "string", text], ["RPUSH", "list", half, *names],
+            *(["HSET", f"doc:{n}", "n", n, "tag", n, "v", half[:size // 8]] for n in range(8))]
+        self.make_shared_keys()
         for command in (
-                ("SET", "string", text), ("RPUSH", "list", half, *names),
                 ("SCRIPT", "LOAD", SCRIPT), ("FUNCTION", "LOAD", library),
                 ("ACL", "SETUSER", "large", "~" + half),
-                ("FT.CREATE", "index", "PREFIX", 1, "doc:", "SCHEMA", "n", "NUMERIC", "tag", "TAG"),
-                *(("HSET", f"doc:{n}", "n", n, "tag", n, "v", half[:size // 8]) for n in range(8))):
+                "FT.CREATE index PREFIX 1 doc: SCHEMA n NUMERIC tag TAG".split()):
             client.call(*command)
         self.marks = {"SCRIPT": SCRIPT, "SHA": SHA, "LIBRARY": library, "''": "",
                       "DUMP": client.call("DUMP", "string")}
+        # Late writes of one sample must not meet the next. So the samples take turns at these.
+        self.keys = [{"K": f"{{K}}{n}", "D": f"{{D}}{n}", "{K}D": f"{{K}}D{n}"} for n in range(4)]
+
+    def make_shared_keys(self) -> None:
+        for command in self.shared:
+            call_with_room(self.client, command)
 
     def make_key(self, group: str) -> None:
-        self.client.call("DEL", "K", "D", "{K}D")
+        self.client.call("DEL", *(key for keys in self.keys for key in keys.values()))
         for command in self.makers.get(group, []):
-            self.client.call(*command)
+            call_with_room(self.client, [self.keys[0].get(word, word) for word in command])
 
     def __iter__(self) -> Iterator[tuple[str, str, Words]]:
         """Gives a title, the group for make_key, and the words."""
@@ -155,6 +174,7 @@ class Samples:
                     derived]:
                 words = [*name.split("|"), *rest]
                 for text in ("m", self.large)[:2 if {"V", "J"} & set(rest) else 1]:
-                    marks = self.marks | {"V": text, "J": f'"{text}"'}
+                    self.keys.append(self.keys.pop(0))
+                    marks = self.marks | self.keys[0] | {"V": text, "J": f'"{text}"'}
                     title = " ".join(map(str, words)) + ("" if text == "m" else ", large")
                     yield title, row["group"].decode(), [marks.get(word, word) for word in words]
