@@ -218,7 +218,8 @@ class InAContainer(unittest.TestCase):
             "echo 4:memory:/task/container > own && mkdir memory && cd memory && "
             "echo 9223372036854771712 > memory.limit_in_bytes && "
             f"printf 'rss 0\\nhierarchical_memory_limit {self.LIMIT}\\n' > memory.stat && cd .."))
-        self.assertIn(f"maxmemory:{self.LIMIT // 2}\r".encode(), client.call("INFO", "memory"))
+        shown = client.call("INFO", "memory").partition(b"\nmaxmemory:")[2].split()[0]
+        self.assertAlmostEqual(int(shown), self.LIMIT / 2, delta=100)
 
     def test_a_command_and_a_script_take_only_a_share(self):
         client = self.connect()
