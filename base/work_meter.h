@@ -32,6 +32,17 @@ class WorkMeter {
     spent_ = 0;
     fiber_->Pause();
   }
+  // Pauses, because the computation waits for another one. Only if it takes turns.
+  void Yield() {
+    spent_ = 0;
+    yields_ = true;
+    fiber_->Pause();
+    yields_ = false;
+  }
+  bool yields() const { return yields_; }
+  // Whether its owner resumes it until its end, in turn with all others that say so.
+  bool takes_turns() const { return takes_turns_; }
+  void set_takes_turns() { takes_turns_ = true; }
   // Returns whether the computation may do this much more work. A no is final.
   bool Affords(uint64_t work) {
     if (fiber_ == nullptr && spent_ + work > budget_) Stop();
@@ -52,6 +63,8 @@ class WorkMeter {
   Fiber* fiber_ = nullptr;
   bool stopped_ = false;
   bool can_undo_ = false;
+  bool takes_turns_ = false;
+  bool yields_ = false;
 };
 
 // In these helpers the meter may be nullptr.

@@ -98,6 +98,7 @@ void SlicedCall::Run() {
   if (engine_) CopyScripts(*settings_.scripts);
   settings_.scripts = engine_.get();
   *workspace_.meter() = WorkMeter(settings_.slice_work, &*fiber_);
+  workspace_.meter()->set_takes_turns();
   RunCall(call_, settings_, now_ms_, *reader_, &workspace_, &outcome_);
   *workspace_.meter() = {};
   workspace_.set_loader(nullptr);

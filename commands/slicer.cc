@@ -37,7 +37,12 @@ void Slicer::Tick(int64_t now_us) {
   const auto& due = scripts.empty() || (!commands.empty() && turn_ % 2 == 0) ? commands : scripts;
   const size_t turn = scripts.empty() || commands.empty() ? turn_ : turn_ / 2;
   ++turn_;
-  due[turn % due.size()]->RunSlice(&spare_engine_);
+  // A call that only waits for another one passes its slice on.
+  for (size_t i = 0; i < due.size(); ++i) {
+    SlicedCall* const call = due[(turn + i) % due.size()];
+    call->RunSlice(&spare_engine_);
+    if (!call->workspace()->meter()->yields()) break;
+  }
 }
 
 int64_t Slicer::NextDeadline() const {

@@ -7,6 +7,7 @@
 
 #include "base/memory_budgets.h"
 #include "commands/scripting/lua_replies.h"
+#include "commands/scripting/pure_run.h"
 #include "commands/scripting/sandbox.h"
 #include "commands/scripting/script_engine.h"
 
@@ -15,9 +16,12 @@ namespace {
 
 // About a tenth of a second.
 constexpr uint64_t kMostPureSteps = 25'000'000;
-// Loading cannot pause, so it gets far less (ScriptEngine::LoadLibrary takes a share of this).
+// Each run loads its library, so that gets far less (ScriptEngine::LoadLibrary takes a share of
+// this).
 constexpr uint64_t kPureLoadingSteps = 2'000'000;
 constexpr uint64_t kCompileWorkOfByte = 30;
+// More garbage must not stay, because it would count against the next run.
+constexpr size_t kMostIdlePureBytes = 1 << 20;
 
 }  // namespace
 
@@ -55,28 +59,59 @@ void ScriptEngine::TakeResult(lua_State* lua, Running* running) {
   running->reply = text;
 }
 
+void ScriptEngine::SetPureRun(PureRun* run) {
+  CHECK(is_pure_);
+  pure_run_ = run;
+  sandbox_->set_pure_run(run);
+}
+
+void ScriptEngine::SpendPure(uint64_t work) {
+  if (running_->stopped) return;
+  pure_run_->Spend(work);
+  if (pure_run_->is_late() || !pure_run_->meter()->Affords(0)) Stop("ERR the script was stopped");
+}
+
+Result<const FunctionLibrary*> ScriptEngine::LoadPure(std::string_view library_text) {
+  WorkMeter meter;
+  PureRun run(&meter, shared_->cpu_clock, memory(), 0);
+  SetPureRun(&run);
+  auto library = LoadLibrary(library_text);
+  SetPureRun(nullptr);
+  return library;
+}
+
+Result<std::string> ScriptEngine::CallPure(Execution& x, const FunctionLibrary& library,
+                                           std::string_view name, const Request& request) {
+  const FunctionLibrary::Function* const function = library.Find(name);
+  if (function == nullptr) return Error(ErrorCode::kInvalid, "its library has no such function");
+  Running running;
+  running.x = &x;
+  running.meter = x.meter();
+  running.request = &request;
+  running.place = function->place;
+  running.arguments = 2;
+  running.most_steps = kMostPureSteps;
+  sandbox_->Reset(0);
+  if (!RunProtected(&running)) return Error(ErrorCode::kInvalid, std::move(running.error));
+  return std::move(running.reply);
+}
+
 Result<std::string> ScriptEngine::Evaluate(Execution& x, std::string_view library_text,
                                            std::string_view name, const Request& request) {
-  CHECK(is_pure_);
   x.meter()->Spend(library_text.size() * kCompileWorkOfByte);
+  size_t value_bytes = 0;
+  for (const std::string_view value : request.arguments) value_bytes += value.size();
+  PureRun run(x.meter(), shared_->cpu_clock, memory(), value_bytes);
+  SetPureRun(&run);
   // Each call loads the library anew, so none of its variables lasts.
-  const auto library = LoadLibrary(library_text);
-  if (!library) return tl::unexpected(library.error());
-  const FunctionLibrary::Function* const function = (*library)->Find(name);
-  Running running;
-  running.error = function == nullptr ? "its library has no such function" : "";
-  if (function != nullptr) {
-    running.x = &x;
-    running.request = &request;
-    running.place = function->place;
-    running.arguments = 2;
-    running.most_steps = kMostPureSteps;
-    sandbox_->Reset(0);
-  }
-  const bool is_good = function != nullptr && RunProtected(&running);
+  Result<std::string> value = LoadLibrary(library_text).and_then([&](const auto* library) {
+    return CallPure(x, *library, name, request);
+  });
+  SetPureRun(nullptr);
   DropLibraries([](const FunctionLibrary&) { return true; });
-  if (!is_good) return Error(ErrorCode::kInvalid, std::move(running.error));
-  return std::move(running.reply);
+  if (sandbox_->bytes() > kMostIdlePureBytes) sandbox_->Collect();
+  if (auto excess = value ? std::nullopt : run.Excess()) value.error().message = *std::move(excess);
+  return value;
 }
 
 }  // namespace cartwheel

@@ -9,6 +9,7 @@
 #include "base/memory_budgets.h"
 #include "commands/scripting/builtins.h"
 #include "commands/scripting/libraries.h"
+#include "commands/scripting/pure_run.h"
 #include "commands/scripting/script_engine.h"
 
 extern "C" int luaopen_bit(lua_State* lua);
@@ -163,21 +164,6 @@ void OpenLibraries(lua_State* lua) {
   lua_setglobal(lua, "cmsgpack");
 }
 
-// Grows a block as realloc does, but writes all of it, with pauses. The first write to fresh memory
-// is slow, and Lua cannot pause while it fills a string.
-void* GrowInPieces(WorkMeter* meter, void* block, size_t old_bytes, size_t bytes) {
-  auto* const grown = static_cast<char*>(std::malloc(bytes));
-  CHECK(grown != nullptr);
-  ForEachPiece(meter, old_bytes, [&](size_t begin, size_t count) {
-    std::memcpy(grown + begin, static_cast<const char*>(block) + begin, count);
-  });
-  std::free(block);
-  ForEachPiece(meter, bytes - old_bytes, [&](size_t begin, size_t count) {
-    std::memset(grown + old_bytes + begin, 0, count);
-  });
-  return grown;
-}
-
 }  // namespace
 
 Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool loads)>& push_redis)
@@ -260,6 +246,7 @@ void Sandbox::GrowStackOf(lua_State* lua, lua_State* coroutine, int slots) {
 bool Sandbox::MayGrow(size_t old_bytes, size_t bytes) {
   if (bytes >= refused_bytes_) return false;
   const size_t growth = bytes - old_bytes;
+  if (pure_run_ != nullptr && !pure_run_->MayHold(bytes_ + growth)) return false;
   if (memory_->bytes + growth > memory_->most_bytes && bytes_ + growth > kAssuredBytes) {
     has_lacked_memory_ = true;
     return false;
@@ -274,6 +261,29 @@ void Sandbox::NoteBlock(size_t bytes) {
   if (is_bounded_) lua_sethook(lua(), lua_gethook(lua()), lua_gethookmask(lua()), 1);
 }
 
+void Sandbox::Pay(uint64_t work) {
+  if (meter_ == nullptr) return;
+  paid_bytes_ += work;
+  pure_run_ != nullptr ? pure_run_->Spend(work) : meter_->Spend(work);
+}
+
+// Grows a block as realloc does, but writes all of it, with pauses. The first write to fresh memory
+// is slow, and Lua cannot pause while it fills a string.
+void* Sandbox::GrowInPieces(void* block, size_t old_bytes, size_t bytes) {
+  auto* const grown = static_cast<char*>(std::malloc(bytes));
+  CHECK(grown != nullptr);
+  ForEachPiece(nullptr, old_bytes, [&](size_t begin, size_t count) {
+    std::memcpy(grown + begin, static_cast<const char*>(block) + begin, count);
+    Pay(count);
+  });
+  std::free(block);
+  ForEachPiece(nullptr, bytes - old_bytes, [&](size_t begin, size_t count) {
+    std::memset(grown + old_bytes + begin, 0, count);
+    Pay(count);
+  });
+  return grown;
+}
+
 // Refuses memory only in a script, where that raises an error. Elsewhere Lua would end the process.
 void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes) {
   auto* const self = static_cast<Sandbox*>(sandbox);
@@ -284,9 +294,9 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
   // Other scripts may run from here on. They must already see this block.
   if (bytes > old_bytes && bytes >= kLargeBlockBytes && self->meter_ != nullptr &&
       self->meter_->pauses()) {
-    return GrowInPieces(self->meter_, block, old_bytes, bytes);
+    return self->GrowInPieces(block, old_bytes, bytes);
   }
-  if (bytes >= kLeastMeteredBytes) Spend(self->meter_, bytes);
+  if (bytes >= kLeastMeteredBytes) self->Pay(bytes);
   if (bytes == 0) {
     std::free(block);
     return nullptr;
@@ -298,7 +308,15 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
 
 bool Sandbox::holds_much() const { return bytes_ > kMostIdleLuaBytes; }
 
+void Sandbox::CollectAfterLargeBlocks(lua_State* lua) {
+  constexpr size_t kMostGarbageBytes = 16 << 20;
+  if (paid_bytes_ < kMostGarbageBytes) return;
+  lua_gc(lua, LUA_GCCOLLECT, 0);
+  paid_bytes_ = 0;
+}
+
 void Sandbox::Collect() {
+  paid_bytes_ = 0;
   // Each collection only halves the buffer in which Lua joins strings.
   do {
     live_bytes_ = bytes_;

@@ -41,6 +41,8 @@ class Sandbox {
     is_bounded_ = true;
     meter_ = meter;
   }
+  // While there is one, it also bounds the memory, and takes that work in the place of the meter.
+  void set_pure_run(PureRun* run) { pure_run_ = run; }
   // Call after a script. Clears its writes to the views, which table.insert does not refuse.
   void End();
   // Scripts get no string or table of this size.
@@ -49,8 +51,11 @@ class Sandbox {
   size_t largest_block() const { return largest_block_; }
   // Whether the state takes many megabytes.
   bool holds_much() const;
+  size_t bytes() const { return bytes_; }
   // Frees all garbage. Call it only between scripts.
   void Collect();
+  // Lua's own collector falls far behind a script that makes large strings. This catches up.
+  void CollectAfterLargeBlocks(lua_State* lua);
   // Call it before `lua` resumes a coroutine with this many arguments. Otherwise Lua grows that
   // stack itself, and ends the process if the memory is refused.
   static void GrowStackOf(lua_State* lua, lua_State* coroutine, int slots);
@@ -63,6 +68,8 @@ class Sandbox {
   static void* Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes);
   bool MayGrow(size_t old_bytes, size_t bytes);
   void NoteBlock(size_t bytes);
+  void Pay(uint64_t work);
+  void* GrowInPieces(void* block, size_t old_bytes, size_t bytes);
 
   LuaMemory* const memory_;
   size_t bytes_ = 0;
@@ -72,7 +79,9 @@ class Sandbox {
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
   WorkMeter* meter_ = nullptr;
-  uint64_t chance_ = 0;  // of math.random
+  PureRun* pure_run_ = nullptr;
+  size_t paid_bytes_ = 0;  // of the large blocks since the last full collection
+  uint64_t chance_ = 0;    // of math.random
   std::unique_ptr<lua_State, Close> state_;
   // References into the registry.
   int globals_ = LUA_NOREF;

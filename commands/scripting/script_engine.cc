@@ -10,6 +10,7 @@
 #include "commands/programs.h"
 #include "commands/scripting/libraries.h"
 #include "commands/scripting/lua_replies.h"
+#include "commands/scripting/pure_run.h"
 #include "commands/scripting/redis_library.h"
 #include "commands/scripting/sandbox.h"
 
@@ -226,6 +227,7 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   Running running;
   running.place = luaL_ref(sandbox_->lua(), LUA_REGISTRYINDEX);
   running.library = library.get();
+  if (is_pure_) running.meter = pure_run_->meter();
   running.most_steps = most_steps_ / kLoadingShare;
   sandbox_->ShowLibraryGlobals(true);
   const bool good = RunProtected(&running);
@@ -291,6 +293,7 @@ void ScriptEngine::Stop(std::string_view error) {
 }
 
 void ScriptEngine::Spend(uint64_t work) {
+  if (is_pure_) return SpendPure(work);
   Execution* const x = running_->x;
   if (x == nullptr || running_->stopped) return;
   x->meter()->Spend(work);
@@ -304,13 +307,14 @@ void ScriptEngine::Spend(uint64_t work) {
 void ScriptEngine::Supervise(lua_State* lua, lua_Debug* /*where*/) {
   ScriptEngine* const engine = OwnerOf(lua);
   const auto steps = static_cast<uint64_t>(lua_gethookcount(lua));
-  Charge(lua, std::max(steps * kStepWork, engine->UncountedWork()));
+  ChargeAtLeast(lua, steps * kStepWork, engine->UncountedWork());
+  if (engine->is_pure_) engine->sandbox_->CollectAfterLargeBlocks(lua);
   engine->ScheduleCheck(lua);
 }
 
 void ScriptEngine::ChargeTime(lua_State* lua) {
   ScriptEngine* const engine = OwnerOf(lua);
-  Charge(lua, engine->UncountedWork());
+  ChargeAtLeast(lua, 0, engine->UncountedWork());
   engine->NoteCheck();
 }
 
@@ -330,14 +334,19 @@ void ScriptEngine::ScheduleCheck(lua_State* lua) {
 void ScriptEngine::NoteCheck() {
   if (stopwatch_ == nullptr) return;
   running_->checked_us = stopwatch_();
-  running_->checked_work = running_->x != nullptr ? running_->x->meter()->spent() : 0;
+  running_->checked_work = CountedWork();
+}
+
+uint64_t ScriptEngine::CountedWork() const {
+  if (running_->meter == nullptr) return 0;
+  return running_->meter->spent() + (is_pure_ ? pure_run_->unpaid_work() : 0);
 }
 
 // The nanoseconds since the last check that the meter has not seen.
 uint64_t ScriptEngine::UncountedWork() const {
   // More is likely time in which the process did not run. One such gap must not make a script long.
   constexpr int64_t kMostUs = 2000;
-  const uint64_t work = running_->x != nullptr ? running_->x->meter()->spent() : 0;
+  const uint64_t work = CountedWork();
   const bool has_paused = work < running_->checked_work;
   if (stopwatch_ == nullptr || has_paused) return 0;
   const int64_t took_us = std::clamp<int64_t>(stopwatch_() - running_->checked_us, 0, kMostUs);
@@ -345,14 +354,18 @@ uint64_t ScriptEngine::UncountedWork() const {
   return took - std::min(took, work - running_->checked_work);
 }
 
-void ScriptEngine::Charge(lua_State* lua, uint64_t work) {
+void ScriptEngine::Charge(lua_State* lua, uint64_t work) { ChargeAtLeast(lua, work, 0); }
+
+void ScriptEngine::ChargeAtLeast(lua_State* lua, uint64_t work, uint64_t took) {
   ScriptEngine* const engine = OwnerOf(lua);
   if (engine == nullptr) return;  // the sandbox is being built
   Running& running = *engine->running_;
-  running.steps += work / kStepWork;
+  took = std::max(work, took);
+  // The stopwatch goes on while the process does not run, so it only makes a resolver pause.
+  running.steps += (engine->is_pure_ ? work : took) / kStepWork;
   if (!running.stopped && running.steps > running.most_steps)
     engine->Stop("ERR the script ran too long");
-  engine->Spend(work);
+  engine->Spend(took);
   if (!running.stopped) return;
   lua_sethook(lua, Supervise, LUA_MASKCOUNT, 1);  // a coroutine may catch the error, too
   luaL_error(lua, "the script was stopped");
@@ -427,7 +440,7 @@ bool ScriptEngine::RunProtected(Running* running) {
   lua_pushcfunction(lua, RunCode);
   lua_pushlightuserdata(lua, this);
   ScheduleCheck(lua);
-  sandbox_->Begin(running->x != nullptr ? running->x->meter() : nullptr);
+  sandbox_->Begin(running->meter);
   const int status = lua_pcall(lua, 1, 0, 1);
   // Without memory or stack, Lua does not call NoteError.
   if (status != 0 && running->error.empty()) {
@@ -444,6 +457,7 @@ bool ScriptEngine::RunProtected(Running* running) {
 void ScriptEngine::RunProgram(Running* running) {
   Execution& x = *running->x;
   running->db = x.db();
+  running->meter = x.meter();
   running->most_steps = x.meter()->pauses() ? UINT64_MAX : most_steps_;
   sandbox_->Reset(x.chance()->Next());
   const Execution::Mark mark = x.SetMark();

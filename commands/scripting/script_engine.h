@@ -59,6 +59,8 @@ class ScriptEngine {
   // microseconds, such time counts as work too. A simulation has none, so that it repeats.
   using Stopwatch = int64_t (*)();
   void set_stopwatch(Stopwatch stopwatch) { stopwatch_ = stopwatch; }
+  // The thread's CPU time, which bounds Evaluate.
+  void set_cpu_clock(Stopwatch clock) { shared_->cpu_clock = clock; }
 
   // Compiles the script, unless it is here already. The error is a line for the client.
   Result<const Script*> Load(std::string_view text);
@@ -100,6 +102,8 @@ class ScriptEngine {
 
   // As MakeAnother, for Evaluate. Its functions have no commands, no clock and no random numbers.
   std::unique_ptr<ScriptEngine> MakePure() const;
+  // Loads the library within the bounds of Evaluate.
+  Result<const FunctionLibrary*> LoadPure(std::string_view library_text);
   // Loads the library, calls its function, and returns the string that it gives. Of `x` it uses
   // only the meter and the settings.
   Result<std::string> Evaluate(Execution& x, std::string_view library_text, std::string_view name,
@@ -135,6 +139,7 @@ class ScriptEngine {
     Resp resp = Resp::k2;                // the version of the replies that the script gets
     bool stopped = false;                // nothing that it does has an effect any more
     int64_t denials = 0;
+    WorkMeter* meter = nullptr;  // none for a library, unless it is a resolver's
     uint64_t steps = 0;
     uint64_t most_steps = 0;
     int64_t checked_us = 0;     // the stopwatch after the last check
@@ -163,12 +168,20 @@ class ScriptEngine {
     LuaMemory memory;
     std::unique_ptr<ScriptHost> host;
     int64_t last_time_us = 0;
+    Stopwatch cpu_clock = nullptr;
   };
 
   static int RunCode(lua_State* lua);
   static void TakeResult(lua_State* lua, Running* running);
   static int NoteError(lua_State* lua);
   static void Supervise(lua_State* lua, lua_Debug* where);
+  // `took`: the work by the stopwatch, if that is more.
+  static void ChargeAtLeast(lua_State* lua, uint64_t work, uint64_t took);
+  void SpendPure(uint64_t work);
+  void SetPureRun(PureRun* run);
+  Result<std::string> CallPure(Execution& x, const FunctionLibrary& library, std::string_view name,
+                               const Request& request);
+  uint64_t CountedWork() const;
   void ScheduleCheck(lua_State* lua);
   void NoteCheck();
   uint64_t UncountedWork() const;
@@ -185,6 +198,7 @@ class ScriptEngine {
 
   FindRow find_row_;
   bool is_pure_ = false;
+  PureRun* pure_run_ = nullptr;  // whenever Lua code of a pure engine runs
   uint64_t most_steps_ = kMostSteps;
   Stopwatch stopwatch_ = nullptr;
   // Shared, because a sliced call may outlive its node.

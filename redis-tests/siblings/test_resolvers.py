@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """A Lua function settles the conflicts of a prefix for each command that reads a string."""
 
+import concurrent.futures
+import os
 import pathlib
 import tempfile
 import unittest
@@ -24,6 +26,7 @@ FAILING = {
     "gives_nothing": "return",
     "gives_huge": "local text = 'x' for _ = 1, 30 do text = text .. text end return text",
     "gives_400_mb": "return ('x'):rep(4e8)",
+    "hoards": "local all, s = {}, ('x'):rep(4e6) while true do all[#all + 1] = s .. #all end",
     "backtracks": "return tostring(('a'):rep(3000):find('.-.-.-.-b'))",
     "calls": "redis.call('SET', keys[1], 'stored') return ''",
     "reads_clock": "return tostring(os.clock())",
@@ -271,6 +274,20 @@ class Resolvers(WithSharedRing):
                 self.assertGreater(max(node.status("resolver-last-failure") for node in self.nodes),
                                    0)
                 self.assertEqual(values_of(self.client, key), [b"lamp", b"book"])
+
+    @unittest.skipIf(os.environ.get("CARTWHEEL_SANITIZE"), "measures memory")
+    def test_many_runs_that_allocate_hold_the_memory_of_one(self):
+        node = self.enterContext(Cluster(1)).nodes[0]
+        clients = [self.connect(node) for _ in range(12)]
+        load_libraries(clients[0])
+        clients[0].call("DYN.RESOLVER", "SET", "", "hoards")
+        for key, client in enumerate(clients):
+            put_siblings(client, key, "a", "b")
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            for reply in pool.map(lambda key: clients[key].ask("GET", key), range(len(clients))):
+                self.assert_error(reply, "may hold 64 MiB|has 100 ms")
+        status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+        self.assertLess(int(status.split("VmHWM:")[1].split()[0]) >> 10, 200)
 
     def test_a_failure_stops_only_the_commands_that_need_the_value(self):
         self.register("broken", "raises")

@@ -47,7 +47,7 @@ void SetResolver(Call& call, ResolverChange&& change, ConflictResolver&& resolve
   if (auto fits = CheckBounds({{{change.db, change.prefix}, resolver}}); !fits)
     return call.Error(fits.error().message);
   const std::unique_ptr<ScriptEngine> engine = call.server().node->services().scripts->MakePure();
-  const auto library = engine->LoadLibrary(resolver.library);
+  const auto library = engine->LoadPure(resolver.library);
   if (!library) return call.Error(library.error().message);
   const FunctionLibrary::Function* const function = (*library)->Find(resolver.function);
   if (function == nullptr) return call.Error("ERR Function not found");

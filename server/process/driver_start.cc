@@ -12,6 +12,7 @@
 #include "commands/scripting/script_engine.h"
 #include "io/log/log.h"
 #include "io/process/random_bytes.h"
+#include "io/time/clocks.h"
 #include "server/execution/call_stats.h"
 #include "server/execution/ring_scripts.h"
 #include "server/memory/process_memory.h"
@@ -138,6 +139,7 @@ Result<void> Driver::StartNode() {
       Node::Start(std::move(setup), engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
+  node_->services().scripts->set_cpu_clock(ThreadCpuUs);
   node_->Tell(Loads{server_.loads});
   if (server_.options.KeepsBusClosed()) {
     if (Result<void> alone = CheckAlone(server_.options); !alone) return alone;
