@@ -104,6 +104,10 @@ JsonPattern::JsonPattern(std::string_view source, JsonBudget* budget)
     budget->Fail("ERR a regular expression is too large: use fewer or smaller counts");
 }
 
+void JsonPattern::Refuse(std::string_view reason) const {
+  budget_->Fail(std::string("ERR in a regular expression: ").append(reason));
+}
+
 bool JsonPattern::Rewrite(CountedGroups groups) {
   // PCRE2 cannot pause while it looks up the other case of each character in a range.
   constexpr uint64_t kMostFoldedCharacters = 2'500'000;
@@ -112,7 +116,8 @@ bool JsonPattern::Rewrite(CountedGroups groups) {
   budget_->Spend(kCommandWork * source_.size());
   auto rewritten = RewritePattern(source_, groups);
   if (!rewritten) {
-    error_ = std::move(rewritten.error());
+    if (!rewritten.error().is_wrong) Refuse(rewritten.error().reason);
+    error_ = std::move(rewritten.error().reason);
     return true;
   }
   rewritten_ = *std::move(rewritten);
@@ -142,8 +147,7 @@ bool JsonPattern::Compile() {
     if (std::ranges::count(kOfSize, fault) != 0) return false;
     std::array<PCRE2_UCHAR, 256> message{};
     pcre2_get_error_message(fault, message.data(), message.size());
-    error_ = reinterpret_cast<const char*>(message.data());
-    return true;
+    Refuse(reinterpret_cast<const char*>(message.data()));
   }
   for (const PatternItem& item : rewritten_.items)
     join_numbers_.push_back(item.is_join ? joins_++ : 0);

@@ -23,7 +23,8 @@ class JsonPattern {
   JsonPattern(std::string_view source, JsonBudget* budget);
 
   const std::string& source() const { return source_; }
-  // A phrase. It is empty if the pattern is right. A right one past a bound fails the budget.
+  // A phrase. It is empty if the pattern is right. One that may be right in Redis, but is past a
+  // bound or not supported, fails the budget.
   const std::string& error() const { return error_; }
   // Only for a right pattern.
   bool IsFoundIn(std::string_view text) const;
@@ -34,6 +35,7 @@ class JsonPattern {
   };
   class Search;
 
+  [[noreturn]] void Refuse(std::string_view reason) const;
   // These return false if the pattern becomes too large.
   bool Rewrite(CountedGroups groups);
   bool Compile();

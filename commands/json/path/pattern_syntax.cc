@@ -6,27 +6,39 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <set>
 #include <utility>
 
-#include "base/utf8.h"
+#include "commands/json/path/pattern_sets.h"
 
 namespace cartwheel {
 namespace {
 
-// Unicode's word characters (UTS 18, annex C), and the other categories.
-constexpr std::string_view kWordMembers = R"(\pL\p{Nd}\pM\p{Pc}\p{Nl}\x{200c}-\x{200d})";
-constexpr std::string_view kNonWordMembers =
-    R"(\pZ\p{Po}\pC\pS\p{Pd}\p{Ps}\p{Pe}\p{Pi}\p{Pf}\p{No})";
+// In each form, {0} is the class of word characters. A form stands before those that it begins
+// with.
+constexpr std::pair<std::string_view, std::string_view> kAssertions[] = {
+    {"^", "^"},
+    {"$", "$"},
+    {"\\A", "\\A"},
+    {"\\z", "\\z"},
+    {"\\<", "(?<!{0})(?={0})"},
+    {"\\b{start}", "(?<!{0})(?={0})"},
+    {"\\>", "(?<={0})(?!{0})"},
+    {"\\b{end}", "(?<={0})(?!{0})"},
+    {"\\b{start-half}", "(?<!{0})"},
+    {"\\b{end-half}", "(?!{0})"},
+    {"\\b", "(?:(?<={0})(?!{0})|(?<!{0})(?={0}))"},
+    {"\\B", "(?:(?<={0})(?={0})|(?<!{0})(?!{0}))"}};
 
-// The first error empties the rest of the pattern, which ends all loops.
-class PatternRewriter {
+class PatternRewriter : private PatternReader {
  public:
   PatternRewriter(std::string_view pattern, CountedGroups groups)
-      : rest_(pattern), counted_(groups) {}
+      : PatternReader(pattern), counted_(groups) {}
 
-  tl::expected<RewrittenPattern, std::string> Run() {
-    while (!rest_.empty()) Item();
-    if (!error_.empty()) return tl::make_unexpected(std::move(error_));
+  tl::expected<RewrittenPattern, PatternFault> Run() {
+    while (!rest().empty()) Item();
+    if (!groups_.empty()) Fail("missing )");
+    if (fault()) return tl::make_unexpected(*fault());
     Here();
     return std::move(out_);
   }
@@ -34,7 +46,6 @@ class PatternRewriter {
  private:
   static constexpr uint32_t kEndless = UINT32_MAX;
   static constexpr uint32_t kMostCount = 1000;
-  static constexpr uint64_t kCodePoints = 0x110000;
 
   struct Repeat {
     uint32_t least = 0;
@@ -45,23 +56,6 @@ class PatternRewriter {
     bool ignored_case;
   };
 
-  void Fail(std::string_view reason) {
-    if (error_.empty()) error_ = reason;
-    rest_ = {};
-  }
-  std::string_view TakeBytes(size_t count) {
-    const std::string_view taken = rest_.substr(0, count);
-    rest_.remove_prefix(taken.size());
-    return taken;
-  }
-  bool Take(std::string_view token) {
-    return rest_.starts_with(token) && !TakeBytes(token.size()).empty();
-  }
-  std::string_view TakeThrough(char last) {
-    const size_t at = rest_.find(last);
-    if (at == std::string_view::npos) Fail(fmt::format("missing {}", last));
-    return TakeBytes(at + 1);
-  }
   // The item that the next output begins.
   PatternItem& Here() {
     out_.items.resize(out_.text.size() + 1);
@@ -71,46 +65,43 @@ class PatternRewriter {
   void Item() {
     if (Take("(")) return Open();
     if (Take(")")) return Close();
-    if (Take("[")) return Character(Class());
     if (Take(".")) return Character(".");
-    if (Take("\\Q")) return Quotation();
-    if (Take("\\b")) return Boundary("(?:(?<={0})(?!{0})|(?<!{0})(?={0}))");
-    if (Take("\\B")) return Boundary("(?:(?<={0})(?={0})|(?<!{0})(?!{0}))");
-    if (Take("\\W")) return Character(Bracketed("^", kWordMembers));
-    if (Take("\\w")) return Character(Bracketed("", kWordMembers));
     if (Take("|")) {
       out_.text += '|';
       if (!groups_.empty()) Here().is_join = true;
       return;
     }
-    for (const std::string_view anchor : {"^", "$", "\\A", "\\z"}) {
-      if (Take(anchor)) return Assertion(anchor);
+    for (const auto& [written, form] : kAssertions) {
+      if (Take(written)) return Assertion(form);
     }
     if (TakeRepeat()) return Fail("a repeat follows nothing that can repeat");
-    Character(Take("\\") ? Escape() : Literal());
+    const std::string one = sets_.TakeCharacter();
+    if (!one.starts_with('(')) return Character(one);
+    constexpr size_t kOpening = 3;
+    BeginGroup("");
+    out_.text.append(one, kOpening, one.size() - kOpening - 1);
+    Close();
   }
 
   // --- repeats
 
-  std::optional<Repeat> TakeCounts() {
-    if (!rest_.starts_with('{')) return std::nullopt;
-    const char* at = rest_.data() + 1;
-    const char* const end = rest_.data() + rest_.size();
-    const auto count = [&]() -> std::optional<uint32_t> {
+  // Behind the brace.
+  Repeat TakeCounts() {
+    const std::string_view counts = TakeUntil('}');
+    const auto count = [this](std::string_view digits) {
+      const auto is_blank = [](char byte) { return byte <= ' ' || !absl::ascii_isascii(byte); };
+      if (std::ranges::any_of(digits, is_blank)) Refuse("a blank in a count");
+      if (digits.empty() || !std::ranges::all_of(digits, absl::ascii_isdigit))
+        Fail("a brace begins no count such as {0,5}: write \\{ for a brace");
       uint32_t number = kMostCount + 1;
-      const char* const begin = std::exchange(at, std::from_chars(at, end, number).ptr);
-      return at == begin ? std::nullopt : std::optional(std::min(number, kMostCount + 1));
+      std::from_chars(digits.begin(), digits.end(), number);
+      if (number > kMostCount) Refuse("a count above 1000");
+      return std::min(number, kMostCount);
     };
-    const std::optional<uint32_t> least = count();
-    if (!least) return std::nullopt;
-    Repeat repeat{*least, *least};
-    if (at != end && *at == ',') {
-      ++at;
-      repeat.most = count().value_or(kEndless);
-    }
-    if (at == end || *at != '}') return std::nullopt;
-    TakeBytes(static_cast<size_t>(at + 1 - rest_.data()));
-    if (repeat.least > kMostCount || repeat.most == kMostCount + 1) Fail("a count is above 1000");
+    const size_t comma = counts.find(',');
+    Repeat repeat{count(counts.substr(0, comma))};
+    if (!counts.ends_with(',')) repeat.most = count(counts.substr(comma + 1));
+    if (repeat.least > repeat.most) Fail("the counts in {} are out of order");
     return repeat;
   }
 
@@ -122,10 +113,13 @@ class PatternRewriter {
       repeat = {1, kEndless};
     } else if (Take("?")) {
       repeat = {0, 1};
-    } else {
+    } else if (Take("{")) {
       repeat = TakeCounts();
+    } else {
+      return std::nullopt;
     }
-    if (repeat) Take("?");
+    Take("?");
+    if (rest().find_first_of("*+?{") == 0) Refuse("a repeat straight after another");
     return repeat;
   }
 
@@ -150,33 +144,62 @@ class PatternRewriter {
     if (repeat->most == kEndless) out_.items[begin].loop_end = out_.text.size();
   }
 
-  void Assertion(std::string_view text) {
+  void Assertion(std::string_view form) {
     const std::optional<Repeat> repeat = TakeRepeat();
-    if (!repeat || repeat->least > 0) out_.text += text;
-  }
-
-  void Boundary(fmt::format_string<std::string> form) {
-    Assertion(fmt::format(form, Bracketed("", kWordMembers)));
+    if (repeat && repeat->least == 0) return;
+    const bool needs_words = form.starts_with('(');
+    out_.text += needs_words ? fmt::format(fmt::runtime(form), sets_.WordClass()) : form;
   }
 
   // --- groups
 
+  void TakeName() {
+    const std::string_view name = TakeUntil('>');
+    if (!std::ranges::all_of(name, absl::ascii_isascii)) Refuse("a group's name beyond ASCII");
+    const auto is_allowed = [](char byte) {
+      return absl::ascii_isalnum(byte) ||
+             std::string_view("_.[]").find(byte) != std::string_view::npos;
+    };
+    if (name.empty() || !(absl::ascii_isalpha(name[0]) || name[0] == '_') ||
+        !std::ranges::all_of(name, is_allowed))
+      Fail("a group's name must begin with a letter, and go on with letters and digits");
+    if (!names_.insert(name).second) Fail("two groups have the same name");
+  }
+
+  // Returns those that PCRE2 needs.
+  std::string TakeFlags() {
+    std::string flags(TakeBytes(rest().find_first_not_of("imsUuxR-")));
+    const auto is_repeated = [&flags](char flag) { return std::ranges::count(flags, flag) > 1; };
+    if (std::ranges::any_of(flags, is_repeated) || flags.ends_with('-') ||
+        !(rest().starts_with(':') || (rest().starts_with(')') && !flags.empty())))
+      Fail("(? takes only a name, or the flags i, m, s and U");
+    if (flags.find_first_of("uxR") != std::string::npos) Refuse("the flag u, x or R");
+    std::erase(flags, 'U');
+    return flags;
+  }
+
   void Open() {
-    const Group group{out_.text.size(), ignores_case_};
     std::string flags;
-    if (Take("?P<") || (!rest_.starts_with("?<=") && !rest_.starts_with("?<!") && Take("?<"))) {
-      TakeThrough('>');
+    if (Take("?P<") || (!rest().starts_with("?<=") && !rest().starts_with("?<!") && Take("?<"))) {
+      TakeName();
     } else if (Take("?")) {
-      flags = TakeBytes(rest_.find_first_not_of("imsU-"));
-      std::erase(flags, 'U');
-      if (flags.find('i') != std::string::npos) ignores_case_ = flags.rfind('i') < flags.find('-');
-      if (Take(")")) {
+      flags = TakeFlags();
+      if (TakeBytes(1) == ")") {
         out_.text += fmt::format("(?{})", flags);
-        return;
+        return FollowFlags(flags);
       }
-      if (!Take(":")) return Fail("(? takes only a name, or the flags i, m, s and U");
     }
-    groups_.push_back(group);
+    BeginGroup(flags);
+  }
+
+  void FollowFlags(std::string_view flags) {
+    if (flags.find('i') != std::string::npos)
+      sets_.ignores_case = flags.find('i') < flags.find('-');
+  }
+
+  void BeginGroup(std::string_view flags) {
+    groups_.push_back({out_.text.size(), sets_.ignores_case});
+    FollowFlags(flags);
     out_.text += fmt::format("(?{}:", flags);
     Here().is_join = true;
   }
@@ -185,7 +208,7 @@ class PatternRewriter {
     if (groups_.empty()) return Fail("missing (");
     const Group group = groups_.back();
     groups_.pop_back();
-    ignores_case_ = group.ignored_case;
+    sets_.ignores_case = group.ignored_case;
     out_.text += ')';
     Here();
     if (const std::optional<Repeat> repeat = TakeRepeat()) RepeatGroup(group.begin, *repeat);
@@ -195,7 +218,6 @@ class PatternRewriter {
   // PCRE2 would copy the group for each count as well, but its copies would share their joins.
   void RepeatGroup(size_t begin, const Repeat& repeat) {
     constexpr size_t kMostCopiedBytes = 4096;
-    if (repeat.least > repeat.most) return Fail("the counts in {} are out of order");
     if (repeat.most == 0) return out_.text.resize(begin);
     if (out_.text.size() > RewrittenPattern::kMostBytes) return;
     const bool is_endless = repeat.most == kEndless;
@@ -238,121 +260,17 @@ class PatternRewriter {
     return call;
   }
 
-  // --- characters and classes
-
-  std::string Literal() {
-    if (rest_.empty()) return "";
-    const std::string_view bytes = TakeBytes(std::max<size_t>(CharacterBytes(rest_), 1));
-    return fmt::format("{}{}", absl::ascii_ispunct(bytes.front()) ? "\\" : "", bytes);
-  }
-
-  void Quotation() {
-    while (!rest_.empty() && !Take("\\E")) {
-      const std::string one = Literal();
-      if (Take("\\E")) return Character(one);
-      out_.text += one;
-    }
-  }
-
-  // Behind a backslash. The result is right both inside and outside a class, except for \w and \W.
-  std::string Escape() {
-    constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
-        {"w", kWordMembers}, {"W", kNonWordMembers}, {"d", "\\p{Nd}"}, {"D", "\\P{Nd}"},
-        {"s", "\\p{Xsp}"},   {"S", "\\P{Xsp}"},      {"a", "\\a"},     {"f", "\\f"},
-        {"n", "\\n"},        {"r", "\\r"},           {"t", "\\t"},     {"v", "\\x{b}"}};
-    for (const auto& [letter, meaning] : kMeanings) {
-      if (Take(letter)) return std::string(meaning);
-    }
-    if (Take("p")) return Property('p');
-    if (Take("P")) return Property('P');
-    if (Take("x")) return Code(Argument(2), 16);
-    if (Take("u")) return Code(Argument(4), 16);
-    const size_t octal = std::min({rest_.find_first_not_of("01234567"), rest_.size(), size_t{3}});
-    if (octal > 1 || rest_.starts_with('0')) return Code(TakeBytes(octal), 8);
-    if (rest_.empty() || absl::ascii_isalnum(rest_.front()))
-      Fail(fmt::format("\\{} is not supported", rest_.substr(0, 1)));
-    return Literal();
-  }
-
-  // In braces, or so many bytes.
-  std::string_view Argument(size_t bytes) {
-    if (!Take("{")) return TakeBytes(bytes);
-    const std::string_view closed = TakeThrough('}');
-    return closed.substr(0, closed.size() - 1);
-  }
-
-  std::string Code(std::string_view digits, int base) {
-    uint32_t code = 0;
-    const auto [end, error] = std::from_chars(digits.begin(), digits.end(), code, base);
-    if (error != std::errc() || end != digits.end()) Fail("a character's code has wrong digits");
-    return fmt::format("\\x{{{:x}}}", code);
-  }
-
-  std::string Property(char letter) {
-    std::string_view name = Argument(1);
-    // Only later versions of PCRE2 do this themselves.
-    if (ignores_case_ && (name == "Lu" || name == "Ll" || name == "Lt")) name = "L&";
-    return fmt::format("\\{}{{{}}}", letter, name);
-  }
-
-  // PCRE2 tries the properties and the members beyond ASCII one by one.
-  std::string Bracketed(std::string_view negation, std::string_view members) {
-    const auto begins_member = [](unsigned char byte) { return byte == '\\' || byte >= 0xc0; };
-    const uint64_t count = std::ranges::count_if(members, begins_member);
-    out_.test_work = std::max(out_.test_work, (ignores_case_ ? 6 : 2) * count);
-    return fmt::format("[{}{}]", negation, members);
-  }
-
-  std::string Member() { return Take("\\") ? Escape() : Literal(); }
-
-  // A bound of the code of a member that is one character.
-  static uint64_t CodeBound(std::string_view member) {
-    constexpr std::string_view kCode = "\\x{";
-    constexpr uint64_t kOfLength[] = {0, 0x80, 0x800, 0x10000, kCodePoints};
-    if (member.empty()) return 0;
-    if (!member.starts_with(kCode)) return kOfLength[CharacterBytes(member)];
-    uint64_t code = 0;
-    std::from_chars(member.begin() + kCode.size(), member.end(), code, 16);
-    return std::min(code, kCodePoints);
-  }
-
-  std::string Class() {
-    const bool is_negated = Take("^");
-    std::string members;
-    do {
-      if (rest_.empty()) {
-        Fail("missing ]");
-        break;
-      }
-      const size_t name_end = rest_.find_first_not_of("^abcdefghijklmnopqrstuvwxyz", 2);
-      if (rest_.starts_with("[:") && name_end < rest_.size() &&
-          rest_.substr(name_end).starts_with(":]")) {
-        members += TakeBytes(name_end + 2);
-        continue;
-      }
-      const std::string first = Member();
-      members += first;
-      const bool is_set = first.starts_with("\\p") || first.starts_with("\\P");
-      if (is_set || rest_.starts_with("-]") || !Take("-")) continue;
-      const std::string last = Member();
-      members.append("-").append(last);
-      if (ignores_case_) out_.folded_characters += CodeBound(last);
-    } while (!Take("]"));
-    return Bracketed(is_negated ? "^" : "", members);
-  }
-
-  std::string_view rest_;
   const CountedGroups counted_;
-  std::string error_;
   RewrittenPattern out_;
+  PatternSets sets_{this, &out_};
   std::vector<Group> groups_;  // the open ones
-  bool ignores_case_ = false;
+  std::set<std::string_view> names_;
 };
 
 }  // namespace
 
-tl::expected<RewrittenPattern, std::string> RewritePattern(std::string_view pattern,
-                                                           CountedGroups groups) {
+tl::expected<RewrittenPattern, PatternFault> RewritePattern(std::string_view pattern,
+                                                            CountedGroups groups) {
   return PatternRewriter(pattern, groups).Run();
 }
 

@@ -1,8 +1,8 @@
 // Rewrites a regular expression of `=~` for PCRE2. A pure function.
 //
-// Clients write the syntax that RE2 and Rust's regex share: it has no look-around and no back
-// references. The result spells out \w, \d, \s and \b, because PCRE2's own meanings lack combining
-// marks, and change with its version. Repeats become lazy, so that they advance by one
+// Clients write the syntax of Rust's regex, as for Redis: it has no look-around and no back
+// references. Nothing passes unread, because PCRE2 gives many spellings another meaning, such as
+// \w, \p{Han} and [a&&b]. Repeats become lazy, so that they advance by one
 // character for each callout. That changes no answer, since only the existence of a match counts.
 #pragma once
 
@@ -36,8 +36,13 @@ struct RewrittenPattern {
 // Copies of a large group have their own joins. Calls of a subroutine need less of PCRE2's 64 KiB.
 enum class CountedGroups : uint8_t { kCopied, kCalled };
 
-// The error is a phrase. PCRE2 finds the other faults.
-tl::expected<RewrittenPattern, std::string> RewritePattern(std::string_view pattern,
-                                                           CountedGroups groups);
+struct PatternFault {
+  std::string reason;     // a phrase
+  bool is_wrong = false;  // in Redis too; otherwise it is only not supported
+};
+
+// PCRE2 finds the unknown names of scripts.
+tl::expected<RewrittenPattern, PatternFault> RewritePattern(std::string_view pattern,
+                                                            CountedGroups groups);
 
 }  // namespace cartwheel

@@ -49,32 +49,49 @@ TEST(JsonPatterns, ClassesKnowAllLetters) {
                   {R"(e\b)", "e-", "e\u0301"},
                   {R"(s\B)", "José", "Jos"},
                   {R"(^[^\W\d_]+$)", "हिन्दीé", "é7"},
-                  {R"(^[\w-.]+$)", "é-.", "é,"},
+                  {R"(^[\w\-.]+$)", "é-.", "é,"},
                   {R"(^\d\s\D\S$)", "٣\u00a0éé", "٣ ٣é"},
                   {R"(^\p{L}{1,30}$)", "Ольга", std::string(31, 'a')},
                   {R"(^\pL{1,1000}\p{Greek}$)", "aλ", "λa"},
                   {"(?i)^ольга$", "ОЛЬГА", "Олга"},
-                  {R"((?i:\p{Lu})\p{Lu})", "éÉ", "Éé"},
+                  {R"((?i:é)\p{Lu})", "ÉÉ", "Éé"},
+                  {R"(^\w\W\S[\W_]$)", "Ⓐ \u180e-", "Ⓐ \u180e\u200d"},
+                  {R"(^\p{Han}+\p{ sc = hira }\p{Uppercase_Letter}$)", "東京ひA", "東、ひA"},
+                  {R"((?i)^\p{Greek}\PL[[:upper:]]$)", "µ-\u212a", "µ\u0345k"},
                   {"^[[:alpha:]]$", "e", "é"}});
 }
 
-TEST(JsonPatterns, HaveTheSyntaxOfRe2) {
+TEST(JsonPatterns, HaveTheSyntaxOfRust) {
   ExpectPatterns({{"a$", "a", "a\n"},
                   {"(?m)^$", "a\n", "a"},
                   {"a.b", "a\rb", "a\nb"},
                   {"(?sU)a.+(?U)b(?-U)c", "a\nbc", "abc"},
-                  {R"(^\Qa.\E+\v\101\x42\x{e9}\u00e9$)", "a..\vABéé", "ab\vABéé"},
-                  {"^a{,2}{$", "a{,2}{", "aa{"},
-                  {"^(?P<1st>a)(?<b>b)$", "ab", "ba"},
-                  {"^[]:a-][:x:]$", "]x", "bx"},
-                  {R"(\Aa\b*b\z)", "ab", "abb"}});
+                  {R"(^\.+\v\x42\x{e9}\u00e9\U000000e9}$)", "..\vBééé}", "b\vBééé}"},
+                  {"^(?P<a1>a)(?<b>b)$", "ab", "ba"},
+                  {"^[]:a-][:x:][[:x:]]$", "]x:", "bx:"},
+                  {R"(\Aa\b*b\z)", "ab", "abb"},
+                  {R"(\<red\>)", "a red door", "bored <reds>"},
+                  {R"(\b{start}a\b{end}\b{end-half}-\b{start-half})", "a-", "ba-"},
+                  {"^[a-z&&[^aeiou]]{2,900}$", "bcd", "bed"},
+                  {R"(^[\w--\d--_]+$)", std::string(10'000, 'a'), "a_"},
+                  {R"(^[\w\W]+\n$)", std::string(300'000, '\n'), "a\na"},
+                  {"^[^a-c[x-z][^a-y]]$", "d", "y"},
+                  {"(?i)^[[:^lower:]&&A-Z0]$", "0", "A"}});
+}
+
+// In a document, a wrong pattern matches nothing, as in Redis. One that Redis takes must not do so.
+TEST(JsonPatterns, AreWrongOrNotSupported) {
   for (const char* const source :
-       {"(",       ")",      "[a",        "a**",  "a++",    "*",       "\\",
-        "(a)\\1",  "(?=a)",  "(?<!a)b>",  "(?R)", "(*ANY)", "\\X",     "\\C",
-        "a{1001}", "a{2,1}", "\\p{None}", "\\x{", "[b-a]",  "(a){2,1}"}) {
+       {"(",        ")",       "[a",    "*",        "\\",      "(a)\\1",        "(?=a)",
+        "(?<!a)b>", "(?)",     "(?ii)", "(*ANY)",   "\\X",     "\\C",           "a{2,1}",
+        "\\x{",     "\\x4",    "[b-a]", "(a){2,1}", "\\Qa\\E", "\\101",         "a{,2}",
+        "a{",       "[\\w-.]", "[\\<]", "\\é",      "(?<1>a)", "(?<a>a)(?<a>a)"}) {
     JsonBudget budget(nullptr);
     EXPECT_NE(JsonPattern(source, &budget).error(), "") << source;
   }
+  for (const char* const source : {"a**", "a++", "(?R)", "(?x)a", "a{1001}", "a{ 2}", "\\p{Age=6}",
+                                   "\\p{Xan}", "\\p{^L}", "(?i)\\p{Lu}", "[a~~b]", "[a&&]"})
+    EXPECT_TRUE(PatternFinds(source, "").starts_with("ERR in a regular expression")) << source;
 }
 
 TEST(JsonPatterns, GroupsTakeEachCount) {
