@@ -22,6 +22,7 @@ enum class Feature : uint32_t {
   kScriptsOfRedis74 = 5,  // numbers become short words; calls name the user, and ask for reads
   kEndedLeases = 5,       // a change of the libraries ends the other nodes' leases on them
   kUnsyncedReports = 5,   // WAIT asks for the reports of WAITAOF, without a sync
+  kWholeRarity = 5,       // a score counts the documents that have a word in any field
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -20,21 +20,24 @@ constexpr double kMostScoreWeight = 1e50;
 
 Fingerprint FingerprintOf(std::string_view stem) { return static_cast<Fingerprint>(Hash64(stem)); }
 
+void AddFingerprints(const IndexDefinition& definition, bool has_stems, ScoredTerm* term) {
+  const auto add = [term](std::string_view stem) {
+    const Fingerprint fingerprint = FingerprintOf(stem);
+    if (std::ranges::count(term->fingerprints, fingerprint) == 0)
+      term->fingerprints.push_back(fingerprint);
+  };
+  for (const std::string& text : term->word.words) {
+    const std::string_view stem = has_stems ? definition.language->Stem(text) : "";
+    add(stem.empty() ? text : stem);
+  }
+  if (!term->word.stem.empty()) add(term->word.stem);
+}
+
 void AddScoredWord(const IndexDefinition& definition, const QueryNode& leaf, QueryNode word,
                    std::vector<ScoredTerm>* terms) {
   ScoredTerm& term = terms->emplace_back(ScoredTerm{&leaf, std::move(word)});
-  if (term.word.kind != QueryNode::Kind::kAnyOf) return;
-  const auto add = [&term](std::string_view stem) {
-    const Fingerprint fingerprint = FingerprintOf(stem);
-    if (std::ranges::count(term.fingerprints, fingerprint) == 0)
-      term.fingerprints.push_back(fingerprint);
-  };
-  for (const std::string& text : term.word.words) {
-    const std::string_view stem =
-        definition.fields[leaf.field].no_stem ? "" : definition.language->Stem(text);
-    add(stem.empty() ? text : stem);
-  }
-  if (!term.word.stem.empty()) add(term.word.stem);
+  if (term.word.kind == QueryNode::Kind::kAnyOf)
+    AddFingerprints(definition, !definition.fields[leaf.field].no_stem, &term);
 }
 
 void AddScoredTerms(const IndexDefinition& definition, const QueryNode& node,
@@ -108,6 +111,10 @@ std::vector<ScoredTerm> ScoredTermsOf(const SearchRequest& request) {
   std::vector<ScoredTerm> terms;
   AddScoredTerms(*request.definition, request.query->root, &terms);
   return terms;
+}
+
+void AddFingerprintsOfAllFields(const IndexDefinition& definition, ScoredTerm* term) {
+  for (const bool has_stems : {false, true}) AddFingerprints(definition, has_stems, term);
 }
 
 bool NeedsScoreBasis(const SearchRequest& request) {

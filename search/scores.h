@@ -37,6 +37,8 @@ bool TakeScoreOption(OptionWords* words, SearchRequest* request);
 bool IsScoredLeaf(const IndexDefinition& definition, const QueryNode& node);
 // In the order of the query, without the negated ones.
 std::vector<ScoredTerm> ScoredTermsOf(const SearchRequest& request);
+// A field with NOSTEM has other fingerprints for the same word. The term must be no pattern.
+void AddFingerprintsOfAllFields(const IndexDefinition& definition, ScoredTerm* term);
 // Whether the order of the hits, or the reply, depends on a ScoreBasis.
 bool NeedsScoreBasis(const SearchRequest& request);
 

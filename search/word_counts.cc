@@ -23,6 +23,20 @@ PartitionCounts WithoutZeros(const std::vector<uint64_t>& by_partition) {
   return counts;
 }
 
+bool IsSameWord(const QueryNode& a, const QueryNode& b) {
+  return a.field == b.field && a.words == b.words && a.stem == b.stem;
+}
+
+QueryNode ConditionOf(const IndexDefinition& definition, const QueryNode& word) {
+  if (word.field != WordCounts::kAnyField) return word;
+  QueryNode any{QueryNode::Kind::kOr};
+  for (size_t field = 0; field < definition.fields.size(); ++field) {
+    if (definition.fields[field].type == FieldType::kText)
+      any.children.emplace_back(word).field = field;
+  }
+  return any;
+}
+
 }  // namespace
 
 WordCounts::WordCounts(SearchIndex* index, uint32_t partitions)
@@ -46,10 +60,7 @@ WordCounts::Kept::iterator WordCounts::Find(const ScoredTerm& term) {
   const auto found = by_fingerprint_.find(term.fingerprints.front());
   if (found == by_fingerprint_.end()) return kept_.end();
   for (const Kept::iterator count : found->second) {
-    const QueryNode& word = (*count)->term.word;
-    if (word.field == term.word.field && word.words == term.word.words &&
-        word.stem == term.word.stem)
-      return count;
+    if (IsSameWord((*count)->term.word, term.word)) return count;
   }
   return kept_.end();
 }
@@ -80,7 +91,7 @@ std::shared_ptr<WordCounts::Count> WordCounts::Open(const ScoredTerm& term) {
   const auto count = kept_.insert(kept_.end(), std::make_shared<Count>());
   (*count)->term = {nullptr, term.word, term.fingerprints};
   (*count)->rows.resize(partitions_);
-  (*count)->walk = CandidatesFor((*count)->term.word, index_);
+  (*count)->walk = CandidatesFor(ConditionOf(*index_->definition(), term.word), index_);
   ++walks_;
   for (const Fingerprint fingerprint : term.fingerprints)
     by_fingerprint_[fingerprint].push_back(count);
@@ -130,14 +141,25 @@ uint64_t WordCounts::Change(const IndexRow& row, std::string_view cells, bool ad
     if (found == by_fingerprint_.end()) return;
     for (const Kept::iterator kept : found->second) {
       Count* const count = kept->get();
-      if (count->last_change == changes_ || count->term.word.field != field ||
-          !FitsToken(count->term.word, token, &work))
+      const QueryNode& word = count->term.word;
+      if (count->last_change == changes_ || (word.field != field && word.field != kAnyField) ||
+          !FitsToken(word, token, &work))
         continue;
       count->last_change = changes_;
       Apply(row, adds, count);
     }
   });
   return work;
+}
+
+ScoreCounting::ScoreCounting(SearchIndex* index, const SearchRequest& request, uint32_t partitions,
+                             uint32_t level)
+    : source_(index->CountWords(partitions)), terms_(ScoredTermsOf(request)) {
+  if (!Has(level, Feature::kWholeRarity)) return;
+  for (ScoredTerm& term : terms_) {
+    term.word.field = WordCounts::kAnyField;
+    if (!term.fingerprints.empty()) AddFingerprintsOfAllFields(*request.definition, &term);
+  }
 }
 
 bool ScoreCounting::Step(uint64_t* work) {
@@ -152,6 +174,10 @@ bool ScoreCounting::Step(uint64_t* work) {
   if (next == terms_.size()) return true;
   if (terms_[next].fingerprints.empty()) {
     counts_.emplace_back();
+  } else if (next > 0 && !terms_[next - 1].fingerprints.empty() &&
+             IsSameWord(terms_[next - 1].word, terms_[next].word)) {
+    *work += counts_.back().size();
+    counts_.push_back(counts_.back());
   } else {
     open_ = source_->Open(terms_[next]);
   }

@@ -12,6 +12,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/feature.h"
 #include "search/candidates.h"
 #include "search/scores.h"
 
@@ -20,6 +21,9 @@ namespace cartwheel {
 class WordCounts {
  public:
   static constexpr size_t kIdsPerPage = 256;
+
+  // As the field of a term: a document counts if any of its TEXT fields has the word.
+  static constexpr size_t kAnyField = SIZE_MAX;
 
   struct Count {
     ScoredTerm term;              // without a leaf; for the totals, it matches all
@@ -69,8 +73,9 @@ class WordCounts {
 // Fetches the counts for one request, in slices. It may be destroyed before or after its index.
 class ScoreCounting {
  public:
-  ScoreCounting(SearchIndex* index, const SearchRequest& request, uint32_t partitions)
-      : source_(index->CountWords(partitions)), terms_(ScoredTermsOf(request)) {}
+  // `level` is the ring's, because all replicas must count alike.
+  ScoreCounting(SearchIndex* index, const SearchRequest& request, uint32_t partitions,
+                uint32_t level = kHighestLevel);
 
   // Does a little, and adds to `work`. Returns true at the end.
   bool Step(uint64_t* work);
@@ -79,7 +84,7 @@ class ScoreCounting {
 
  private:
   WordCounts* const source_;
-  const std::vector<ScoredTerm> terms_;
+  std::vector<ScoredTerm> terms_;
   std::shared_ptr<WordCounts::Count> open_ = source_->totals();
   std::vector<PartitionCounts> counts_;
 };

@@ -67,7 +67,8 @@ MatchesStatus LocalSearch::Advance(Turn* turn) {
     pass_.lease = index->Lend(question_.is_strict && !question_.asks_for_counts);
     if (question_.asks_for_counts) {
       pass_.counting = std::make_unique<ScoreCounting>(index->rows(), *request_,
-                                                       turn->context->ring->partition_count());
+                                                       turn->context->ring->partition_count(),
+                                                       turn->context->state->level);
       return Count(turn);
     }
     pass_.view = index->view();

@@ -15,8 +15,8 @@ double ScoreOfBest(IndexedKeys* keys, const std::string& query) {
 TEST(SearchScoresTest, WeightsMultiplyAndOnlyWordsScore) {
   IndexedKeys keys("i SCORE 0.5 SCHEMA title TEXT WEIGHT 6 body TEXT NOSTEM g TAG");
   keys.Run({"hset", "a", "title", "cart", "body", "wheel", "g", "x"});
-  keys.Run({"hset", "b", "title", "wheels", "body", "cart"});
-  const double unit = 0.5 * std::log(2);
+  keys.Run({"hset", "b", "title", "wheel", "body", "cart"});
+  const double unit = 0.5 * std::log(1.2);
   EXPECT_EQ(keys.Search({"wheel", "SCORER", "TFIDF"}).keys, IndexedKeys::Strings({"b", "a"}));
   EXPECT_DOUBLE_EQ(ScoreOfBest(&keys, "wheel"), 6 * unit);
   EXPECT_DOUBLE_EQ(ScoreOfBest(&keys, "@body:wheel @g:{x} -@title:wheel"), unit);
@@ -24,6 +24,23 @@ TEST(SearchScoresTest, WeightsMultiplyAndOnlyWordsScore) {
   EXPECT_DOUBLE_EQ(ScoreOfBest(&keys, "@body:(wheel | horse) => { $weight: 3; }"), 3 * unit);
   EXPECT_DOUBLE_EQ(ScoreOfBest(&keys, "@body:wheel | (@title:cart horse)"), unit);
   EXPECT_EQ(ScoreOfBest(&keys, "@g:{x}"), 0);
+}
+
+TEST(SearchScoresTest, AWordIsAsRareInEachField) {
+  IndexedKeys keys("i SCHEMA title TEXT WEIGHT 5 about TEXT");
+  for (const char* key : {"a", "b", "c", "d", "e", "f", "g", "h", "i"})
+    keys.Run({"hset", key, "title", "tyres", "about", key[0] == 'a' ? "tyre" : "rubber"});
+  keys.Run({"hset", "pump", "title", "pump", "about", "tyre"});
+  EXPECT_EQ(keys.Search({"tyre", "SCORER", "BM25"}).keys.back(), "pump");
+  const auto counts_at = [&keys](uint32_t level) {
+    ScoreCounting counting(&keys.index, keys.Parse({"tyre"}).value(), IndexedKeys::kPartitions,
+                           level);
+    for (uint64_t work = 0; !counting.Step(&work);) {
+    }
+    return IndexedKeys::Sums(counting.TakeCounts());
+  };
+  EXPECT_EQ(counts_at(LevelOf(Feature::kWholeRarity)), (std::vector<uint64_t>{10, 20, 10, 10}));
+  EXPECT_EQ(counts_at(LevelOf(Feature::kWholeRarity) - 1), (std::vector<uint64_t>{10, 20, 9, 2}));
 }
 
 TEST(SearchScoresTest, AnEndlessWeightGivesAFiniteScore) {
@@ -50,7 +67,7 @@ TEST(SearchScoresTest, AnOlderIndexRanksOnlyIfItIsAsked) {
 
 // Each text has some of a few words, so their lists are long enough to be kept.
 struct CountedKeys : IndexedKeys {
-  CountedKeys() : IndexedKeys("i SCHEMA t TEXT n NUMERIC") {
+  CountedKeys() : IndexedKeys("i SCHEMA t TEXT u TEXT NOSTEM n NUMERIC") {
     for (int i = 0; i < 1000; ++i) Change();
   }
   void Change() {
@@ -62,10 +79,11 @@ struct CountedKeys : IndexedKeys {
     for (const char* word : {"run ", "runs ", "running ", "cart "})
       text += random.Chance(1, 3) ? word : "";
     const bool fails = random.Chance(1, 8);
-    Run({"hset", key, "t", text, "n", fails ? "x" : "1"});
-    if (!fails) texts[key] = text;
+    const std::string other = random.Chance(1, 3) ? "carts " : "";
+    Run({"hset", key, "t", text, "u", other, "n", fails ? "x" : "1"});
+    if (!fails) texts[key] = text + other;
   }
-  // For the query "run cart".
+  // For the query "@t:(run carts)".
   std::vector<PartitionCounts> PlainCounts() const {
     std::vector<PartitionCounts> counts(4);
     for (uint32_t partition = 0; partition < kPartitions; ++partition) {
@@ -75,7 +93,7 @@ struct CountedKeys : IndexedKeys {
         ++sums[0];
         sums[1] += static_cast<uint64_t>(std::ranges::count(text, ' '));
         sums[2] += text.starts_with("run") ? 1 : 0;
-        sums[3] += text.ends_with("cart ") ? 1 : 0;
+        sums[3] += text.find("cart") != std::string::npos ? 1 : 0;
       }
       for (size_t i = 0; i < counts.size(); ++i) counts[i].emplace_back(partition, sums[i]);
     }
@@ -88,7 +106,7 @@ struct CountedKeys : IndexedKeys {
 
 TEST(SearchScoresTest, CountsFollowTheWritesDuringAndAfterTheirWalks) {
   CountedKeys keys;
-  const SearchRequest request = keys.Parse({"run cart"}).value();
+  const SearchRequest request = keys.Parse({"@t:(run carts)"}).value();
   uint64_t walked = 0;
   for (ScoreCounting first(&keys.index, request, IndexedKeys::kPartitions); !first.Step(&walked);) {
     for (int i = 0; i < 20; ++i) keys.Change();
