@@ -23,6 +23,7 @@ enum class Feature : uint32_t {
   kEndedLeases = 5,       // a change of the libraries ends the other nodes' leases on them
   kUnsyncedReports = 5,   // WAIT asks for the reports of WAITAOF, without a sync
   kWholeRarity = 5,       // a score counts the documents that have a word in any field
+  kTypedContents = 5,     // an aggregation gets its values as JSON texts
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

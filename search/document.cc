@@ -126,14 +126,14 @@ bool AsksForWords(const IndexDefinition& definition, const QueryNode& node) {
       node.children, [&](const QueryNode& child) { return AsksForWords(definition, child); });
 }
 
-// The first match, where a string has no quotes.
-std::optional<std::string> FirstMatchText(size_t column, const JsonPath& path, SharedPaths* paths) {
+std::optional<std::string> FirstMatchText(size_t column, const JsonPath& path, bool keeps_quotes,
+                                          SharedPaths* paths) {
   std::string text;
   paths->Match(column, path, [&](const JsonNode& node) {
     if (text.empty()) paths->document()->Print(node, &text);
   });
   if (text.empty()) return std::nullopt;
-  if (JsonTypeOf(text) != JsonType::kString || path.segments.empty()) return text;
+  if (keeps_quotes || JsonTypeOf(text) != JsonType::kString || path.segments.empty()) return text;
   std::string room;
   return std::string(Unescaped(InsideQuotes(text), &room));
 }
@@ -151,8 +151,9 @@ void AppendWholeHash(Collection* hash, JsonBudget* budget, Contents* contents) {
   for (auto& field : fields) contents->push_back(std::move(field.second));
 }
 
-void ReadContents(const SearchQuery& query, QueryEvaluator* evaluator, Collection* elements,
+void ReadContents(const SearchRequest& request, QueryEvaluator* evaluator, Collection* elements,
                   JsonBudget* budget, Contents* contents) {
+  const SearchQuery& query = *request.query;
   std::optional<SharedPaths> paths;
   for (size_t i = 0; i < query.returned.size(); ++i) {
     const QueryColumn& column = query.returned[i];
@@ -162,7 +163,7 @@ void ReadContents(const SearchQuery& query, QueryEvaluator* evaluator, Collectio
         value = fmt::format("{:.12g}", static_cast<double>(*distance));
     } else if (column.path) {
       if (!paths) paths.emplace(elements, budget).Prepare(query.returned);
-      value = FirstMatchText(i, *column.path, &*paths);
+      value = FirstMatchText(i, *column.path, request.round.keeps_quotes, &*paths);
     } else if (elements->kind() == ElementKind::kHash) {
       if (const auto bytes = elements->Get(column.identifier))
         budget->Append(*bytes, &value.emplace());
@@ -232,7 +233,7 @@ DocumentTest TestSearchDocument(const SearchRequest& request, std::string_view k
   JsonBudget budget(&of_contents);
   const bool is_whole = RunInterruptible([&] {
     Collection elements = ReadOnly(*request.definition, object, view);
-    ReadContents(*request.query, &evaluator, &elements, &budget, &found->contents);
+    ReadContents(request, &evaluator, &elements, &budget, &found->contents);
   });
   if (is_whole) return DocumentTest::kMatch;
   if (!of_contents.stopped() && budget.error().empty()) return DocumentTest::kInterrupted;

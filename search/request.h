@@ -45,6 +45,7 @@ struct SearchRound {
   std::optional<SearchHit> after = {};  // this hit and the better ones are counted, but not listed
   bool is_by_key = false;               // all ranks are empty
   bool lists_tags = false;              // the contents are the tags of RETURN's first field
+  bool keeps_quotes = false;            // the content of a JSON path is always a JSON text
 };
 
 struct SearchRequest {

@@ -90,7 +90,8 @@ const aggregate::Plan* Aggregation::Prepare() {
   auto plan = operation_.verb == SearchOperation::Verb::kTagValues
                   ? aggregate::PlanTagValues(*definition_, words.at(0))
                   : aggregate::PlanAggregation(
-                        definition_, std::vector<std::string_view>(words.begin(), words.end()));
+                        definition_, std::vector<std::string_view>(words.begin(), words.end()),
+                        turn_->context->state->level);
   if (!plan) {
     Refuse(std::move(plan.error()));
     return nullptr;
@@ -100,6 +101,7 @@ const aggregate::Plan* Aggregation::Prepare() {
   round_.limit = plan->nearest.value_or(std::clamp<uint64_t>(hits, 1, kMostSearchResults));
   round_.is_by_key = !plan->nearest;
   round_.lists_tags = plan->lists_tags;
+  round_.keeps_quotes = plan->keeps_quotes;
   pipeline_ = std::make_unique<aggregate::Pipeline>(*std::move(plan));
   return &pipeline_->plan();
 }

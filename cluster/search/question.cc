@@ -34,7 +34,7 @@ constexpr uint8_t kRoundFlag = 4;
 
 void PutRound(std::string* out, const SearchRound& round) {
   out->push_back(static_cast<char>((round.after ? 1 : 0) | (round.is_by_key ? 2 : 0) |
-                                   (round.lists_tags ? 4 : 0)));
+                                   (round.lists_tags ? 4 : 0) | (round.keeps_quotes ? 8 : 0)));
   PutVarint(out, round.offset);
   PutVarint(out, round.limit);
   if (!round.after) return;
@@ -48,6 +48,7 @@ SearchRound ReadRound(Reader* in) {
   if ((flags & 1) != 0) round.after = {std::string(in->Bytes()), std::string(in->Bytes())};
   round.is_by_key = (flags & 2) != 0;
   round.lists_tags = (flags & 4) != 0;
+  round.keeps_quotes = (flags & 8) != 0;
   return round;
 }
 

@@ -15,7 +15,7 @@
 // A double is its bits as a fixed64. With the flag 4, a question ends with a round:
 //
 //   round    := flags:byte offset:varint limit:varint [rank:bytes key:bytes]
-//   flags    := 1: it begins after that hit, 2: it is by key, 4: it lists tags
+//   flags    := 1: it begins after that hit, 2: it is by key, 4: it lists tags, 8: it keeps quotes
 #pragma once
 
 #include <map>

@@ -76,6 +76,26 @@ class OnARing(unittest.TestCase):
         self.assertEqual(self.aggregate("* LOAD 3 $.n AS n LOAD * SORTBY 1 @n MAX 1", index="j"),
                          [2, [b"n", b"9", b"$", b'{"n":9}']])
 
+    def test_json_values_keep_their_types(self):
+        def of(field, steps):
+            reply = self.aggregate(f"* LOAD 3 {field} AS v {steps}", index="j")
+            return [row[-1] for row in reply[1:]]
+
+        self.call(*"FT.CREATE j ON JSON SCHEMA $.paid AS paid TAG $.n AS n NUMERIC".split())
+        for key, document in enumerate((
+                '{"s":"1.10","paid":true,"n":null,"id":9007199254740993,"any":"null"}',
+                '{"s":"1.1","paid":false,"n":2.5,"id":9007199254740992,"any":[1]}',
+                '{"s":"1.9","paid":"true","id":10000000000000000,"any":"\\"a\\n"}')):
+            self.call("JSON.SET", key, "$", document)
+        self.assertEqual(of("$.s", "GROUPBY 1 @v"), [b"1.1", b"1.10", b"1.9"])
+        self.assertEqual(of("$.s", "FILTER @v=='1.1'"), [b"1.1"])
+        self.assertEqual(of("@paid", ""), [b"1", b"0", b"true"])
+        self.assertEqual(of("@n", "LIMIT 0 2"), [None, b"2.5"])
+        self.assertEqual(of("$.any", ""), [b"null", b"[1]", b'"a\n'])
+        self.assertEqual(of("$.id", "GROUPBY 1 @v"),
+                         [b"9007199254740992", b"9007199254740993", b"10000000000000000"])
+        self.assertEqual(of("$.id", "FILTER @v=='9007199254740993'"), [b"9007199254740993"])
+
     def test_a_cursor_gives_each_key_once_through_any_node_while_keys_change(self):
         self.client.pipeline(list(map(book, range(20, 700))))
         (_, *rows), cursor = self.aggregate(KEYS)

@@ -14,9 +14,11 @@ Value Compared(std::string_view sign, Value a, Value b, Evaluation* evaluation) 
   const bool asks_equality = sign == "==" || sign == "!=";
   if (a.type != b.type && a.exists() && b.exists()) {
     if (asks_equality && !(a.AsNumber() && b.AsNumber())) return Truth(sign == "!=");
-    a = Value::Number(NeedNumber(a, evaluation));
-    b = Value::Number(NeedNumber(b, evaluation));
+    a = Value::Number(NeedNumber(a, evaluation), a.text);
+    b = Value::Number(NeedNumber(b, evaluation), b.text);
   }
+  // A computed number is only a double, so the other one is rounded as well.
+  if (a.type == Value::Type::kNumber && (a.text.empty() || b.text.empty())) a.text = b.text = "";
   if (std::isnan(a.number) || std::isnan(b.number)) return Truth(sign == "!=");
   const int order = CompareValues(a, b);
   if (asks_equality) return Truth((order == 0) == (sign == "=="));

@@ -6,6 +6,7 @@
 
 #include "base/memory_budgets.h"
 #include "base/work_meter.h"
+#include "commands/json/text/scan.h"
 #include "search/language.h"
 
 namespace cartwheel::aggregate {
@@ -138,7 +139,8 @@ Value PropertyOf(Source::Form form, std::string text) {
   const std::optional<double> number = value.AsNumber();
   if (!number) return value;
   if (form == Source::Form::kNumber) return Value::Number(*number);
-  // A JSON string has lost its quotes, and may look like a number. So it keeps its spelling.
+  // Below Feature::kTypedContents a JSON string has lost its quotes. So a number keeps its
+  // spelling.
   const std::string_view digits = std::string_view(value.text).substr(value.text[0] == '-' ? 1 : 0);
   constexpr size_t kMostExactDigits = 15;
   const size_t whole = std::min(digits.size(), digits.find_first_not_of("0123456789"));
@@ -147,6 +149,20 @@ Value PropertyOf(Source::Form form, std::string text) {
     value.number = *number;
   }
   return value;
+}
+
+// As in Redis, a boolean is 1 or 0, and an array or an object is its text.
+Value PropertyOfJson(Source::Form form, const std::string& json) {
+  if (json == "null") return Value::Nil();
+  if (json == "true" || json == "false") return Value::Number(json == "true" ? 1 : 0);
+  if (json.starts_with('"')) {
+    std::string room;
+    return Value::Text(std::string(Unescaped(InsideQuotes(json), &room)));
+  }
+  Value value = Value::Text(json);
+  const std::optional<double> number = value.AsNumber();
+  if (!number) return value;
+  return Value::Number(*number, form == Source::Form::kNumber ? "" : json);
 }
 
 }  // namespace
@@ -181,7 +197,8 @@ void Pipeline::Loader::Load(Document* document, Row* row) const {
     account->Spend(kCompareWork * document->contents.size());
     if (found == document->contents.end()) continue;
     account->Spend(kReadElementWork + found->second.size());
-    put(source.slot, PropertyOf(source.form, found->second));
+    put(source.slot, plan.keeps_quotes ? PropertyOfJson(source.form, found->second)
+                                       : PropertyOf(source.form, found->second));
   }
   if (plan.key_slot) put(*plan.key_slot, Value::Text(std::move(document->key)));
   if (plan.score_slot) put(*plan.score_slot, Value::Number(document->score));

@@ -314,7 +314,7 @@ class Planner {
 }  // namespace
 
 SearchResult<Plan> PlanAggregation(const SharedDefinition& definition,
-                                   std::span<const std::string_view> words) {
+                                   std::span<const std::string_view> words, uint32_t level) {
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
   if (bytes > kMostPlanBytes || words.size() > kMostPlanWords) {
@@ -331,6 +331,7 @@ SearchResult<Plan> PlanAggregation(const SharedDefinition& definition,
       Planner(*definition, words, request->query.get()).Parse(first.adds_scores());
   if (plan) {
     plan->nearest = request->nearest;
+    plan->keeps_quotes = definition->on_json && Has(level, Feature::kTypedContents);
     plan->bytes += bytes;
   }
   return plan;

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/feature.h"
 #include "search/aggregate/expression.h"
 
 namespace cartwheel::aggregate {
@@ -58,6 +59,7 @@ struct Plan {
   std::vector<std::string> search;
   std::optional<uint32_t> nearest;  // KNN's k
   bool lists_tags = false;          // FT.TAGVALS: a row is one tag
+  bool keeps_quotes = false;        // the search must do so (SearchRound)
 
   std::vector<Source> sources;
   std::optional<size_t> key_slot;
@@ -76,7 +78,8 @@ struct Plan {
 
 // words[0] is the query.
 SearchResult<Plan> PlanAggregation(const SharedDefinition& definition,
-                                   std::span<const std::string_view> words);
+                                   std::span<const std::string_view> words,
+                                   uint32_t level = kHighestLevel);
 SearchResult<Plan> PlanTagValues(const IndexDefinition& definition, std::string_view field);
 
 }  // namespace cartwheel::aggregate

@@ -4,9 +4,24 @@
 
 #include <cmath>
 
+#include "base/decimal.h"
 #include "values/float_text.h"
 
 namespace cartwheel::aggregate {
+namespace {
+
+// How far the spelled integer lies from its double.
+int64_t RoundingOf(const Value& value) {
+  const std::string_view digits =
+      std::string_view(value.text).substr(value.text.starts_with('-') ? 1 : 0);
+  const std::optional<uint64_t> exact = ParseUnsigned(digits);
+  if (!exact) return 0;
+  const auto beyond =
+      static_cast<int64_t>(__int128{*exact} - static_cast<__int128>(std::abs(value.number)));
+  return value.number < 0 ? -beyond : beyond;
+}
+
+}  // namespace
 
 bool Value::IsTrue() const {
   return type == Type::kNumber ? number != 0 : !text.empty() || !list.empty();
@@ -32,6 +47,8 @@ int CompareValues(const Value& a, const Value& b) {
   if (a.type == Value::Type::kList) return CompareRows(a.list, b.list);
   if (std::isnan(a.number) || std::isnan(b.number))
     return int{std::isnan(a.number)} - int{std::isnan(b.number)};
+  if (a.number == b.number && std::abs(a.number) >= 0x1p53)
+    return static_cast<int>(RoundingOf(a) - RoundingOf(b));
   return int{a.number > b.number} - int{a.number < b.number};
 }
 

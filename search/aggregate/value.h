@@ -14,7 +14,9 @@ struct Value {
   enum class Type : uint8_t { kMissing, kNil, kNumber, kText, kList };
 
   static Value Nil() { return {Type::kNil}; }
-  static Value Number(double number) { return {Type::kNumber, number}; }
+  static Value Number(double number, std::string spelling = {}) {
+    return {Type::kNumber, number, std::move(spelling)};
+  }
   static Value Text(std::string text) { return {Type::kText, 0, std::move(text)}; }
   static Value List(std::vector<Value> list) { return {Type::kList, 0, {}, std::move(list)}; }
 
@@ -39,7 +41,8 @@ inline const Value& ValueAt(const Row& row, size_t slot) {
   return slot < row.size() ? row[slot] : kAbsent;
 }
 
-// A total order: negative, zero or positive. NaN follows all other numbers.
+// A total order: negative, zero or positive. NaN follows all other numbers. Integers of 64 bits
+// that have their spelling compare exactly.
 int CompareValues(const Value& a, const Value& b);
 int CompareRows(const Row& a, const Row& b);
 
