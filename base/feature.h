@@ -24,6 +24,7 @@ enum class Feature : uint32_t {
   kUnsyncedReports = 5,   // WAIT asks for the reports of WAITAOF, without a sync
   kWholeRarity = 5,       // a score counts the documents that have a word in any field
   kTypedContents = 5,     // an aggregation gets its values as JSON texts
+  kTemporaryIndexes = 5,  // definitions of the forms 3 and 4; calls that ask how long one is idle
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

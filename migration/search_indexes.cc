@@ -2,11 +2,38 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/coding.h"
+#include "base/decimal.h"
 #include "base/text.h"
 #include "values/rdb/index_alias.h"
 
 namespace cartwheel {
+namespace {
+
+// As in search/definition.h.
+constexpr uint8_t kTemporaryIndexForm = 3;
+constexpr uint8_t kLastIndexForm = 4;
+
+// In the earlier forms the option has no effect. Its new effect would delete the documents.
+void EraseTemporary(std::vector<std::string>* words) {
+  for (size_t at = 2; at + 1 < words->size();) {
+    const std::string option = LowerCase((*words)[at]);
+    if (option == "schema") return;
+    if (option == "temporary") {
+      const auto first = words->begin() + static_cast<ptrdiff_t>(at);
+      words->erase(first, first + 2);
+      continue;
+    }
+    const bool is_list = option == "prefix" || option == "stopwords";
+    at += 2 + (is_list
+                   ? std::min<uint64_t>(ParseUnsigned((*words)[at + 1]).value_or(0), words->size())
+                   : 0);
+  }
+}
+
+}  // namespace
 
 Result<LoadCommand> IndexCommand(const RdbEntry& entry) {
   constexpr uint64_t kMostWords = 1 << 20;
@@ -14,12 +41,14 @@ Result<LoadCommand> IndexCommand(const RdbEntry& entry) {
   const uint64_t db = in.Varint();
   const uint8_t form = in.Byte();
   const uint64_t count = in.Varint();
-  const bool is_sound = db <= INT32_MAX && (form == 1 || form == 2 || form == kRdbAliasForm) &&
+  const bool is_sound = db <= INT32_MAX &&
+                        ((form >= 1 && form <= kLastIndexForm) || form == kRdbAliasForm) &&
                         count > 0 && count <= kMostWords;
   LoadCommand command{LoadCommand::Role::kIndex, static_cast<uint32_t>(db), {"FT.CREATE"}};
   if (form == kRdbAliasForm) command.words[0] = "FT.ALIASADD";
   while (is_sound && in.ok() && command.words.size() <= count)
     command.words.emplace_back(in.Bytes());
+  if (form < kTemporaryIndexForm) EraseTemporary(&command.words);
   if (is_sound && in.ok() && in.rest().empty()) return command;
   return Error(ErrorCode::kCorrupt,
                fmt::format("the search index at offset {} is damaged", entry.place.offset));

@@ -1,9 +1,11 @@
 #include "search/definition.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "base/coding.h"
+#include "base/feature.h"
 #include "base/hash.h"
 #include "commands/json/path/path.h"
 #include "search/language.h"
@@ -12,8 +14,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr char kDefinitionForm = 1;
-constexpr char kRankingForm = 2;
 constexpr size_t kMostDefinitionBytes = 64 << 10;
 constexpr size_t kMostIndexFields = 128;
 constexpr uint32_t kMostPrefixes = 128;
@@ -131,7 +131,7 @@ void ParseIndexOption(OptionWords* words, IndexDefinition* definition) {
   } else if (words->Take("LANGUAGE")) {
     definition->language_name = words->LanguageName();
   } else if (words->Take("TEMPORARY")) {
-    words->Number();  // the index stays, because its end would delete its documents
+    definition->temporary_seconds = words->Number();
   } else {
     words->Refuse("option", "ON, PREFIX, STOPWORDS, LANGUAGE, TEMPORARY or SCORE before SCHEMA");
   }
@@ -159,6 +159,16 @@ bool IndexDefinition::Covers(std::string_view key) const {
                              [key](const auto& prefix) { return key.starts_with(prefix); });
 }
 
+bool IndexDefinition::IsStoredAs(std::string_view bytes) const {
+  if (idle_us == 0 || !IsEnding(bytes)) return bytes == stored;
+  return bytes.substr(1) == std::string_view(stored).substr(1);
+}
+
+IndexForm IndexDefinition::FormAt(uint32_t level) const {
+  return temporary_seconds && Has(level, Feature::kTemporaryIndexes) ? IndexForm::kTemporary
+                                                                     : IndexForm::kRanked;
+}
+
 std::optional<size_t> IndexDefinition::FindField(std::string_view field_name) const {
   for (size_t i = 0; i < fields.size(); ++i) {
     if (fields[i].name == field_name) return i;
@@ -167,10 +177,10 @@ std::optional<size_t> IndexDefinition::FindField(std::string_view field_name) co
 }
 
 SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_view> words,
-                                                    bool ranks_text) {
+                                                    IndexForm form) {
   auto definition = std::make_shared<IndexDefinition>();
-  definition->ranks_text = ranks_text;
-  definition->stored = ranks_text ? kRankingForm : kDefinitionForm;
+  definition->ranks_text = form >= IndexForm::kRanked;
+  definition->stored = static_cast<char>(std::min(form, IndexForm::kTemporary));
   PutVarint(&definition->stored, words.size());
   for (const std::string_view word : words) {
     if (definition->stored.size() + word.size() > kMostDefinitionBytes)
@@ -183,6 +193,12 @@ SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_
   while (!rest.AtEnd() && !rest.Take("SCHEMA")) ParseIndexOption(&rest, definition.get());
   if (rest.AtEnd()) rest.Fail("an index needs SCHEMA and at least one field");
   while (!rest.AtEnd()) ParseSchemaField(&rest, definition.get());
+  if (form >= IndexForm::kTemporary) {
+    constexpr double kMostSeconds = 1e12;
+    const double seconds = definition->temporary_seconds.value_or(0);
+    if (!(seconds >= 1)) rest.Fail("TEMPORARY needs 1 second or more");
+    definition->idle_us = static_cast<int64_t>(std::fmin(seconds, kMostSeconds) * 1e6);
+  }
   if (definition->prefixes.empty()) definition->prefixes.emplace_back();
   definition->language =
       std::make_shared<Language>(definition->language_name, definition->stop_words);
@@ -190,22 +206,26 @@ SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_
   return definition;
 }
 
-std::string WithRankedText(std::string stored) {
-  if (stored.starts_with(kDefinitionForm)) stored[0] = kRankingForm;
+std::string WithForm(std::string stored, IndexForm form) {
+  stored.at(0) = static_cast<char>(form);
   return stored;
+}
+
+bool IsEnding(std::string_view stored) {
+  return stored.starts_with(static_cast<char>(IndexForm::kEnding));
 }
 
 SearchResult<SharedDefinition> DecodeIndexDefinition(std::string_view stored) {
   Reader reader(stored);
-  const uint8_t form = reader.Byte();
-  if (form != kDefinitionForm && form != kRankingForm) reader.Fail();
+  const auto form = static_cast<IndexForm>(reader.Byte());
+  if (form < IndexForm::kPlain || form > IndexForm::kEnding) reader.Fail();
   std::vector<std::string_view> words;
   uint64_t count = reader.Varint();
   if (count > kMostDefinitionBytes) reader.Fail();
   for (; count > 0 && reader.ok(); --count) words.push_back(reader.Bytes());
   if (!reader.done())
     return tl::make_unexpected("ERR the stored definition is damaged: create the index again");
-  return ParseIndexDefinition(words, form == kRankingForm);
+  return ParseIndexDefinition(words, form);
 }
 
 }  // namespace cartwheel

@@ -29,6 +29,14 @@ std::string_view NameOf(FieldType type);
 std::string_view NameOf(VectorMetric metric);
 std::string_view NameOf(VectorType type);
 
+// The first byte of a stored definition. Each form has the effects of those before it.
+enum class IndexForm : uint8_t {
+  kPlain = 1,
+  kRanked = 2,     // text is ranked, also if the query names no SCORER
+  kTemporary = 3,  // TEMPORARY has its effect
+  kEnding = 4,     // the index has expired, and a node deletes its documents
+};
+
 struct IndexField {
   std::string identifier;                // a hash's field, or a JSON path
   std::string name;                      // from AS, or the identifier
@@ -62,23 +70,28 @@ struct IndexDefinition {
   std::shared_ptr<Language> language;
   bool indexes_missing = false;  // some field does
 
-  bool ranks_text = false;  // also if the query names no SCORER
+  bool ranks_text = false;                  // also if the query names no SCORER
+  std::optional<double> temporary_seconds;  // as TEMPORARY says, whatever the form
+  int64_t idle_us = 0;                      // it expires after this time without a use; 0: never
 
   //   stored := form:byte count:varint { word:bytes }       the words behind FT.CREATE
-  //   form   := 1, or 2 for `ranks_text`
+  //   form   := an IndexForm; here kTemporary also stands for kEnding, so the hash stays
   std::string stored;
   uint64_t hash = 0;  // of `stored`
 
   bool Covers(std::string_view key) const;
+  bool IsStoredAs(std::string_view bytes) const;
+  // The form that FT.CREATE gives it in a ring of that level.
+  IndexForm FormAt(uint32_t level) const;
   std::optional<size_t> FindField(std::string_view field_name) const;
 };
 using SharedDefinition = std::shared_ptr<const IndexDefinition>;
 
 // words[0] is the index's name.
 SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_view> words,
-                                                    bool ranks_text = false);
-// The same stored definition, but with `ranks_text`.
-std::string WithRankedText(std::string stored);
+                                                    IndexForm form = IndexForm::kPlain);
+std::string WithForm(std::string stored, IndexForm form);
+bool IsEnding(std::string_view stored);
 // Accepts any bytes.
 SearchResult<SharedDefinition> DecodeIndexDefinition(std::string_view stored);
 

@@ -221,6 +221,8 @@ void Node::LookAhead(std::span<const FrameFields> frames) const {
   for (bool goes_on = true; goes_on && Serves();) {
     context.key_questions.TakeAnswers(&step.effects->answers);
     std::vector<ClientOp> operations = search.Work(step);
+    for (const Key& key : search.TakeDeletedKeys())
+      context.expired_events.PublishOwn(step, key, "del", kNotifyGeneric);
     goes_on = !operations.empty();
     for (ClientOp& op : operations) Dispatch(step, std::move(op));
     Finish(step);

@@ -228,6 +228,8 @@ std::string Aggregation::TakeReply(uint64_t cursor) {
 }
 
 std::optional<Answer> Aggregation::Advance(uint64_t cursor) {
+  if (definition_ && definition_->idle_us != 0)
+    uses_.catalog->NoteUse({operation_.db, operation_.name}, turn_->step.now.mono_us);
   if (pipeline_ && FillPage()) {
     answer_.result = AnswerOfReply(TakeReply(cursor));
     return answer_;

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "commands/programs.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/interruption.h"
 
@@ -28,6 +29,19 @@ std::optional<Definitions> DefinitionsIn(const Turn& turn, Object* object, const
   });
   if (!is_read) return std::nullopt;
   return found;
+}
+
+Pending StartOnDefinitions(Turn* turn, const SearchOperation& operation,
+                           const std::vector<std::string>& words) {
+  ProgramCall call;
+  call.commands.push_back({kLibrariesDb, FindProgram(words[0]), {words.begin(), words.end()}});
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  const auto majority = static_cast<uint8_t>(turn->context->ring->n() / 2 + 1);
+  const bool is_strict = turn->context->state->IsStrict(operation.db);
+  return turn->Start(
+      {0, ProgramOperation{KeyOfDefinitions(), std::move(bytes), is_strict ? majority : operation.r,
+                           is_strict ? majority : operation.w}});
 }
 
 void Catalog::NoteDue(KeptIndex* index) {
@@ -93,7 +107,8 @@ void Catalog::Read(Turn* turn) {
       const Position position = context_->Locate(kLibrariesDb, kIndexesKey).position;
       const uint64_t version = VersionHash(position, answer->object);
       if (const auto definitions = DefinitionsIn(*turn, &answer->object, nullptr)) {
-        Adopt(*definitions, HybridClock::ToWall(answer->object.LatestTime()) < began_ms_);
+        Adopt(*definitions, HybridClock::ToWall(answer->object.LatestTime()) < began_ms_,
+              turn->step.now.mono_us);
         version_ = version;
       }
       if (reads_ <= told_reads_) Tell(turn->step, version);
@@ -104,23 +119,27 @@ void Catalog::Read(Turn* turn) {
   read_ = turn->Start({0, ReadOperation{KeyOfDefinitions()}});
 }
 
-void Catalog::Adopt(const Definitions& definitions, bool are_inherited) {
+void Catalog::Adopt(const Definitions& definitions, bool are_inherited, int64_t mono_us) {
   for (KeptIndex* const index : std::exchange(due_, {})) index->is_due = false;
   std::erase_if(indexes_, [&definitions](const auto& kept) {
     const auto found = definitions.find(kept.first);
-    return found == definitions.end() || found->second != kept.second.definition()->stored;
+    return found == definitions.end() || !kept.second.definition()->IsStoredAs(found->second);
   });
   for (const auto& [name, stored] : definitions) {
     if (indexes_.contains(name)) continue;
     // A query reports a definition that cannot be decoded.
     if (auto definition = DecodeIndexDefinition(stored))
-      indexes_.try_emplace(name, context_, &retired_, name.db, *std::move(definition),
-                           are_inherited);
+      indexes_
+          .try_emplace(name, context_, &retired_, name.db, *std::move(definition), are_inherited)
+          .first->second.use.last_us = mono_us;
   }
   std::vector<PrefixTable<KeptIndex*>::Row> rows;
+  temporary_.clear();
   for (auto& [name, index] : indexes_) {
     for (const std::string& prefix : index.definition()->prefixes)
       rows.push_back({name.db, prefix, &index});
+    index.use.is_ending = IsEnding(definitions.at(name));
+    if (index.definition()->idle_us != 0) temporary_.push_back(&index);
   }
   prefixes_ = PrefixTable<KeptIndex*>(std::move(rows));
   RecordWatcher* const watcher = this;
@@ -173,6 +192,11 @@ void Catalog::KeepIndexes(Turn* turn, bool keeps_all) {
 KeptIndex* Catalog::Find(const Key& name) {
   const auto found = indexes_.find(name);
   return found != indexes_.end() ? &found->second : nullptr;
+}
+
+void Catalog::NoteUse(const Key& name, int64_t mono_us) {
+  if (KeptIndex* const index = Find(name))
+    index->use.last_us = std::max(index->use.last_us, mono_us);
 }
 
 std::vector<LocalIndexStatus> Catalog::Status() const {

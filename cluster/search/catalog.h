@@ -19,6 +19,9 @@ using Definitions = std::map<Key, std::string>;
 inline Key KeyOfDefinitions() { return {kLibrariesDb, std::string(kIndexesKey)}; }
 // With `only`, it leaves out all others. Returns nothing if a page is lost.
 std::optional<Definitions> DefinitionsIn(const Turn& turn, Object* object, const Key* only);
+// Starts a command on their hash, with the R and W of that operation.
+Pending StartOnDefinitions(Turn* turn, const SearchOperation& operation,
+                           const std::vector<std::string>& words);
 
 class Catalog final : private RecordWatcher {
  public:
@@ -40,6 +43,8 @@ class Catalog final : private RecordWatcher {
 
   bool IsIdle() const { return indexes_.empty() && retired_.empty() && !wants_read_ && !read_; }
   KeptIndex* Find(const Key& name);
+  const std::vector<KeptIndex*>& temporary() const { return temporary_; }
+  void NoteUse(const Key& name, int64_t mono_us);
   std::vector<LocalIndexStatus> Status() const;
 
  private:
@@ -49,7 +54,7 @@ class Catalog final : private RecordWatcher {
   void Read(Turn* turn);
   void NoteDue(KeptIndex* index);
   void KeepIndexes(Turn* turn, bool keeps_all);
-  void Adopt(const Definitions& definitions, bool are_inherited);
+  void Adopt(const Definitions& definitions, bool are_inherited, int64_t mono_us);
   View ViewOf(uint32_t db, const Now& now) const;
 
   NodeContext* const context_;
@@ -57,6 +62,7 @@ class Catalog final : private RecordWatcher {
   RetiredIndexes retired_;
   std::map<Key, KeptIndex> indexes_;
   PrefixTable<KeptIndex*> prefixes_;
+  std::vector<KeptIndex*> temporary_;
   // The indexes that may have work, each once. One that has had a slice goes to the end.
   std::vector<KeptIndex*> due_;
   bool are_all_due_ = false;

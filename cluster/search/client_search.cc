@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "cluster/search/scoring.h"
-#include "commands/programs.h"
 
 namespace cartwheel::searching {
 namespace {
@@ -18,17 +17,19 @@ constexpr uint32_t kMostRecounted = 1000;
 }  // namespace
 
 ClientSearch::ClientSearch(const Uses& uses, uint64_t client, SearchOperation&& operation,
-                           std::optional<SearchRound> round)
+                           std::optional<SearchRound> round, Role role)
     : uses_(uses),
       turn_(uses.turn),
       context_(turn_->context),
       operation_(std::move(operation)),
       round_(std::move(round)),
+      role_(role),
       began_us_(turn_->now_us),
       answer_{client, 0, Done{}} {}
 
 std::optional<Answer> ClientSearch::Advance() {
   for (Stage before = Stage::kEnded; std::exchange(before, stage_) != stage_;) Step();
+  if (used_) uses_.catalog->NoteUse(*used_, turn_->step.now.mono_us);
   if (stage_ != Stage::kEnded && request_.timeout_ms != 0) {
     const int64_t left_us = began_us_ + int64_t{request_.timeout_ms} * 1000 - turn_->now_us;
     turn_->WakeIn(left_us);
@@ -55,6 +56,7 @@ void ClientSearch::Step() {
     case Stage::kLooksUp:
       if (auto* const read = Await<ReadAnswer>()) OnDefinitions(&read->object);
       return;
+    case Stage::kAwaitsEnd: return AwaitEnd();
     case Stage::kWrites:
       if (const auto* const written = Await<ProgramAnswer>()) OnWritten(written->outcome.reply);
       return;
@@ -100,7 +102,18 @@ void ClientSearch::LookUp() {
   const auto majority = static_cast<uint8_t>(context_->ring->n() / 2 + 1);
   const uint8_t r = context_->state->IsStrict(operation_.db) ? majority : operation_.r;
   pending_ = turn_->Start({0, ReadOperation{KeyOfDefinitions(), r}});
+  looked_us_ = turn_->now_us;
   stage_ = Stage::kLooksUp;
+}
+
+// Otherwise a client could find half of the documents, or lose those of its next index.
+void ClientSearch::AwaitEnd() {
+  if (turn_->now_us - began_us_ >= kMostSearchUs) {
+    return End(Outcome::kRefused,
+               "BUSY this temporary index has expired, and its documents are still being deleted");
+  }
+  const int64_t left_us = looked_us_ + turn_->PollUs() - turn_->now_us;
+  left_us > 0 ? turn_->WakeIn(left_us) : LookUp();
 }
 
 void ClientSearch::OnDefinitions(Object* object) {
@@ -115,11 +128,18 @@ void ClientSearch::OnDefinitions(Object* object) {
   if (!definitions || !aliases)
     return Fail(
         Status{ErrorCode::kBusy, "a page of the indexes' definitions is damaged: try again"});
+  const bool exists = definitions->contains(name);
+  const bool is_ending = exists && IsEnding(definitions->at(name));
+  if (role_ == Role::kExpires && !is_ending) return End(Outcome::kNoIndex);
+  if (role_ == Role::kUses && is_ending && (searches() || operation_.verb == Verb::kCreate)) {
+    stage_ = Stage::kAwaitsEnd;
+    return;
+  }
+  if (role_ == Role::kUses && !uses_.catalog->temporary().empty()) used_ = name;
   if (operation_.verb == Verb::kList) return List(name, *definitions);
   if (changes_alias()) return ChangeAlias(*definitions, *aliases);
   if (operation_.verb == Verb::kCreate && is_alias)
     return End(Outcome::kRefused, "ERR an alias has this name: send FT.ALIASDEL first");
-  const bool exists = definitions->contains(name);
   if (operation_.verb == Verb::kCreate && exists) return End(Outcome::kExists);
   if ((searches() || operation_.verb == Verb::kDrop) && !exists) return End(Outcome::kNoIndex);
   searches() ? Prepare(definitions->at(name)) : Change(name, *definitions, *aliases);
@@ -167,7 +187,7 @@ void ClientSearch::Change(const Key& index, const Definitions& definitions,
     if (words.size() == 2) return End(Outcome::kDone);
   } else {
     words.push_back(FieldOfIndex(index.db, index.bytes));
-    if (creates) words.push_back(WithRankedText(operation_.words.at(0)));
+    if (creates) words.push_back(operation_.words.at(0));
   }
   for (const auto& [alias, target] : aliases) {
     const bool goes = operation_.verb == Verb::kDropAll || target == index.bytes;
@@ -178,15 +198,7 @@ void ClientSearch::Change(const Key& index, const Definitions& definitions,
 }
 
 void ClientSearch::Write(const std::vector<std::string>& words) {
-  ProgramCall call;
-  call.commands.push_back({kLibrariesDb, FindProgram(words[0]), {words.begin(), words.end()}});
-  std::string bytes;
-  EncodeCall(call, &bytes);
-  const auto majority = static_cast<uint8_t>(context_->ring->n() / 2 + 1);
-  const bool is_strict = context_->state->IsStrict(operation_.db);
-  pending_ = turn_->Start({0, ProgramOperation{KeyOfDefinitions(), std::move(bytes),
-                                               is_strict ? majority : operation_.r,
-                                               is_strict ? majority : operation_.w}});
+  pending_ = StartOnDefinitions(turn_, operation_, words);
   stage_ = Stage::kWrites;
 }
 
@@ -209,8 +221,8 @@ void ClientSearch::OnWritten(const std::string& reply) {
 void ClientSearch::Prepare(const std::string& stored) {
   const KeptIndex* const own = uses_.catalog->Find({operation_.db, operation_.name});
   const SearchResult<SharedDefinition> definition =
-      own != nullptr && own->definition()->stored == stored ? own->definition()
-                                                            : DecodeIndexDefinition(stored);
+      own != nullptr && own->definition()->IsStoredAs(stored) ? own->definition()
+                                                              : DecodeIndexDefinition(stored);
   if (!definition) return End(Outcome::kRefused, definition.error());
   findings_.definition = *definition;
   if (operation_.verb > Verb::kQuery) return End(Outcome::kDone);

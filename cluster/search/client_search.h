@@ -23,8 +23,15 @@ class ClientSearch {
     const strict::Databases* strict;
   };
 
+  // How the operation treats a temporary index.
+  enum class Role : uint8_t {
+    kUses,         // it counts as a use, and waits while the index is ending
+    kTriesExpiry,  // it does neither
+    kExpires,      // it finds only an index that is ending
+  };
+
   ClientSearch(const Uses& uses, uint64_t client, SearchOperation&& operation,
-               std::optional<SearchRound> round = {});
+               std::optional<SearchRound> round = {}, Role role = Role::kUses);
   ClientSearch(const ClientSearch&) = delete;
   ClientSearch& operator=(const ClientSearch&) = delete;
 
@@ -39,6 +46,7 @@ class ClientSearch {
   enum class Stage : uint8_t {
     kNew,
     kLooksUp,
+    kAwaitsEnd,
     kWrites,
     kRefreshes,
     kFindsHome,
@@ -59,6 +67,7 @@ class ClientSearch {
 
   void LookUp();
   void OnDefinitions(Object* object);
+  void AwaitEnd();
   void List(const Key& name, const Definitions& definitions);
   void Change(const Key& name, const Definitions& definitions, const Aliases& aliases);
   void ChangeAlias(const Definitions& definitions, const Aliases& aliases);
@@ -79,7 +88,10 @@ class ClientSearch {
   NodeContext* const context_;
   const SearchOperation operation_;
   const std::optional<SearchRound> round_;
+  const Role role_;
   const int64_t began_us_;
+  int64_t looked_us_ = 0;    // the last read of the definitions
+  std::optional<Key> used_;  // a temporary index
   Stage stage_ = Stage::kNew;
   Answer answer_;
   SearchFindings findings_;

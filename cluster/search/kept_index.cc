@@ -204,6 +204,7 @@ bool KeptIndex::IndexFirst(Turn* turn) {
     return false;
   }
   turn->Spend(kCommandWork + document_.work);
+  if (document_.state != DocumentState::kAbsent) use.last_us = turn->step.now.mono_us;
   if (rows_->IsLongPut(position, document_)) {
     BeginLongPut(position, key);
   } else {

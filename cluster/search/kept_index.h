@@ -31,6 +31,13 @@ class KeptIndex {
     bool is_void = false;
   };
 
+  // What this node knows of a temporary index. The times are monotonic.
+  struct Use {
+    int64_t last_us = 0;     // of a command through this node, or of a write that it has indexed
+    int64_t retry_us = 0;    // no attempt to end the index begins earlier
+    bool is_ending = false;  // IndexForm::kEnding
+  };
+
   KeptIndex(NodeContext* context, RetiredIndexes* retired, uint32_t db, SharedDefinition definition,
             bool is_inherited);
   ~KeptIndex() { Clear(); }
@@ -68,6 +75,7 @@ class KeptIndex {
   LocalIndexStatus Status() const;
 
   bool is_due = false;  // the catalog has it in its queue
+  Use use;
 
  private:
   // How the node stood when the index outgrew its room.

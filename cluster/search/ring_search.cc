@@ -6,6 +6,7 @@
 
 #include "cluster/search/aggregations.h"
 #include "cluster/search/client_search.h"
+#include "cluster/search/index_expiry.h"
 
 namespace cartwheel {
 
@@ -21,7 +22,8 @@ struct RingSearch::Parts {
   // A tick grants a whole slice. A new query grants a part, so that a short one needs no tick.
   void Grant(uint64_t one_in) {
     const uint64_t slice = turn.context->options.programs.slice_work;
-    for (uint64_t* const work : {&upkeep_work, &search_work, &client_work, &aggregate_work})
+    for (uint64_t* const work :
+         {&upkeep_work, &search_work, &client_work, &aggregate_work, &expiry_work})
       *work = std::min(slice, *work + slice / one_in);
   }
   // Each kind of work has its own budget, so that none starves another.
@@ -47,10 +49,12 @@ struct RingSearch::Parts {
   const searching::ClientSearch::Uses uses{&turn, &catalog, &exchange, strict};
   std::list<searching::ClientSearch> clients;
   searching::Aggregations aggregations{uses};
+  searching::IndexExpiries expiries{uses};
   uint64_t upkeep_work = 0;
   uint64_t search_work = 0;
   uint64_t client_work = 0;
   uint64_t aggregate_work = 0;
+  uint64_t expiry_work = 0;
 };
 
 RingSearch::RingSearch(NodeContext* context, strict::Databases* strict)
@@ -73,6 +77,10 @@ void RingSearch::On(const NodeStep& step, NodeId from, const MatchesRequest& req
   parts_->Grant(16);
   if (const auto call = searching::CursorCall::Decode(request.question)) {
     parts_->aggregations.OnCall(from, request.request, *call);
+  } else if (const auto idle = searching::IdleCall::Decode(request.question)) {
+    const std::string reply = searching::EncodeIdleReply(
+        searching::IdleUsOf(*idle, *parts_->turn.context, &parts_->catalog, step.now.mono_us));
+    step.Respond(from, MatchesResponse{request.request, MatchesStatus::kDone, reply});
   } else {
     parts_->exchange.OnRequest(from, request);
   }
@@ -107,18 +115,20 @@ std::vector<ClientOp> RingSearch::Work(const NodeStep& step) {
   Parts& parts = *parts_;
   parts.turn.wait_us = INT64_MAX;
   parts.exchange.Repeat();
-  const bool is_searched =
-      !parts.exchange.IsIdle() || !parts.clients.empty() || parts.aggregations.is_running();
+  const bool may_expire = !parts.catalog.temporary().empty() || !parts.expiries.IsIdle();
+  const bool is_searched = !parts.exchange.IsIdle() || !parts.clients.empty() ||
+                           parts.aggregations.is_running() || !parts.expiries.IsIdle();
   parts.WorkOn(&parts.upkeep_work, [&] { parts.catalog.Work(&parts.turn, is_searched); });
   // The node must first learn that it has lost a record.
   if (parts.turn.context->replica.HasSetAside()) {
     parts.turn.WakeIn(0);
-  } else if (is_searched || !parts.aggregations.IsIdle()) {
+  } else if (is_searched || may_expire || !parts.aggregations.IsIdle()) {
     do {
       parts.WorkOn(&parts.search_work, [&] { parts.exchange.RunSearches(); });
       parts.WorkOn(&parts.client_work, [&] { parts.AdvanceClients(); });
       if (!parts.aggregations.IsIdle())
         parts.WorkOn(&parts.aggregate_work, [&] { parts.aggregations.Work(); });
+      if (may_expire) parts.WorkOn(&parts.expiry_work, [&] { parts.expiries.Work(); });
     } while (parts.exchange.has_new_search());
   }
   has_slices_ = parts.turn.wait_us == 0;
@@ -128,9 +138,11 @@ std::vector<ClientOp> RingSearch::Work(const NodeStep& step) {
   const int64_t wait_us = std::max(parts.turn.wait_us, least_us);
   if (wait_us != INT64_MAX) next_us_ = std::min(next_us_, step.now.mono_us + wait_us);
   is_in_use_ = !parts.catalog.IsIdle() || !parts.exchange.IsIdle() || !parts.clients.empty() ||
-               !parts.aggregations.IsIdle();
+               !parts.aggregations.IsIdle() || !parts.expiries.IsIdle();
   return std::exchange(parts.turn.operations, {});
 }
+
+std::vector<Key> RingSearch::TakeDeletedKeys() { return std::exchange(parts_->turn.deleted, {}); }
 
 std::vector<LocalIndexStatus> RingSearch::Status() const { return parts_->catalog.Status(); }
 

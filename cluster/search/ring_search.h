@@ -31,6 +31,8 @@ class RingSearch {
   void BeginSlice(const NodeStep& step, bool has_data);
   // Returns operations that the node must start. It then calls this again.
   std::vector<ClientOp> Work(const NodeStep& step);
+  // The documents that Work has deleted for no client. The node must publish their events.
+  std::vector<Key> TakeDeletedKeys();
 
   int64_t NextDeadline() const { return next_us_; }
   bool has_slices() const { return has_slices_; }

@@ -23,7 +23,8 @@ struct Turn {
   SliceTimer timer = SliceTimer();
 
   std::vector<ClientOp> operations = {};
-  int64_t wait_us = INT64_MAX;  // until a part has something to do
+  std::vector<Key> deleted = {};  // for RingSearch::TakeDeletedKeys
+  int64_t wait_us = INT64_MAX;    // until a part has something to do
 
   // The node runs the operation like a client's, so the rules of its database hold.
   Pending Start(ClientOp op) {

@@ -71,6 +71,17 @@ class Indexes(WithOneNode):
             self.assertEqual(client.call("FT.INFO", "a:shop")[1], b"books")
         self.assertEqual(self.ctl("import", url_of(other), "--scan")["left_indexes"], ["books"])
 
+    def test_only_an_index_that_was_temporary_is_so_after_a_restore(self):
+        words = b"i PREFIX 2 key temporary TEMPORARY 999 SCHEMA a TAG".split()
+        for form, left in ((2, 1), (3, 0), (4, 0)):
+            text = bytes([0, form, len(words)]) + b"".join(bytes([len(w)]) + w for w in words)
+            self.ours.call("FLUSHALL")
+            self.load(rdb(b"\xfa\x0fcartwheel-index" + bytes([len(text)]) + text))
+            self.ours.call("HSET", "temporary", "a", "b")
+            self.assertEqual(self.ours.call("FT.SEARCH", "i", "*", "LIMIT", 0, 0), [1])
+            self.ours.call("FT.DROPINDEX", "i")
+            self.assertEqual(self.ours.call("EXISTS", "temporary"), left)
+
     def test_a_damaged_index_stops_a_load_before_it_writes(self):
         result = self.load(rdb(b"\0\1a\1v" + OWN_INDEX.replace(b"\4", b"\5")), status=1)
         self.assertIn("search index at offset 14 is damaged", result["error"])

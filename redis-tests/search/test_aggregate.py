@@ -96,6 +96,22 @@ class OnARing(unittest.TestCase):
                          [b"9007199254740992", b"9007199254740993", b"10000000000000000"])
         self.assertEqual(of("$.id", "FILTER @v=='9007199254740993'"), [b"9007199254740993"])
 
+    def test_a_temporary_index_takes_its_documents_along(self):
+        create = "FT.CREATE t PREFIX 1 book:1 TEMPORARY {} SCHEMA year NUMERIC".format
+        self.assertIn("1 second or more", self.refusal(create(0)))
+        self.call(*create(999).split())
+        self.call("FT.DROPINDEX", "t", "_FORCEKEEPDOCS")
+        self.assertEqual(len(found(self.client)), 20)
+        self.call(*create(999).split())
+        self.call("FT.DROPINDEX", "t")
+        self.assertEqual(len(found(self.client)), 9)
+        self.client.pipeline(list(map(book, range(1000, 1700))))
+        self.call(*create(1).split())
+        wait_until(lambda: self.call("FT._LIST") == [b"books"], "the index expires")
+        self.assertEqual(found(self.client), [0, *range(2, 10)])
+        self.become("+@all", "-del", "~*")
+        self.assertRegex(self.refusal(create(1)), "^NOPERM TEMPORARY")
+
     def test_a_cursor_gives_each_key_once_through_any_node_while_keys_change(self):
         self.client.pipeline(list(map(book, range(20, 700))))
         (_, *rows), cursor = self.aggregate(KEYS)

@@ -130,22 +130,28 @@ bool MayReadAllDocuments(const Call& call, const IndexDefinition& definition) {
 constexpr std::string_view kForeignPrefixes =
     "NOPERM this needs the right to read every key with the index's prefixes";
 
+// The answer rests on the prefixes alone, so it tells nothing about any key.
+bool MayDeleteDocuments(const User& user, uint32_t db, const IndexDefinition& definition) {
+  return std::ranges::all_of(definition.prefixes, [&](const std::string& prefix) {
+    return std::ranges::any_of(user.selectors(), [&](const Selector& selector) {
+      return selector.AllowsWritesUnder(*FindCommand("del"), db, prefix);
+    });
+  });
+}
+
 void FtCreate(Call& call) {
-  const auto definition = ParseIndexDefinition(call.args().subspan(1));
+  const auto words = call.args().subspan(1);
+  const uint32_t level = call.server().node->cluster().state().level;
+  const auto definition = ParseIndexDefinition(words).and_then(
+      [&](const auto& plain) { return ParseIndexDefinition(words, plain->FormAt(level)); });
   if (!definition) return call.Error(definition.error());
   call.scratch = call.arg(1);
   if (!MayReadAllDocuments(call, **definition)) return call.Error(kForeignPrefixes);
+  if ((*definition)->idle_us != 0 &&
+      !MayDeleteDocuments(*call.session().user, call.db(), **definition))
+    return call.Error(
+        "NOPERM TEMPORARY needs the right to DEL every key with the index's prefixes");
   call.Start(OnIndex(call, SearchVerb::kCreate, {(*definition)->stored}), ReplyIndexChanged);
-}
-
-void DropIndexIfAllowed(Call& call, Answer& answer) {
-  const SearchFindings* const found = ExpectFindings(call, answer);
-  if (found == nullptr) return;
-  if (found->definition) call.scratch = found->definition->name;  // it may have been an alias
-  if (std::ranges::count(found->names, call.scratch) == 0) return call.Error(kUnknownIndex);
-  if (found->definition && !MayReadAllDocuments(call, *found->definition))
-    return call.Error(kForeignPrefixes);
-  call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
 }
 
 // A change of an alias needs the rights for the index that it leaves, and for its new one.
@@ -202,15 +208,6 @@ struct DocumentDeletion : CallState {
   uint64_t deleted = 0;
 };
 
-// The answer rests on the prefixes alone, so it tells nothing about any key.
-bool MayDeleteDocuments(const User& user, uint32_t db, const IndexDefinition& definition) {
-  return std::ranges::all_of(definition.prefixes, [&](const std::string& prefix) {
-    return std::ranges::any_of(user.selectors(), [&](const Selector& selector) {
-      return selector.AllowsWritesUnder(*FindCommand("del"), db, prefix);
-    });
-  });
-}
-
 void DropEmptiedIndex(Call& call) {
   if (call.ExpectAll<DeleteAnswer>())
     call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
@@ -222,8 +219,9 @@ void DeleteFoundDocuments(Call& call, Answer& answer) {
   SearchFindings* const found = ExpectFindings(call, answer);
   if (found == nullptr) return;
   if (!MayDeleteDocuments(*call.session().user, call.db(), *found->definition)) {
-    return call.Error(
-        "NOPERM DD needs the right to DEL every key with the index's prefixes: drop it without DD");
+    return call.Error(fmt::format(
+        "NOPERM DD needs the right to DEL every key with the index's prefixes: drop it {}",
+        found->definition->idle_us != 0 ? "with _FORCEKEEPDOCS" : "without DD"));
   }
   call.scratch = found->definition->name;  // an alias might move to another index
   if (found->hits.empty()) return DropEmptiedIndex(call);
@@ -254,17 +252,38 @@ void FindDocumentsToDelete(Call& call) {
              DeleteFoundDocuments);
 }
 
-// FT.DROPINDEX index [DD]. Without DD, some releases of redis-py send an empty word.
+void DropWithDocuments(Call& call) {
+  call.state = std::make_unique<DocumentDeletion>();
+  FindDocumentsToDelete(call);
+}
+
+// As in Redis, a temporary index takes its documents along, unless the client keeps them.
+template <bool kKeepsDocuments>
+void DropIndexIfAllowed(Call& call, Answer& answer) {
+  const SearchFindings* const found = ExpectFindings(call, answer);
+  if (found == nullptr) return;
+  if (found->definition) call.scratch = found->definition->name;  // it may have been an alias
+  if (std::ranges::count(found->names, call.scratch) == 0) return call.Error(kUnknownIndex);
+  if (found->definition && !MayReadAllDocuments(call, *found->definition))
+    return call.Error(kForeignPrefixes);
+  if (!kKeepsDocuments && found->definition && found->definition->idle_us != 0)
+    return DropWithDocuments(call);
+  call.Start(OnIndex(call, SearchVerb::kDrop), ReplyIndexChanged);
+}
+
+// FT.DROPINDEX index [DD | _FORCEKEEPDOCS]. Without DD, some releases of redis-py send an empty
+// word.
 void FtDropIndex(Call& call) {
   const std::string_view option = call.arg_count() > 2 ? call.args().back() : "";
-  if (call.arg_count() > 3 || !(option.empty() || EqualsIgnoreCase(option, "DD"))) {
+  const bool keeps = EqualsIgnoreCase(option, "_FORCEKEEPDOCS");
+  if (call.arg_count() > 3 || !(option.empty() || keeps || EqualsIgnoreCase(option, "DD"))) {
     return call.Error(
         fmt::format("ERR unknown argument '{}': send FT.DROPINDEX index [DD]", Shown(option)));
   }
   call.scratch = call.arg(1);
-  if (option.empty()) return call.Start(OnIndex(call, SearchVerb::kList), DropIndexIfAllowed);
-  call.state = std::make_unique<DocumentDeletion>();
-  FindDocumentsToDelete(call);
+  if (!option.empty() && !keeps) return DropWithDocuments(call);
+  call.Start(OnIndex(call, SearchVerb::kList),
+             keeps ? DropIndexIfAllowed<true> : DropIndexIfAllowed<false>);
 }
 
 constexpr uint32_t kOnIndexes = kAllKeys | kNoScript | kNoMulti;

@@ -13,7 +13,7 @@
 //   expiry  := 0xfc ms:fixed64 | 0xfd seconds:fixed32
 //   use     := 0xf8 idle:count | 0xf9 frequency:byte | 0xf1     Redis must not evict the key
 //   sibling := 0xfa "cartwheel-sibling" string         expires_at_ms:fixed64 and the bytes
-//   index   := 0xfa "cartwheel-index" string           an entry: db:varint 1 count:varint, and
+//   index   := 0xfa "cartwheel-index" string           an entry: db:varint form count:varint, and
 //                                                      the words behind FT.CREATE, each as bytes
 // values/rdb/foreign_data.h has the notes of modules, and values/rdb/compact_hash.h the templates
 // of hashes. A whole file may be compressed (values/rdb/compressed_rdb.h).

@@ -1,4 +1,5 @@
 // Forger: the messages of search.
+#include "cluster/search/idle_call.h"
 #include "cluster/search/question.h"
 #include "tests/fuzz/forger/forger.h"
 
@@ -17,7 +18,8 @@ void Forger::Fill(MatchesRequest* m) {
   if (Flag()) question.readable.emplace(1, std::string(Key()));
   question.asks_for_counts = Flag();
   if (Flag()) question.basis = {1.0 + Small(9), std::vector<double>(Small<size_t>(3), 0.5)};
-  *m = {Request(), Epoch(), KeepEncoded(question.Encode())};
+  const searching::IdleCall idle{{question.db, question.name}, question.definition, {Number()}};
+  *m = {Request(), Epoch(), KeepEncoded(Small(8) == 0 ? idle.Encode() : question.Encode())};
 }
 
 void Forger::Fill(MatchesResponse* m) {

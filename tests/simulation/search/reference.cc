@@ -76,7 +76,7 @@ SearchOperation CreationOfIndex(uint32_t db, bool on_json) {
   words.insert(words.end(), {path("$.n"), "AS", "n", "NUMERIC", path("$.t"), "AS", "t", "TAG"});
   words.insert(words.end(), {path("$.v"), "AS", "v", "VECTOR", "FLAT", "6", "TYPE", "FLOAT32"});
   words.insert(words.end(), {"DIM", "1", "DISTANCE_METRIC", "L2", path("$.w"), "AS", "w", "TEXT"});
-  const auto definition = ParseIndexDefinition(words);
+  const auto definition = ParseIndexDefinition(words, IndexForm::kRanked);
   CHECK(definition.has_value());
   return {.verb = SearchOperation::Verb::kCreate,
           .db = db,

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "cluster/messages/messages.h"
+#include "search/definition.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/search/reference.h"
 #include "tests/simulation/world/small_world.h"
@@ -259,6 +260,88 @@ TEST(RingSearch, AStrictQueryShowsNoWriteThatLacksAMajority) {
   ring.world.set_tamper({});
   ring.Run(3000);
   EXPECT_EQ(SearchedRing::FindingsOf(ring.Take()[query]).total, SearchedRing::kDocuments);
+}
+
+// The index "temp" covers the same documents, and may be idle for ten seconds.
+struct TemporaryRing : SearchedRing {
+  explicit TemporaryRing(bool is_strict = false, IndexForm form = IndexForm::kTemporary)
+      : SearchedRing(5, is_strict) {
+    Ask(0, {0, Creation(form)});
+  }
+  SearchOperation Creation(IndexForm form = IndexForm::kTemporary) const {
+    const auto words = SplitAt("temp PREFIX 1 hash TEMPORARY 10 SCHEMA n NUMERIC", " ");
+    return {SearchOperation::Verb::kCreate,
+            0,
+            0,
+            db,
+            "temp",
+            {ParseIndexDefinition(words, form).value()->stored}};
+  }
+  SearchOperation Use() const { return {SearchOperation::Verb::kQuery, 0, 0, db, "temp", {"*"}}; }
+  size_t Indexes(int node) { return Send(node, SearchOperation::Verb::kList).names.size(); }
+  // The member that ends indexes, and those behind it.
+  int Member(size_t place) const {
+    return world.IndexOf(world.node(4).cluster().state().members[place].id);
+  }
+};
+
+TEST(TemporaryIndex, EndsOnlyAfterTheLastUseThroughAnyNode) {
+  for (const bool is_strict : {false, true}) {
+    TemporaryRing ring(is_strict);
+    for (int i = 0; i < 10; ++i) {
+      ring.Run(9000);
+      if (i % 2 == 0) {
+        EXPECT_EQ(ring.FindingsOf(ring.Ask(i % 5, {0, ring.Use()})).total, ring.kDocuments);
+      } else {
+        ring.Do(i % 5, {"hset", "hash1", "n", std::to_string(i)});
+      }
+    }
+    ring.Run(9000);
+    EXPECT_EQ(ring.Find(0).total, ring.kDocuments);
+    ring.Run(3000);
+    EXPECT_EQ(ring.Find(0).total, 0U);
+    EXPECT_EQ(ring.Indexes(0), 1U);
+  }
+}
+
+TEST(TemporaryIndex, OfAnEarlierFormStays) {
+  TemporaryRing ring(false, IndexForm::kRanked);
+  ring.Run(15'000);
+  EXPECT_EQ(ring.Find(0).total, ring.kDocuments);
+}
+
+TEST(TemporaryIndex, ADeadNodeMayHaveUsedItLast) {
+  for (const size_t place : {0, 2}) {
+    TemporaryRing ring;
+    const int victim = ring.Member(place);
+    const int other = ring.Member(1);
+    ring.Run(8000);
+    ring.Ask(victim, {0, ring.Use()});
+    ring.world.Crash(victim, Loss::kNothing);
+    ring.Run(9000);
+    EXPECT_EQ(ring.Find(other).total, ring.kDocuments);
+    ring.Run(4000);
+    EXPECT_EQ(ring.Find(other).total, 0U);
+  }
+}
+
+TEST(TemporaryIndex, ClientsWaitUntilAnotherNodeHasEndedIt) {
+  TemporaryRing ring;
+  const int first = ring.Member(0);
+  const int other = ring.Member(3);
+  ring.Run(9000);
+  while (ring.Find(other).total == ring.kDocuments) ring.Run(1);
+  ring.world.Crash(first, Loss::kNothing);
+  ASSERT_EQ(ring.Indexes(other), 2U);
+  const uint64_t query = ring.Begin(other, {0, ring.Use()});
+  EXPECT_EQ(ring.FindingsOf(ring.Ask(other, {0, ring.Creation()}, 9000)).outcome,
+            SearchFindings::Outcome::kDone);
+  ring.Run(1000);
+  EXPECT_EQ(ring.FindingsOf(ring.Take().at(query)).total, 0U);
+  ring.Do(other, {"hset", "hash1", "n", "1"});
+  ring.world.Start(first);
+  ring.Run(5000);
+  EXPECT_EQ(ring.Find(other).total, 1U);
 }
 
 }  // namespace

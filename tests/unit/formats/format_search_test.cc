@@ -92,8 +92,10 @@ TEST(FormatOfRingSearch, ScoresStayAsFrozen) {
   matches.hits.back().hit = {"rank", "key"};
   CheckBody(&samples, "matches.scores", matches);
 
-  const std::string stored = WithRankedText(
-      ParseIndexDefinition(SplitAt("index SCHEMA text TEXT WEIGHT 3", " ")).value()->stored);
+  const std::string stored =
+      ParseIndexDefinition(SplitAt("index SCHEMA text TEXT WEIGHT 3", " "), IndexForm::kRanked)
+          .value()
+          ->stored;
   samples.Check("definition", stored, [](const std::string& bytes) {
     const auto decoded = DecodeIndexDefinition(bytes);
     return decoded && (*decoded)->ranks_text && (*decoded)->stored == bytes;

@@ -56,7 +56,8 @@ TEST(SearchScoresTest, AnOlderIndexRanksOnlyIfItIsAsked) {
     return NeedsScoreBasis(ParseSearchRequest(definition, SplitAt(line, " ")).value());
   };
   const SharedDefinition& older = keys.index.definition();
-  const SharedDefinition newer = DecodeIndexDefinition(WithRankedText(older->stored)).value();
+  const SharedDefinition newer =
+      DecodeIndexDefinition(WithForm(older->stored, IndexForm::kRanked)).value();
   EXPECT_FALSE(ranks(older, "cart"));
   EXPECT_TRUE(ranks(older, "cart SCORER BM25"));
   EXPECT_TRUE(ranks(older, "cart WITHSCORES SORTBY t"));
