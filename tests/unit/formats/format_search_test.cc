@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cluster/search/aggregation.h"
 #include "cluster/search/cursor_call.h"
+#include "cluster/search/idle_call.h"
 #include "cluster/search/question.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
@@ -125,6 +126,27 @@ TEST(FormatOfRingSearch, RoundsAndCursorsStayAsFrozen) {
   samples.Check("refusal", searching::EncodeCursorReply({0, 0, searching::RefusalOf("ERR text")}));
   // Each node must be able to tell where a cursor lives.
   samples.Check("number", BytesOfNumbers({searching::DrawCursorNumber(300, 301)}));
+}
+
+TEST(FormatOfRingSearch, TypedRoundsAndTemporaryIndexesStayAsFrozen) {
+  Samples samples(5, "search");
+  searching::Question question{300, "index", 301, 302, 303, false, {}, {"*"}, {}};
+  question.round = {.limit = 304, .keeps_quotes = true};
+  CheckBody(&samples, "question.quotes", question);
+
+  const SharedDefinition definition =
+      ParseIndexDefinition(SplitAt("index TEMPORARY 3 SCHEMA t TAG", " "), IndexForm::kTemporary)
+          .value();
+  const auto is_same = [&](const std::string& bytes) {
+    const auto decoded = DecodeIndexDefinition(bytes);
+    return decoded && (*decoded)->idle_us == 3'000'000 && (*decoded)->hash == definition->hash;
+  };
+  samples.Check("definition.temporary", definition->stored, is_same);
+  samples.Check("definition.ending", WithForm(definition->stored, IndexForm::kEnding), is_same);
+  CheckBody(&samples, "idle.call", searching::IdleCall{{300, "index"}, 301, {302, 303}});
+  samples.Check("idle.reply", searching::EncodeIdleReply(304),
+                [](const std::string& bytes) { return searching::DecodeIdleReply(bytes) == 304; });
+  EXPECT_EQ(definition->FormAt(LevelOf(Feature::kTemporaryIndexes) - 1), IndexForm::kRanked);
 }
 
 }  // namespace
