@@ -52,6 +52,10 @@ inline constexpr size_t kMostIdleLuaBytes = 32 * kMiB;  // of a state that runs 
 // Lua gets no block of this size, because filling it takes seconds. The second is for a resolver.
 inline constexpr size_t kRefusedLuaBytes = 1024 * kMiB;
 inline constexpr size_t kPureRefusedBytes = 64 * kMiB;
+// One run of a resolver, beside the copies of its values.
+inline constexpr size_t kPureRunBytes = 64 * kMiB;
+// Large blocks of Lua since its last full collection.
+inline constexpr size_t kMostGarbageBytes = 16 * kMiB;
 inline constexpr size_t kMostCompiledBytes = 128 * kMiB;
 inline constexpr size_t kMostLibraryBytes = 128 * kMiB;  // the texts of all libraries
 

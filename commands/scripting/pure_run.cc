@@ -5,12 +5,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budgets.h"
+
 namespace cartwheel {
 namespace {
 
 constexpr int64_t kPureRunUs = 100'000;
 constexpr size_t kPureBytesPerUs = 100;
-constexpr size_t kPureRunBytes = 64 << 20;
 // The arguments, their pieces, Lua's buffer, and the result.
 constexpr size_t kPureCopies = 4;
 // A state of this size waits for no other.

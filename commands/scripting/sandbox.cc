@@ -309,7 +309,6 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
 bool Sandbox::holds_much() const { return bytes_ > kMostIdleLuaBytes; }
 
 void Sandbox::CollectAfterLargeBlocks(lua_State* lua) {
-  constexpr size_t kMostGarbageBytes = 16 << 20;
   if (paid_bytes_ < kMostGarbageBytes) return;
   lua_gc(lua, LUA_GCCOLLECT, 0);
   paid_bytes_ = 0;
