@@ -37,6 +37,8 @@ inline constexpr size_t kMostPublishedBytes = 64 * kMiB;
 inline constexpr size_t kMostJsonBytes = 64 * kMiB;
 // A pattern in a JSON path: for the visited joins, and again for PCRE2's stack.
 inline constexpr size_t kMostJsonPatternBytes = 16 * kMiB;
+// Three or more siblings of one key. Each put writes them all again, so they cost their square.
+inline constexpr size_t kMostSiblingBytes = 8 * kMiB;
 // A Bloom filter grows up to this size.
 inline constexpr uint64_t kMostBloomBytes = 512 * kMiB;
 inline constexpr size_t kMostHttpBodyBytes = 16 * kMiB;

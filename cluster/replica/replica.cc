@@ -12,6 +12,7 @@
 #include "storage/collection/roots.h"
 #include "storage/given_context.h"
 #include "storage/shown.h"
+#include "storage/sibling_bounds.h"
 #include "storage/successor.h"
 
 namespace cartwheel {
@@ -79,8 +80,7 @@ Dot Replica::FirstDot(const Object& object, uint64_t mark, int64_t wall_ms) {
 }
 
 // An object that was already past the bounds may be written as long as it does not grow.
-bool Replica::PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const {
-  if (CountVersions(next) > std::max<size_t>(limits_.siblings_max, siblings_before)) return true;
+bool Replica::PastBounds(const Object& next, size_t bytes_before) const {
   return ByteSize(next) > std::max<size_t>(limits_.object_max_bytes, bytes_before);
 }
 
@@ -164,6 +164,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   const size_t bytes_before = BytesOf(current);
   Object next = std::move(current.object);
   const size_t siblings_before = CountVersions(next);
+  const bool puts_value = version.kind == Kind::kValue;
   ElementTombstones tombstones;
   if (notes_removal && version.kind == Kind::kTombstone) tombstones = {next, self_, sibling.time};
   Dot next_dot{sibling.dot.actor, sibling.dot.counter + 1};
@@ -171,7 +172,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
     // A plain write covers all siblings here, so its delta is the whole new object.
     if (!TryPutInto(&next, version.context, std::move(sibling))) return LostPage();
     minted.delta = std::move(next);
-    if (PastBounds(minted.delta, siblings_before, bytes_before)) {
+    if (PastBounds(minted.delta, bytes_before)) {
       return Error(ErrorCode::kTooMany, "the value is past object-max-bytes");
     }
     if (!tombstones.empty()) tombstones.MoveInto(&minted.delta, &next_dot);
@@ -183,8 +184,14 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   const bool spreads_all = NeedsShorterContext(next, version.operation, version.context);
   minted.delta = spreads_all ? next : DeltaOf(version.context, *next.Find(version.operation));
   EmptyDead(&next, view);
-  if (PastBounds(next, siblings_before, bytes_before)) {
-    return Error(ErrorCode::kTooMany, "the key has too many siblings: merge them first");
+  const std::string_view refusal = RefusalOfSiblings(
+      {siblings_before, bytes_before}, {CountVersions(next), ByteSize(next)}, limits_.siblings_max);
+  if (puts_value && !refusal.empty()) {
+    // The code stands for the line's first word.
+    return Error(ErrorCode::kTooMany, std::string(refusal.substr(refusal.find(' ') + 1)));
+  }
+  if (PastBounds(next, bytes_before)) {
+    return Error(ErrorCode::kTooMany, "the siblings are past object-max-bytes: merge them first");
   }
   if (!tombstones.empty()) tombstones.MoveInto(&next, &next_dot, &minted.delta);
   if (next.siblings.size() > 1) ++counters_->siblings_created;

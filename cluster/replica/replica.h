@@ -428,7 +428,7 @@ class Replica {
                  const View& view) const;
   Object LoadForMerge(const KeyRef& key);
   bool FinishMerge(const KeyRef& key, const Object& incoming, Object* current);
-  bool PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const;
+  bool PastBounds(const Object& next, size_t bytes_before) const;
   // Empties the values that are surely dead. Returns whether there were any.
   bool EmptyDead(Object* object, const View& view) const {
     return DropDeadBytes(object, SurelyAt(view));

@@ -13,14 +13,13 @@
 #include "commands/siblings/sibling_host.h"
 #include "storage/given_context.h"
 #include "storage/shown.h"
+#include "storage/sibling_bounds.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr std::string_view kNotCurrent =
     "CONFLICT the key has changed since that context was read: read it again";
-constexpr std::string_view kTooManySiblings =
-    "TOOMANYSIBLINGS the key has too many siblings: merge them first";
 
 // Returns nothing after an error.
 std::optional<DynOptions> DynOptionsOf(Execution& x) {
@@ -62,21 +61,19 @@ void GetSiblings(Execution& x) {
 // Whether the put fits beside the live versions that it leaves. Otherwise the reply is an error.
 bool HasRoomBeside(Execution& x, const Workspace::Entry& entry, const CausalContext& given,
                    const Sibling& put) {
-  size_t before = 0;
-  size_t after = put.kind == Kind::kValue ? 1 : 0;
-  size_t bytes = put.bytes.size();
+  SiblingsSize before;
+  SiblingsSize after{put.kind == Kind::kValue ? 1U : 0U, put.bytes.size()};
   for (const Sibling& version : entry.object.siblings) {
     if (!IsShown(entry.object, version, entry.view)) continue;
-    ++before;
+    before = {before.count + 1, before.bytes + version.size()};
     if (given.Contains(version.dot) || given.Contains(version.OwnOrigin().dot)) continue;
-    ++after;
-    bytes += version.size();
+    after = {after.count + 1, after.bytes + version.size()};
   }
-  if (after > std::max<size_t>(before, x.settings().siblings_max)) {
-    x.Refuse(kTooManySiblings);
+  if (const auto why = RefusalOfSiblings(before, after, x.settings().siblings_max); !why.empty()) {
+    x.Refuse(why);
     return false;
   }
-  return (put.kind != Kind::kValue || x.HasRoomFor(bytes)) && x.AffordsCopy(bytes);
+  return (put.kind != Kind::kValue || x.HasRoomFor(after.bytes)) && x.AffordsCopy(after.bytes);
 }
 
 void WriteSibling(Execution& x, Kind kind) {

@@ -308,6 +308,20 @@ class Writes(WithKey):
         in_multi(self.client, [("DYN.PUT", self.key, context, "merged")])
         self.assert_values("merged")
 
+    def test_large_versions_refuse_a_third_but_never_a_merge(self):
+        large = "v" * (5 << 20)
+        context = self.client.call("DYN.PUT", self.key, "", "small")
+        put_siblings(self.client, self.key, "first" + large, "other")
+        # One put adds a version, and the other lets a version grow.
+        for put in (("DYN.PUT", self.key, "", large), ("DYN.PUT", self.key, context, large)):
+            for reply in (self.client.ask(*put), in_multi(self.client, [put])[0]):
+                self.assert_error(reply, "^TOOMANYSIBLINGS .* 8 MiB")
+        context, values = self.client.call("DYN.GET", self.key)
+        self.assertEqual(len(values), 3)
+        self.client.call("DYN.PUT", self.key, context, "merged" + large)
+        self.client.call("DYN.PUT", self.key, "", "second" + large)
+        self.assertEqual(len(self.client.call("DYN.GET", self.key)[1]), 2)
+
     def test_reused_replies_stay_small_and_cover_no_unseen_value(self):
         # EXPIRE leaves a copy, which would die with its origin if a context covered that.
         call_all(self.client, [("SET", self.key, "bystander"), ("EXPIREAT", self.key, FAR)])

@@ -68,6 +68,6 @@ ORIGIN_MUTANTS = [
     mutant("a total forgets the cut of its part", COUNTER, "Wrapped(named->cut + sum)", "sum",
            "AResetCountsOnceIf*"),
     mutant("copies count towards siblings-max", REPLICA,
-           "if (CountVersions(next) > std::max", "if (next.siblings.size() > std::max",
+           "{CountVersions(next), ByteSize(next)}", "{next.siblings.size(), ByteSize(next)}",
            "CopiesDoNotCount*"),
 ]
