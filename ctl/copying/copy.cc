@@ -14,16 +14,26 @@
 namespace cartwheel::ctl {
 namespace {
 
+// The binding names every field, so a new one cannot be forgotten.
 void AddCounts(const LoadCounts& more, LoadCounts* sum) {
-  sum->written += more.written;
-  sum->stayed += more.stayed;
-  sum->expired += more.expired;
-  sum->left_out += more.left_out;
-  sum->unknown += more.unknown;
-  sum->indexes_written += more.indexes_written;
-  sum->indexes_stayed += more.indexes_stayed;
+  const auto& [written, stayed, expired, left_out, unknown, libraries_written, libraries_stayed,
+               indexes_written, indexes_stayed, resolvers_written, resolvers_stayed, resolvers_left,
+               resolver_refusal, retries] = more;
+  sum->written += written;
+  sum->stayed += stayed;
+  sum->expired += expired;
+  sum->left_out += left_out;
+  sum->unknown += unknown;
   // Every master of a cluster has the same libraries.
-  sum->libraries_written = std::max(sum->libraries_written, more.libraries_written);
+  sum->libraries_written = std::max(sum->libraries_written, libraries_written);
+  sum->libraries_stayed = std::max(sum->libraries_stayed, libraries_stayed);
+  sum->indexes_written += indexes_written;
+  sum->indexes_stayed += indexes_stayed;
+  sum->resolvers_written += resolvers_written;
+  sum->resolvers_stayed += resolvers_stayed;
+  sum->resolvers_left += resolvers_left;
+  if (resolvers_left > 0) sum->resolver_refusal = resolver_refusal;
+  sum->retries += retries;
 }
 
 class Copying {

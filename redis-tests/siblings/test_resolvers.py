@@ -386,8 +386,11 @@ class OwnRings(SiblingsTest):
         self.assertIn("resolver", run_ctl("-p", node.port, "backup", file).stderr)
 
         target, restored = self.one_node()
-        run_ctl("-p", target.port, "restore", file)
+        self.assertIn("Set 3 resolvers", run_ctl("-p", target.port, "restore", file).stdout)
         self.assertEqual(resolvers(restored), resolvers(client))
+        restored.call("ACL", "SETUSER", "default", "-dyn.resolver|restore")
+        self.assertIn("left behind 3 resolvers: NOPERM",
+                      run_ctl("-p", target.port, "restore", file).stderr)
         self.assertEqual([values_of(restored, key) for key in keys], [[b"lamp", b"book"]] * 3)
         self.assertEqual(restored.call("GET", "cart:1"), b"book,lamp")
 
