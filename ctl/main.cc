@@ -11,10 +11,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cluster/api/release.h"
 #include "ctl/frame/stop.h"
 #include "ctl/subcommands/table.h"
+#include "io/process/arguments.h"
 #include "io/process/standard_files.h"
 
 namespace cartwheel::ctl {
@@ -27,7 +29,7 @@ constexpr Argument kCommonArguments[] = {
     {"-h", "HOST", "a node of the ring (default 127.0.0.1)"},
     {"-p", "PORT", "its port (default 6379)"},
     {"-u", "URL", "the same as redis://[[user:]password@]host[:port], or rediss:// for TLS"},
-    {"-a", "PASSWORD", "the password; REDISCLI_AUTH hides it from the list of processes"},
+    {"-a", "PASSWORD", "the password; REDISCLI_AUTH keeps it off the command line"},
     {"--user", "NAME", "the user; it needs a password"},
     {"--tls", "", "use TLS"},
     {"--cacert", "FILE", "the authorities to trust (default: the system's)"},
@@ -84,7 +86,7 @@ Result<Endpoint> RingOf(const Invocation& given) {
   ring.port = static_cast<uint16_t>(port->value_or(ring.port));
   ring.user = given.Text("--user", ring.user);
   if (given.Has("-a")) ring.password = given.Text("-a");
-  const char* const from_environment = std::getenv("REDISCLI_AUTH");
+  const char* const from_environment = std::getenv(kRingPassword);
   if (!ring.password && from_environment != nullptr && *from_environment != '\0') {
     ring.password = from_environment;
   }
@@ -115,6 +117,26 @@ int RefuseUsage(const std::string& why, std::span<char*> words) {
   return kUsageStatus;
 }
 
+// For the list of processes: a `*` stands for the password of -a, and for the login in a URL.
+std::vector<std::string> WithoutPasswordWords(std::span<char*> words) {
+  std::vector<std::string> shown;
+  bool is_password = false;
+  for (std::string word : words) {
+    const bool takes_password = !is_password && word == "-a";
+    const size_t scheme = word.find("://");
+    const size_t at = word.rfind('@');
+    if (std::exchange(is_password, takes_password)) {
+      word = word.empty() ? "" : "*";
+    } else if (word.starts_with("-a") && !takes_password) {
+      word = "-a*";
+    } else if (at != std::string::npos && scheme < at && scheme + 3 < at) {
+      word.replace(scheme + 3, at - scheme - 3, "*");
+    }
+    shown.push_back(std::move(word));
+  }
+  return shown;
+}
+
 int Main(std::span<char*> words) {
   CLI::App app("Works on a running ring of Cartwheel nodes.", "cartwheelctl");
   app.set_help_flag("--help", "print this text; after a command, print that command's");
@@ -141,6 +163,7 @@ int Main(std::span<char*> words) {
       if (!option.empty() && given.count(name) + given.count(option) == 0)
         return RefuseUsage(std::string(name).append(" is required, or ").append(option), words);
     }
+    ShowArgumentsAs(words, WithoutPasswordWords(words));
     return RunSubcommand(*row, app);
   }
   return RefuseUsage("name a command: " + names, words);

@@ -1,5 +1,5 @@
 # A ring of three in containers. It needs Compose 2.23.1 or later. In this directory:
-#   printf 'CLUSTER_SECRET=%s\nPASSWORD=%s\n' $(openssl rand -hex 24) $(openssl rand -hex 16) > .env
+#   (umask 077; printf 'CLUSTER_SECRET=%s\nPASSWORD=%s\n' $(openssl rand -hex 24) $(openssl rand -hex 16) > .env)
 #   echo RECIPE=queue >> .env    # or cache or store; only before the first start
 #   docker compose up
 # Without a recipe, the ring is standalone and not strict.

@@ -1,5 +1,5 @@
 # A ring of three. Build the image of deploy/Containerfile, push it, and put its name below. Then:
-#   printf 'cluster-secret %s\nrequirepass %s\n' $(openssl rand -hex 24) $(openssl rand -hex 16) > secrets.conf
+#   (umask 077; printf 'cluster-secret %s\nrequirepass %s\n' $(openssl rand -hex 24) $(openssl rand -hex 16) > secrets.conf)
 #   kubectl create secret generic cartwheel --from-file=secrets.conf
 #   kubectl apply -f deploy/kubernetes.yaml
 # It needs Kubernetes 1.25 or later. Clients use cartwheel:6379. Before you lower `replicas`, let the

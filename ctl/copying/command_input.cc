@@ -11,10 +11,12 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "ctl/frame/endpoint.h"
 #include "ctl/frame/stop.h"
 
 namespace cartwheel::ctl {
@@ -90,6 +92,8 @@ Result<std::unique_ptr<CommandInput>> CommandInput::Start(const std::string& com
   input->write_fd_ = ends[1];
   fcntl(input->write_fd_, F_SETFL, O_NONBLOCK);
   std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, the command's status would be lost
+  unsetenv(kRingPassword);
+  unsetenv(kSourcePassword);
   // Debian 12's sh has no pipefail, so it reports only the last program of a pipeline.
   int error = SpawnShell({"bash", "-o", "pipefail", "-c", "--", command}, ends[0], &input->shell_);
   if (error == ENOENT) error = SpawnShell({"/bin/sh", "-c", command}, ends[0], &input->shell_);

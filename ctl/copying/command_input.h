@@ -17,7 +17,8 @@ namespace cartwheel::ctl {
 
 class CommandInput {
  public:
-  // The command has no terminal, and its standard output goes to our standard error.
+  // The command has no terminal, and its standard output goes to our standard error. This takes
+  // the passwords out of the environment.
   static Result<std::unique_ptr<CommandInput>> Start(const std::string& command);
   CommandInput(const CommandInput&) = delete;
   CommandInput& operator=(const CommandInput&) = delete;

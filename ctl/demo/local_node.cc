@@ -49,7 +49,7 @@ void LocalNode::AskToStop() const {
 }
 
 Result<void> LocalNode::Start(std::vector<std::string> words) {
-  const int log = open(log_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  const int log = open(log_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
   if (log >= 0) {
     log_begin_ = lseek(log, 0, SEEK_END);
     // The nodes may fill the disk as they start. If possible, this keeps room to say so.

@@ -15,6 +15,10 @@
 
 namespace cartwheel::ctl {
 
+// The variables of the environment that may hold a password.
+inline constexpr char kRingPassword[] = "REDISCLI_AUTH";
+inline constexpr char kSourcePassword[] = "CARTWHEEL_SOURCE_AUTH";
+
 // The files that --cacert, --cert and --key name. Each may be empty.
 struct TlsFiles {
   std::string cacert;
@@ -40,9 +44,9 @@ struct Endpoint {
   uint16_t port = 6379;
   std::string user;  // empty: the default user
   std::optional<std::string> password;
-  std::shared_ptr<TlsDialler> tls;                       // null: plain text
-  std::string_view password_variable = "REDISCLI_AUTH";  // for the error that asks for a password
-  bool is_of_ring = false;                               // false for the source of an import
+  std::shared_ptr<TlsDialler> tls;                     // null: plain text
+  std::string_view password_variable = kRingPassword;  // for the error that asks for a password
+  bool is_of_ring = false;                             // false for the source of an import
   // For a node that the user has named (ctl/frame/level.h). Its fellow members need no check, so At
   // drops this.
   bool checks_level = false;

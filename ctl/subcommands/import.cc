@@ -13,8 +13,6 @@
 namespace cartwheel::ctl {
 namespace {
 
-constexpr char kSourcePassword[] = "CARTWHEEL_SOURCE_AUTH";
-
 constexpr Argument kImportArguments[] = {
     {"SOURCE", "",
      "an RDB file, - for standard input, or redis://[[user:]password@]host[:port], or rediss:// "

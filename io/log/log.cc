@@ -61,7 +61,7 @@ spdlog::logger& TheLogger() {
 
 Result<void> OpenLog(const std::string& path, std::optional<LogLevel> level) {
   const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC;
-  const int output = path.empty() ? STDOUT_FILENO : open(path.c_str(), flags, 0666);
+  const int output = path.empty() ? STDOUT_FILENO : open(path.c_str(), flags, 0600);
   if (output < 0) {
     return Error(ErrorCode::kIo,
                  fmt::format("option 'logfile': bad value '{}': {}", path, std::strerror(errno)));

@@ -4,12 +4,25 @@ different."""
 import os
 import re
 import unittest
+from pathlib import Path
 
+from cluster import wait_until
 from configured import Configured
 from ctl import ctl_json, run_ctl
 
 
 class Text(Configured):
+
+    def test_other_users_of_the_machine_see_no_secret(self):
+        log = self.folder / "own.log"
+        process = self.launch("", "--requirepass", "hunter1", "--cluster-secret " + "hunter2" * 3,
+                              "--user", "app", "on", ">hunter3", "--logfile", str(log),
+                              "--rename-command", "sync", "hunter4")
+        wait_until(lambda: log.exists() and ", data in " in log.read_text(), self.log)
+        self.assertEqual(log.stat().st_mode & 0o077, 0)
+        shown = Path(f"/proc/{process.pid}/cmdline").read_text()
+        self.assertNotIn("hunter", shown)
+        self.assertIn(f"--logfile\0{log}\0", shown)
 
     def test_the_log_is_utf8_without_controls(self):
         client = self.start("engine memory\n")

@@ -68,6 +68,23 @@ bool IsHiddenOption(std::string_view name) {
   return IsSecretOption(name) && !EqualsIgnoreCase(name, "requirepass");
 }
 
+// As in Redis, a flag and its value may be one argument. A command's new name is a secret, too.
+std::vector<std::string> WithoutSecretFlags(std::span<const std::string> arguments) {
+  std::vector<std::string> shown;
+  bool hides = false;
+  for (const std::string& word : arguments) {
+    if (!word.starts_with("--")) {
+      shown.push_back(hides && !word.empty() ? "*" : word);
+      continue;
+    }
+    const std::string flag = word.substr(0, word.find_first_of(" \t="));
+    const std::string_view name = std::string_view(flag).substr(2);
+    hides = IsSecretOption(name) || EqualsIgnoreCase(name, "rename-command");
+    shown.push_back(hides && flag != word ? flag + " *" : word);
+  }
+  return shown;
+}
+
 std::string ShownValue(std::string_view name, std::span<const std::string> words) {
   // A misspelt `user` line still has its passwords.
   const bool has_password =

@@ -4,6 +4,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/table/command_table.h"
 
@@ -18,6 +19,9 @@ void HideSecrets(const CommandRow& command, std::span<std::string> words);
 bool IsSecretOption(std::string_view name);
 // True when not even CONFIG GET shows its value. It does show requirepass, as in Redis.
 bool IsHiddenOption(std::string_view name);
+
+// The server's arguments for the list of processes. A `*` stands for each secret.
+std::vector<std::string> WithoutSecretFlags(std::span<const std::string> arguments);
 
 // An option's value for an error message, with secrets redacted.
 std::string ShownValue(std::string_view name, std::span<const std::string> words);

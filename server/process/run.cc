@@ -5,14 +5,18 @@
 #include <csignal>
 #include <cstdio>
 #include <span>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster/api/release.h"
 #include "io/log/log.h"
+#include "io/process/arguments.h"
 #include "io/process/signals.h"
 #include "server/commands/families.h"
 #include "server/memory/large_blocks.h"
 #include "server/options/options.h"
+#include "server/options/secrets.h"
 #include "server/process/config_check.h"
 #include "server/process/driver.h"
 #include "server/process/first_load.h"
@@ -53,7 +57,11 @@ Result<int> Serve(const CommandLine& command_line, Service* service) {
 
 int RunCommandLine(int argc, char** argv) {
   InstallCommands();
-  Result<CommandLine> command_line = ParseCommandLine(std::span(argv + 1, argv + argc));
+  const std::vector<std::string> words(argv, argv + argc);
+  ShowArgumentsAs(std::span(argv, argv + argc), WithoutSecretFlags(words));
+  std::vector<const char*> arguments;
+  for (const std::string& word : std::span(words).subspan(1)) arguments.push_back(word.c_str());
+  Result<CommandLine> command_line = ParseCommandLine(arguments);
   if (!command_line) return ExitWith(command_line.error());
   if (command_line->help) {
     std::fputs(HelpText().c_str(), stdout);
