@@ -118,6 +118,10 @@ class StaysRefused(WithNodes):
         node = self.lone(cluster_secret="fifteen bytes..")
         self.assert_refused(node, "it has 15 bytes", "give all nodes the same longer one")
 
+    def test_a_published_secret(self):
+        node = self.lone(cluster_secret="32-random-characters-for-all-nodes")
+        self.assert_refused(node, "a sample from a README")
+
     def test_an_unsigned_context(self):
         client = self.start(self.lone())
         client.call("SET", "k", "v")

@@ -13,6 +13,7 @@
 #include "io/process/machine_memory.h"
 #include "server/options/config_file.h"
 #include "server/options/config_text.h"
+#include "server/options/secrets.h"
 #include "storage/position.h"
 #include "values/bloom.h"
 #include "values/float_text.h"
@@ -186,6 +187,7 @@ std::string ReadClusterSecret(Options* options, Words words) {
   if (words.size() == 1 && words[0].empty()) words = {};
   for (const std::string& secret : words) {
     if (secret.size() > kMostBytes) return "argument is too long";
+    if (secret == "32-random-characters-for-all-nodes") return std::string(kPublishedSecret);
     if (secret.size() >= kLeastBytes) continue;
     return fmt::format(
         "it has {} bytes, and must have {} or more: give all nodes the same longer one, such as "

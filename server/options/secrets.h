@@ -12,6 +12,10 @@ namespace cartwheel {
 
 inline constexpr std::string_view kRedacted = "(redacted)";
 
+inline constexpr std::string_view kPublishedSecret =
+    "this is a sample from a README, which anybody can read: give all nodes the same random one, "
+    "such as the output of `head -c 32 /dev/urandom | base64`";
+
 // Writes kRedacted over the passwords among a command's words.
 void HideSecrets(const CommandRow& command, std::span<std::string> words);
 
