@@ -94,9 +94,11 @@ Result<std::unique_ptr<CommandInput>> CommandInput::Start(const std::string& com
   std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, the command's status would be lost
   unsetenv(kRingPassword);
   unsetenv(kSourcePassword);
-  // Debian 12's sh has no pipefail, so it reports only the last program of a pipeline.
-  int error = SpawnShell({"bash", "-o", "pipefail", "-c", "--", command}, ends[0], &input->shell_);
-  if (error == ENOENT) error = SpawnShell({"/bin/sh", "-c", command}, ends[0], &input->shell_);
+  // Without these options, a shell reports only its last program. Debian 12's sh has no pipefail.
+  const int error =
+      SpawnShell({"bash", "-e", "-o", "pipefail", "-O", "inherit_errexit", "-c", "--", command},
+                 ends[0], &input->shell_);
+  if (error == ENOENT) return Error(ErrorCode::kIo, "--to-command needs bash, which PATH lacks");
   if (error != 0) return CannotRunCommand(error);
   if (auto guarded = input->StartGuard(); !guarded) {
     kill(-input->shell_, SIGKILL);

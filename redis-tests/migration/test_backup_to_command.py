@@ -68,6 +68,8 @@ class ToCommand(unittest.TestCase):
                                    ("no-such-uploader", "status 127"),
                                    ("cat > /dev/null; exit 4", "status 4"),
                                    ("(cat; exit 5) | cat > /dev/null", "status 5"),
+                                   ("(cat > /dev/null; exit 6)\necho deleted", "status 6"),
+                                   ("x=$(cat > /dev/null; false; true); true", "status 1"),
                                    ("cat > /dev/null; kill -KILL $$", "signal 9"),
                                    ("sleep 600 <&0 & kill -KILL $$", "signal 9")):
                 with self.subTest(command=command, size=len(value)):
@@ -108,6 +110,8 @@ class ToCommand(unittest.TestCase):
         for words, cause in (((*self.words, "cat", "file"), "not both"),
                              ((*self.words, " "), "needs a command")):
             self.assertIn(cause, run_ctl(*words, status=1).stderr)
+        self.assertIn("needs bash",
+                      run_ctl(*self.words, "cat", status=1, environment={"PATH": "/none"}).stderr)
 
 
 if __name__ == "__main__":
