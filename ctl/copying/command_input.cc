@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "ctl/copying/command_killer.h"
 #include "ctl/frame/endpoint.h"
 #include "ctl/frame/stop.h"
 
@@ -23,7 +24,6 @@ namespace cartwheel::ctl {
 namespace {
 
 constexpr int kCommandLookMs = 20;
-constexpr int kCommandGraceMs = 5000;  // between SIGTERM and SIGKILL
 
 tl::unexpected<Status> CannotRunCommand(int error) {
   return Error(ErrorCode::kIo, "cannot run the command: " + std::generic_category().message(error));
@@ -39,7 +39,7 @@ tl::unexpected<Status> CommandFailure(int wait_status) {
   return Error(ErrorCode::kIo, fmt::format("the command {}, so this backup does not count", how));
 }
 
-// Returns an errno, or 0. In a session of its own, all of the command can be killed at once.
+// Returns an errno, or 0. The command's own session tells which processes belong to it.
 int SpawnShell(std::vector<std::string> words, int input, pid_t* shell) {
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
@@ -64,22 +64,16 @@ int SpawnShell(std::vector<std::string> words, int input, pid_t* shell) {
 // The guard is a process that holds the command's input open, even if this program gets SIGKILL.
 // The first byte from `orders` closes that input, and the second ends the guard. If `orders` closes
 // earlier, the guard kills the command.
-[[noreturn]] void GuardCommand(int orders, int input, pid_t group) {
+[[noreturn]] void GuardCommand(int orders, int input, pid_t session) {
   setsid();
   std::signal(SIGINT, SIG_IGN);
   std::signal(SIGTERM, SIG_IGN);
   char order = 0;
   if (read(orders, &order, 1) == 1) {
-    close(input);
+    close(std::exchange(input, -1));
     if (read(orders, &order, 1) == 1) _exit(0);
   }
-  kill(-group, SIGTERM);
-  for (int waited_ms = 0; waited_ms < kCommandGraceMs; waited_ms += kCommandLookMs) {
-    if (kill(-group, 0) != 0) _exit(0);
-    SleepMs(kCommandLookMs);
-  }
-  kill(-group, SIGKILL);
-  _exit(0);
+  KillCommandAndExit(session, input);
 }
 
 }  // namespace
@@ -114,6 +108,7 @@ Result<void> CommandInput::StartGuard() {
   guard_ = fork();
   if (guard_ == 0) {
     close(guard_fd_);
+    close(read_fd_);
     GuardCommand(orders[0], write_fd_, shell_);
   }
   const int error = errno;
@@ -123,11 +118,11 @@ Result<void> CommandInput::StartGuard() {
 }
 
 CommandInput::~CommandInput() {
-  if (guard_fd_ >= 0) close(guard_fd_);
-  if (shell_ > 0 && !wait_status_) waitpid(shell_, nullptr, 0);
-  if (guard_ > 0) waitpid(guard_, nullptr, 0);
-  if (write_fd_ >= 0) close(write_fd_);
   close(read_fd_);
+  if (guard_fd_ >= 0) close(guard_fd_);
+  if (guard_ > 0) waitpid(guard_, nullptr, 0);
+  if (shell_ > 0) HasEnded();
+  if (write_fd_ >= 0) close(write_fd_);
 }
 
 // This fails only if somebody has killed the guard. It then holds nothing open.

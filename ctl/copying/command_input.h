@@ -38,7 +38,7 @@ class CommandInput {
   int read_fd_ = -1;  // stays open here, to count the bytes that the command has left
   int write_fd_ = -1;
   int guard_fd_ = -1;
-  pid_t shell_ = 0;  // also the id of the command's process group
+  pid_t shell_ = 0;  // also the id of the command's session
   pid_t guard_ = 0;
   std::optional<int> wait_status_;  // of the shell, once it has ended
 };

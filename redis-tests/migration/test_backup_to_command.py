@@ -1,6 +1,7 @@
 """`backup --to-command` succeeds, and counts, only if its command has taken the whole backup."""
 
 import json
+import os
 import pathlib
 import random
 import signal
@@ -88,6 +89,37 @@ class ToCommand(unittest.TestCase):
             wait_until(lambda: not runs(shell))
             self.assertFalse((self.scratch / "stored").exists())
         self.assertFalse(self.has_counted())
+
+    def test_that_also_holds_behind_a_pipe_and_a_wrapper(self):
+        self.call("SET", "large", NOISE)
+        upload = self.scratch / "upload"
+        upload.write_text("#!/bin/sh\ntrap 'timeout 1 cat > /dev/null && touch stored; exit' TERM\n"
+                          "head -c 9 > /dev/null; sleep 600 & echo $$ > pid; wait\n")
+        upload.chmod(0o755)
+        for wrapper in "", "timeout 600", "setsid":
+            process, shell = self.start(f"cat | {wrapper} ./upload")
+            process.kill()
+            wait_until(lambda: not runs(shell))
+            self.assertFalse((self.scratch / "stored").exists(), wrapper)
+
+    def test_a_reader_that_cannot_be_killed_sees_no_end_either(self):
+        self.call("SET", "large", NOISE)
+        process, shell = self.start("echo $$ > pid; exec sleep 600")
+        reader = os.open(f"/proc/{shell}/fd/0", os.O_RDONLY | os.O_NONBLOCK)
+        self.addCleanup(os.close, reader)
+        process.terminate()
+        process.communicate(timeout=PATIENT_SECONDS)
+        with self.assertRaises(BlockingIOError):
+            while os.read(reader, len(NOISE)):
+                pass
+
+    def test_neither_the_command_nor_the_list_of_processes_gets_the_password(self):
+        self.call("CONFIG", "SET", "requirepass", "hunter2")
+        command = "cat > /dev/null; env; cat /proc/$PPID/cmdline"
+        for login in ((), ("-a", "hunter2"), ("-ahunter2",), ("-u", "redis://:hunter2@127.0.0.1")):
+            said = run_ctl(*login, *self.words, command, environment={"REDISCLI_AUTH": "hunter2"})
+            self.assertIn("--to-command", said.stderr)
+            self.assertNotIn("hunter2", said.stderr)
 
     def test_a_signal_also_ends_the_wait_for_the_upload(self):
         process, upload = self.start("cat > /dev/null; sleep 600 & echo $! > pid; wait")
