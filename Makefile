@@ -11,7 +11,7 @@ CONFIGURE = cmake -G Ninja $(CCACHE) -S .
 # standalone, cluster or both. `strict` is standalone and strict.
 MODE =
 RECIPE = $(filter cache queue store,$(MODE))
-REDIS_MODE_FLAGS = --redis-mode $(patsubst strict,standalone --strict 0-15,$(MODE))
+REDIS_MODE_FLAGS = --redis-mode $(patsubst strict,standalone --strict all,$(MODE))
 MODE_FLAGS = $(if $(RECIPE),--profile deploy/profiles/$(RECIPE).conf,$(REDIS_MODE_FLAGS))
 RUN_DIR = data$(if $(RECIPE),/recipe-$(RECIPE))
 # The number of sites of `make run`. A node keeps its site, so each number has its own directory.

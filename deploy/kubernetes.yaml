@@ -11,7 +11,7 @@ data:
   cartwheel.conf: |
     redis-mode standalone
     # For job queues and locks, before the first start (docs/strict.md):
-    # strict 0-15
+    # strict all
     # For a ring in several data centres, before the first start (docs/sites.md):
     # site default
     bind 0.0.0.0 -::

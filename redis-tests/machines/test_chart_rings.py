@@ -44,7 +44,7 @@ class Recipes(Release):
 
     def test_a_queue_has_each_slot_in_each_zone(self):
         self.install(profile="queue", zones=ZONES)
-        self.assert_ring(3, strict="0-15")
+        self.assert_ring(3, strict="all")
 
     def test_a_cache_has_its_two_replicas_in_two_zones(self):
         self.install(profile="cache", zones=ZONES, nodes=6)

@@ -22,7 +22,8 @@ class Option(Configured):
 
     def test_a_start_and_a_check_name_the_way_out(self):
         for text, way_out in (
-                ("strict all", "such as 0-15"),
+                ("strict every", "such as 0-15"),
+                ("strict all\ndatabases 300\nredis-mode standalone", "at most 256"),
                 ("strict 0-3", "database 0 is spread.*redis-mode standalone"),
                 ("strict 1-3\ntogether 1-2", "database 3 is spread.*`together`"),
                 ("strict 1-16", "no database 16.*`databases`"),
@@ -37,6 +38,11 @@ class Option(Configured):
         self.assertIn("immutable", str(client.ask("CONFIG", "SET", "strict", "1")))
         client.call("CONFIG", "REWRITE")
         self.assertIn("strict 1-3,7\n", (self.folder / "redis.conf").read_text())
+
+    def test_the_recipe_for_queues_covers_all_databases(self):
+        client = self.start(f"include {ROOT}/deploy/profiles/queue.conf\ndatabases 32\n")
+        self.assertEqual([pairs(row)["db"] for row in client.call("DYN.STRICT")], list(range(32)))
+        self.assertEqual(client.call("CONFIG", "GET", "strict"), [b"strict", b"all"])
 
     def demo(self, port, *flags):
         """Returns what it prints until it is ready."""

@@ -41,7 +41,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.settings.placement = options.placement;
   node.settings.keys = {options.partitioner, options.together};
   node.settings.tokens = options.tokens;
-  node.strict = options.strict;
+  node.strict = options.StrictSet();
   node.read_lease_ms = options.ReadLeaseMs();
   node.partitions_given = options.Given("partitions");
   node.placement_given = options.Given("placement");

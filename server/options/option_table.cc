@@ -179,9 +179,9 @@ constexpr OptionRow kTable[] = {
      "databases whose keys share one slot, so that commands on them are atomic (0-15, 1-3,7, none)",
      false, ReadDatabases<&Options::together>, PrintDatabases<&Options::together>},
     {"strict", "none",
-     "a new ring's databases that act as one Redis also when a node fails, such as 0-15; each "
-     "must be unsharded (together)",
-     false, ReadDatabases<&Options::strict>, PrintDatabases<&Options::strict>},
+     "a new ring's databases that act as one Redis also when a node fails, such as 1-3 or all; "
+     "each must be unsharded (together)",
+     false, ReadStrict, PrintStrict},
     {"weight", "1", "this node's capacity: its share of the ring", false, ReadWeight, PrintWeight},
     {"zone", "default", "this node's failure zone; replicas go to different zones first", false,
      ReadName<&Options::zone, 255>, PrintText<&Options::zone>},

@@ -191,6 +191,14 @@ template <auto kField>
 std::string PrintDatabases(const Options& options) {
   return (options.*kField).ToString();
 }
+inline std::string ReadStrict(Options* options, Words words) {
+  options->strict.reset();
+  if (words.size() == 1 && EqualsIgnoreCase(words[0], "all")) return {};
+  return ReadDatabaseSet(words, &options->strict.emplace());
+}
+inline std::string PrintStrict(const Options& options) {
+  return options.strict ? options.strict->ToString() : "all";
+}
 std::string ReadSite(Options* options, Words words);
 std::string ReadWeight(Options* options, Words words);
 std::string PrintWeight(const Options& options);

@@ -68,7 +68,8 @@ std::string WhyNotStrict(const Options& options) {
   const std::vector<uint32_t> databases = options.StrictDatabases();
   if (databases.empty()) return {};
   if (databases.size() > kMostStrictDatabases) {
-    return fmt::format("a ring has at most {} strict databases: name fewer", kMostStrictDatabases);
+    return fmt::format("a ring has at most {} strict databases: name fewer, or see `databases`",
+                       kMostStrictDatabases);
   }
   if (databases.back() >= std::min<uint32_t>(options.databases, kSelectableDatabases)) {
     return fmt::format("there is no database {}: leave it out, or see `databases`",
@@ -149,11 +150,16 @@ bool Options::Given(std::string_view name) const {
   return std::find(given.begin(), given.end(), name) != given.end();
 }
 
+TogetherSet Options::StrictSet() const {
+  return strict.value_or(TogetherSet(0, std::min<uint32_t>(databases, kSelectableDatabases) - 1));
+}
+
 std::vector<uint32_t> Options::StrictDatabases() const {
   std::vector<uint32_t> numbers;
-  if (strict == TogetherSet()) return numbers;
+  const TogetherSet named = StrictSet();
+  if (named == TogetherSet()) return numbers;
   for (uint32_t db = 0; db < TogetherSet::kDatabases; ++db) {
-    if (strict.Contains(db)) numbers.push_back(db);
+    if (named.Contains(db)) numbers.push_back(db);
   }
   return numbers;
 }
@@ -258,7 +264,7 @@ std::vector<std::string> Contradictions(const Options& options) {
   Findings found;
   CheckRingOptions(options, &found);
   const std::string why_not_strict = WhyNotStrict(options);
-  found.AddIf(!why_not_strict.empty(), "strict", options.strict.ToString(), why_not_strict);
+  found.AddIf(!why_not_strict.empty(), "strict", option::PrintStrict(options), why_not_strict);
   CheckEngineOptions(options, &found);
   CheckPortOptions(options, &found);
   CheckSentinelPort(options, &found);

@@ -115,7 +115,7 @@ struct Options : PlainOptions {
   uint32_t tokens = 64;
   Partitioner partitioner = Partitioner::kSlot;
   TogetherSet together = {1, 15};
-  TogetherSet strict;
+  std::optional<TogetherSet> strict = TogetherSet();  // nothing: all databases
   RedisMode mode = RedisMode::kBoth;
   uint32_t weight_thousandths = 1000;
   std::string zone = "default";
@@ -179,6 +179,7 @@ struct Options : PlainOptions {
   std::vector<std::string_view> given;  // names of the options that were set explicitly
 
   bool Given(std::string_view name) const;
+  TogetherSet StrictSet() const;
   // Those that `strict` names, in ascending order. The ring may have others.
   std::vector<uint32_t> StrictDatabases() const;
   bool IsStandalone() const { return mode == RedisMode::kStandalone; }

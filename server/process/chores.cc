@@ -10,6 +10,7 @@
 #include "server/execution/cross_slot.h"
 #include "server/execution/saves.h"
 #include "server/memory/memory_bound.h"
+#include "server/options/option_values.h"
 #include "server/statistics/metric_table.h"
 #include "server/statistics/readings.h"
 
@@ -79,7 +80,7 @@ void Chores::WarnOfUnusedStrict() {
   LogEvent(LogLevel::kWarning,
            "`strict {}` acts only on a new ring, and this ring's strict databases are {}: switch "
            "them with DYN.STRICT, or correct the option",
-           options.strict.ToString(),
+           option::PrintStrict(options),
            databases.empty() ? "none" : fmt::format("{}", fmt::join(databases, ",")));
 }
 
