@@ -61,6 +61,7 @@ struct ProgramSettings {
   int64_t busy_reply_threshold_ms = 5000;
   bool in_memory = false;    // the memory engine runs, which knows when a key was used
   bool counts_uses = false;  // and how often: the policy is an LFU one
+  bool has_imports = false;  // so the workspace may have keys whose clock stands
   // A program may do this much work in one piece (base/work_meter.h). A longer program runs in
   // slices.
   uint64_t inline_work = 5'000'000;

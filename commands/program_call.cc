@@ -185,6 +185,20 @@ bool ShowsWholeStrings(const CommandRow& row) { return row.name == "get" || row.
   return true;
 }
 
+// The nodes' own programs, such as a sweep's, must keep what an import may still extend.
+[[gnu::noinline]] bool IsOfClient(const ProgramCall& call) {
+  return !call.imports && (call.commands.empty() || !call.commands[0].row->name.starts_with('|'));
+}
+
+[[gnu::noinline]] bool RunWithoutExpired(const ProgramCall& call, const ProgramSettings& settings,
+                                         int64_t now_ms, const PageReader& reader,
+                                         Workspace* workspace, ProgramOutcome* outcome) {
+  workspace->HideExpired();
+  const bool has_run = RunCall(call, settings, now_ms, reader, workspace, outcome);
+  workspace->ShowExpired();
+  return has_run;
+}
+
 }  // namespace
 
 bool NeedsRoom(std::string_view call) { return (Reader(call).Byte() & kNeedsRoom) != 0; }
@@ -360,6 +374,8 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                              const ProgramSettings& settings, int64_t now_ms,
                                              const PageReader& reader, Workspace* workspace,
                                              ProgramOutcome* outcome) {
+  if (settings.has_imports && IsOfClient(call) && !workspace->hides_expired()) [[unlikely]]
+    return RunWithoutExpired(call, settings, now_ms, reader, workspace, outcome);
   const bool takes_nothing = workspace->room() == Workspace::Room::kNone;
   const bool may_fail = MayFail(call);
   const size_t most_reply_bytes = call.bound && !call.commands.empty()

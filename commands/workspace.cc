@@ -100,6 +100,23 @@ void Workspace::Detach() {
   for (Entry& entry : entries_) entry.collection.reset();
 }
 
+// A collection has a copy of its entry's view, so both functions close it.
+void Workspace::HideExpired() {
+  if (!own_views_) own_views_.emplace();
+  for (size_t number = own_views_->size(); number < entries_.size(); ++number) {
+    Entry& entry = entries_[number];
+    own_views_->push_back(std::exchange(entry.view, entry.view.ForClients()));
+    entry.collection.reset();
+  }
+}
+
+void Workspace::ShowExpired() {
+  size_t number = 0;
+  for (const View& view : std::exchange(own_views_, std::nullopt).value_or(std::vector<View>()))
+    entries_[number++].view = view;
+  Detach();
+}
+
 [[gnu::noinline]] Workspace::Entry* Workspace::FindByName(const KeyName& key) {
   if (last_found_ < entries_.size() && key == KeyName(entries_[last_found_].key))
     return &entries_[last_found_];
@@ -125,6 +142,7 @@ Workspace::Entry* Workspace::FindAdded(const KeyName& key) {
 [[gnu::noinline]] Workspace::Entry* Workspace::Search(const KeyName& key) {
   if (Entry* const entry = FindAdded(key)) return entry;
   if (!loader_ || loaded_bytes_ > kMostLoadedBytes || !loader_(key)) return nullptr;
+  if (own_views_) HideExpired();
   const Entry& added = entries_.back();
   const size_t bytes =
       ByteSize(added.object) + (added.cell != nullptr ? added.cell->encoded().size() : 0);

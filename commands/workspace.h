@@ -130,6 +130,11 @@ class Workspace {
   // Closes the collections. After that the workspace may move.
   void Detach();
 
+  // Between these two, all keys have View::ForClients, also those that the loader adds.
+  void HideExpired();
+  void ShowExpired();
+  bool hides_expired() const { return own_views_.has_value(); }
+
   // Counts the work of the running program. Its caller sets the budget.
   WorkMeter* meter() { return &meter_; }
   // The program has given up, and must run again in slices (commands/sliced_call.h).
@@ -257,6 +262,8 @@ class Workspace {
   WorkMeter meter_;
   Random chance_{1};
   std::vector<Key> missing_;
+  // After HideExpired: the entries' own views, by their numbers.
+  std::optional<std::vector<View>> own_views_;
 };
 
 }  // namespace cartwheel

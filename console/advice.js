@@ -76,7 +76,7 @@ const ringAdvice = (health, status) => [
   [health["not-ready"], `This node is not ready: ${health["not-ready"]}.`],
   ...health["silent-imports"].map((source) => [
     true,
-    `The import from ${source} is silent, and no key of its databases expires: ` +
+    `The import from ${source} is silent, and its databases keep their expired keys: ` +
       "run that `cartwheelctl import` again with `--follow`, or end it with `--detach`.",
   ]),
   [status["foreign-rings"],

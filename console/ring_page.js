@@ -55,7 +55,7 @@ function verdictOf(members, health, status) {
   if (strict?.[1] === "bad") return strict;
   if (late) return [`The clock of ${late.name} is wrong`, "bad"];
   const [silent] = health["silent-imports"];
-  if (silent) return [`The import from ${silent} is silent: its keys do not expire`, "bad"];
+  if (silent) return [`The import from ${silent} is silent: expired keys take room`, "bad"];
   if (status["foreign-rings"]) return ["Another ring has this name: see the log", "bad"];
   const toFetch = sum(inSite(members, ownSite(health)), "to-fetch");
   if (status["ring-phase"]) return [`Moving data: ${counted(toFetch, "partition")} to fetch`, "busy"];

@@ -36,6 +36,8 @@ struct View {
 
   // For all but the question whether something has expired.
   int64_t true_ms() const { return wall_ms + stood_ms; }
+  // While an import keeps expired keys, other clients must not see them.
+  View ForClients() const { return {true_ms(), flushed_before}; }
 };
 
 // No sibling has a later hybrid time: the year 4200.

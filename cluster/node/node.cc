@@ -96,7 +96,9 @@ void Node::Reconfigure(const Now& now, const LiveOptions& options) {
   LiveOptions& own = parts_->context.options;
   const uint32_t level = own.programs.level;
   const std::optional<uint8_t> site = own.programs.site;
+  const bool has_imports = own.programs.has_imports;
   own = options;
+  own.programs.has_imports = has_imports;
   own.programs.level = level;
   own.programs.site = site;
   own.programs.scripts = scripts_.get();

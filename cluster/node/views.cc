@@ -57,8 +57,10 @@ Position KeyView::Place(const KeyName& key) const {
   return parts_->context.Locate(key.db, key.bytes).position;
 }
 
-View KeyView::ViewOf(uint32_t db, Now now) const {
-  return parts_->context.state == nullptr ? View{now.wall_ms, 0} : parts_->context.ViewOf(db, now);
+View KeyView::ViewOf(uint32_t db, Now now, bool for_import) const {
+  if (parts_->context.state == nullptr) return {now.wall_ms, 0};
+  const View view = parts_->context.ViewOf(db, now);
+  return for_import ? view : view.ForClients();
 }
 
 RunPlace KeyView::PlaceOfRuns(uint32_t db, uint8_t sites) const {

@@ -66,7 +66,8 @@ class KeyView {
   // Only while the node serves.
   Position Place(const KeyName& key) const;
   uint16_t SlotOf(const KeyName& key) const { return Place(key).slot; }
-  View ViewOf(uint32_t db, Now now) const;
+  // Only an import's connections see the expired keys that the ring keeps for it.
+  View ViewOf(uint32_t db, Now now, bool for_import = false) const;
   // Runs (docs/internals/runs.md). `sites` is that of DYN.QUORUM.
   RunPlace PlaceOfRuns(uint32_t db, uint8_t sites = 0) const;
   // As in cluster/requests/runs.h.

@@ -98,7 +98,7 @@ Candidates::State Candidates::Advance(Turn* turn, uint32_t db, uint8_t r, Answer
     Candidate& candidate = all_[reads_.front().first];
     if (!trial_) {
       trial_.emplace(request_, candidate.found.hit.key, std::move(copy->object),
-                     turn->context->ViewOf(db, turn->step.now));
+                     turn->context->ViewOf(db, turn->step.now).ForClients());
     }
     if (!turn->Finish(&*trial_)) return State::kReads;
     if (!Conclude(turn, &candidate)) {

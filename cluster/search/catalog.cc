@@ -150,7 +150,7 @@ void Catalog::Adopt(const Definitions& definitions, bool are_inherited, int64_t 
 View Catalog::ViewOf(uint32_t db, const Now& now) const {
   const strict::Database* const database = strict_->Find(db);
   const strict::Progress* const home = database != nullptr ? database->HomeProgress() : nullptr;
-  return context_->state->ViewOf(db, home != nullptr ? home->time_ms : now.wall_ms);
+  return context_->state->ViewOf(db, home != nullptr ? home->time_ms : now.wall_ms).ForClients();
 }
 
 void Catalog::Work(Turn* turn, bool is_searched) {

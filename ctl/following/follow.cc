@@ -93,7 +93,7 @@ class Following {
     if (!followed && is_over) failure.message = followed.error().message + "; " + failure.message;
     if (failure.code != ErrorCode::kCollision) {
       failure.message +=
-          ". The copied keys do not expire yet: run this command again, or end the import with "
+          ". The ring keeps expired keys for now: run this command again, or end the import with "
           "--detach";
     }
     return tl::unexpected(failure);

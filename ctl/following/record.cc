@@ -350,8 +350,8 @@ Result<void> Record::End() {
       if (!of_others_.contains(db)) continue;
       leaves_others = true;
       job_.console->Warn(fmt::format(
-          "no key of database {} expires until its other import ends, too. The ring has: {}", db,
-          Shown(fmt::format("{}", fmt::join(others_, ", ")))));
+          "database {} keeps its expired keys until its other import ends, too. The ring has: {}",
+          db, Shown(fmt::format("{}", fmt::join(others_, ", ")))));
     }
   });
 }

@@ -208,10 +208,10 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
     problems.push_back(fmt::format("{} is not ready: {}.", asked, why));
   }
   for (const Reply& source : ValueOf(ring.health, "silent-imports").elements) {
-    problems.push_back(fmt::format(
-        "The import from {} is silent, and no key of its databases expires: run that `cartwheelctl "
-        "import` again with --follow, or end it with --detach.",
-        Quoted(source.text)));
+    problems.push_back(
+        fmt::format("The import from {} is silent, and its databases keep their expired keys: run "
+                    "that `cartwheelctl import` again with --follow, or end it with --detach.",
+                    Quoted(source.text)));
   }
   if (ValueOf(ring.status, "foreign-rings").integer > 0 && !ring.has_several_sites()) {
     problems.push_back(fmt::format(

@@ -180,7 +180,11 @@ class OneNode(WithOneNode):
         self.catch_up(self.source, self.node)
         follower.end(signal.SIGKILL)
         time.sleep(0.01)
-        self.assertEqual(self.ours.call("GET", "short"), b"x")
+        self.assertIsNone(self.ours.call("GET", "short"))
+        with self.node.connect() as importer:
+            name = pairs(importer.call("DYN.IMPORT")[0])["name"]
+            importer.call("DYN.IMPORT", "AS", name)
+            self.assertEqual(importer.call("GET", "short"), b"x")
         row, = map(pairs, self.ours.call("DYN.IMPORT"))
         self.assertEqual((row["source"], row["databases"], row["written"]),
                          (b"127.0.0.1:%d" % self.source.port, [0], []))
@@ -306,7 +310,7 @@ class OneNode(WithOneNode):
         self.ours.call("DYN.IMPORT", "USE", "other:6379", "owner", 0)
         follower = self.follow(self.node, self.source)
         self.stop(follower)
-        self.assertRegex(follower.said(), "no key of database 0 expires.*other:6379")
+        self.assertRegex(follower.said(), "database 0 keeps its expired keys.*other:6379")
         self.assertNotIn("on its own", follower.said())
 
 

@@ -27,6 +27,12 @@ def ask(node, db, *command):
         return client.ask(*command)
 
 
+def kept(node, db, *command):
+    """Asks as the import, which sees the expired keys."""
+    with node.connect() as client:
+        return client.pipeline([("DYN.IMPORT", "AS", NAME[0]), ("SELECT", db), command])[2]
+
+
 def row(node):
     return pairs(ask(node, 0, "DYN.IMPORT")[0])
 
@@ -58,6 +64,36 @@ class Clock(unittest.TestCase):
             with self.subTest(**options), Cluster(3, **options) as ring:
                 self.check_clock(ring)
 
+    def test_other_clients_see_no_expired_key_and_remove_none(self):
+        for count, options in (1, {}), (3, {"strict": "1"}):
+            with self.subTest(**options), Cluster(count, **options) as ring:
+                node = ring.nodes[0]
+                ask(node, 0, "FT.CREATE", "i", "SCHEMA", "f", "TAG")
+                with begin(node, 0, 1) as follower:
+                    follower.pipeline([("HSET", "doc", "f", "v"), ("PEXPIREAT", "doc", 1)])
+                    self.assertEqual(ask(node, 0, "FT.SEARCH", "i", "*"), [0])
+                    follower.call("PERSIST", "doc")
+                    self.assertEqual(ask(node, 0, "FT.SEARCH", "i", "*", "NOCONTENT"), [1, b"doc"])
+                    follower.call("SELECT", 1)
+                    keys = write_expired(follower)
+                    self.check_hidden(node, 1, keys)
+                    self.assertEqual(follower.call("EXISTS", *keys), len(keys))
+
+    def check_hidden(self, node, db, keys):
+        checks = ((("GET", "plain"), None), (("MGET", "plain", "program"), [None, None]),
+                  (("EXISTS", *keys), 0), (("TTL", "list"), -2), (("LRANGE", "list", 0, 9), []),
+                  (("HGETALL", "hash"), []), (("EXPIRE", "plain", 600), 0),
+                  (("LPOP", "list"), None),
+                  (("GETEX", "plain", "PERSIST"), None), (("KEYS", "[dfhlpr]*"), []),
+                  (("EVAL", "return redis.call('get', KEYS[1])", 1, "plain"), None),
+                  (("WATCH", "plain"), "OK"), (("MULTI",), "OK"), (("GET", "plain"), "QUEUED"),
+                  (("EXEC",), [None]))
+        commands, replies = map(list, zip(*checks))
+        with node.connect() as client:
+            client.call("SELECT", db)
+            self.assertEqual(client.pipeline(commands), replies)
+            self.assertEqual([client.call(*command) for command in commands], replies)
+
     def check_clock(self, ring):
         first, second, third = ring.nodes
         ask(first, 0, "SET", "long gone", "v", "PX", 1)
@@ -70,11 +106,14 @@ class Clock(unittest.TestCase):
             follower.call("SET", "soon", "v", "PX", 1)
             wait_for_sweep(third)
             self.assertEqual(follower.call("PEXPIRE", "extended", 600_000), 1)
-        self.assertEqual([ask(node, db, "EXISTS", *keys) for node in ring.nodes for db in (0, 1)],
+        for node in ring.nodes:
+            for db in 0, 1:
+                self.check_hidden(node, db, keys)
+        self.assertEqual([kept(node, db, "EXISTS", *keys) for node in ring.nodes for db in (0, 1)],
                          [len(keys)] * 6)
-        self.assertIsNone(ask(second, 0, "GET", "long gone"))
-        self.assertEqual(ask(second, 1, "PTTL", "soon"), 0)
-        self.assertEqual(ask(second, 1, "HPTTL", "hash", "FIELDS", 1, "f"), [1])
+        self.assertIsNone(kept(second, 0, "GET", "long gone"))
+        self.assertEqual(kept(second, 1, "PTTL", "soon"), 0)
+        self.assertEqual(kept(second, 1, "HPTTL", "hash", "FIELDS", 1, "f"), [1])
         # Another client's expiries count from the true time.
         before_ms = time.time() * 1000
         ask(second, 1, "SET", "own", "v", "EX", 600)
@@ -85,9 +124,9 @@ class Clock(unittest.TestCase):
         ask(second, 0, "DYN.IMPORT", "BEGIN", "other", "owner", "other:6379")
         ask(second, 0, "DYN.IMPORT", "USE", "other", "owner", 1)
         self.assertEqual(ask(third, 0, "DYN.IMPORT", "END", *NAME), "OK")
-        self.assertEqual([ask(first, db, "EXISTS", *keys) for db in (0, 1)], [0, len(keys)])
+        self.assertEqual([kept(first, db, "EXISTS", *keys) for db in (0, 1)], [0, len(keys)])
         self.assertEqual(ask(third, 0, "DYN.IMPORT", "END", "other"), "OK")
-        self.assertEqual(ask(first, 1, "EXISTS", "soon", *keys), 0)
+        self.assertEqual(kept(first, 1, "EXISTS", "soon", *keys), 0)
         wait_until(lambda: [ask(first, db, "DBSIZE") for db in (0, 1)] == [0, 1], "all is swept")
 
     def test_it_stands_through_restarts_a_join_a_backup_and_a_forced_removal(self):
@@ -111,6 +150,7 @@ class Clock(unittest.TestCase):
                 with node.connect() as client:
                     client.call("SELECT", 1)
                     client.call("DYN.QUORUM", "R", 3)
+                    client.call("DYN.IMPORT", "AS", NAME[0])
                     self.assertEqual(client.call("MGET", "plain", "program"), [b"v", b"v"])
                     self.assertEqual(client.call("DYN.IMPORT", "NOTES", NAME[0]), [b"place", b"7"])
             file = os.path.join(ring.directory, "backup.rdb")
@@ -122,9 +162,9 @@ class Clock(unittest.TestCase):
             for node in lost:
                 node.kill()
             wait_until(lambda: ask(stays, 0, "DYN.REMOVE", *ids, "FORCE") == "OK", "FORCE")
-            wait_until(lambda: ask(stays, 1, "EXISTS", *keys) == len(keys), "the keys are there")
+            wait_until(lambda: kept(stays, 1, "EXISTS", *keys) == len(keys), "the keys are there")
             self.assertEqual(ask(stays, 0, "DYN.IMPORT", "END", NAME[0]), "OK")
-            self.assertEqual(ask(stays, 1, "EXISTS", *keys), 0)
+            self.assertEqual(kept(stays, 1, "EXISTS", *keys), 0)
 
 
 class Writes(unittest.TestCase):
@@ -169,7 +209,7 @@ class Writes(unittest.TestCase):
                 client.call("SELECT", 2)
                 wait_until(lambda: client.ask("SET", "k", "v") == "OK", "other databases serve")
 
-    def test_an_overdue_key_migrates_with_an_expiry_and_a_renamed_flush_stays_so(self):
+    def test_an_overdue_key_does_not_migrate_and_a_renamed_flush_stays_so(self):
         ring = Cluster(1)
         node = ring.nodes[0]
         words = node.command() + ["--rename-command", "FLUSHDB", ""]
@@ -177,8 +217,8 @@ class Writes(unittest.TestCase):
         with ring, Cluster(1) as other, begin(node, 0) as follower:
             follower.call("SET", "k", "v", "PXAT", 1)
             wait_until(lambda: follower.call("PTTL", "k") == 0, "the key is overdue")
-            follower.call("MIGRATE", "127.0.0.1", other.nodes[0].port, "k", 0, 60_000, "COPY")
-            wait_until(lambda: ask(other.nodes[0], 0, "GET", "k") is None, "the copy expires")
+            self.assertEqual(
+                ask(node, 0, "MIGRATE", "127.0.0.1", other.nodes[0].port, "k", 0, 60_000), "NOKEY")
             self.assertIn("renamed FLUSHDB", str(follower.ask("DYN.IMPORT", "EMPTY", *NAME, 0)))
 
     def test_notes_outlast_a_flush_and_end_with_their_import(self):

@@ -79,8 +79,7 @@ void Get(Call& call) {
 void StartSet(Call& call, size_t value, int64_t expires_at_ms) {
   if (call.place().at_home || IsInStrictDatabase(call)) return RunPlainWriteAtHome(call);
   if (expires_at_ms != 0 && call.imports()) {  // as Execution::KeptExpiry does
-    const View view = call.server().node->keys().ViewOf(call.db(), call.now());
-    expires_at_ms = std::max(expires_at_ms, view.wall_ms + 1);
+    expires_at_ms = std::max(expires_at_ms, call.ViewOf(call.db()).wall_ms + 1);
   }
   call.Start(PutOperation{call.KeyAt(1), std::nullopt, Kind::kValue, call.ValueAt(value),
                           expires_at_ms, call.w()},

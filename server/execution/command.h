@@ -98,6 +98,10 @@ class Call {
   // Whether the homes of its scripts must report the keys that those read.
   bool tracks_scripts() const { return tracked_ != nullptr && tracked_->asks_for_reads; }
   bool imports() const { return !session_->import.empty(); }
+  // The times by which this call judges the keys of a database.
+  View ViewOf(uint32_t db) const {
+    return server_->node->keys().ViewOf(db, now(), !is_abandoned() && imports());
+  }
   // The quorums that DYN.QUORUM set for this connection. 0 means the default.
   uint8_t r() const { return bounded_.words.empty() ? session_->r : bounded_.r; }
   uint8_t w() const { return session_->w; }

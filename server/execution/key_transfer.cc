@@ -31,10 +31,6 @@ const ProgramOutcome* SoundOutcome(const Answer& answer) {
   return ran != nullptr && !ran->outcome.reply.starts_with('-') ? &ran->outcome : nullptr;
 }
 
-View ViewOfKey(const Call& call, const Key& key) {
-  return call.server().node->keys().ViewOf(key.db, call.now());
-}
-
 void StartDeletion(Call& call, const Key& key, uint64_t version, Continuation then) {
   const auto& state = call.StateAs<TransferState>();
   CHECK(state.is_copied);
@@ -77,7 +73,7 @@ void OnCopyDeleted(Call& call, Answer& answer) {
 
 std::string ContentsOf(Call& call, const Key& key, Object object) {
   Workspace workspace;
-  workspace.Add(key, ViewOfKey(call, key), std::move(object));
+  workspace.Add(key, call.ViewOf(key.db), std::move(object));
   const std::string expiry = ReplyOnWorkspace(call, "pexpiretime", key, &workspace);
   return ReplyOnWorkspace(call, "dump", key, &workspace) + expiry;
 }
@@ -123,7 +119,7 @@ void ReadCopyVersion(Call& call) {
     const auto* const read = std::get_if<ReadAnswer>(&answer.result);
     state.copy_version = read != nullptr ? read->watched : 0;
     if (read != nullptr && read->watched == 0)
-      state.copy_version = WatchedVersion(read->object, ViewOfKey(asked, state.write.key));
+      state.copy_version = WatchedVersion(read->object, asked.ViewOf(state.write.key.db));
     GoOnWithMove(asked);
   });
 }
@@ -154,7 +150,7 @@ void StartKeyTransfer(Call& call, KeyTransfer transfer) {
   call.Start(ProgramOperation(state.write), OnCopyWritten);
   if (!state.moved) return;
   state.source = {call.db(), state.write.key.bytes};
-  state.source_version = LiveVersion(*state.moved, ViewOfKey(call, state.source));
+  state.source_version = LiveVersion(*state.moved, call.ViewOf(state.source.db));
   // A strict database runs this node's calls in their order.
   if (call.server().node->cluster().state().StrictModeOf(state.write.key.db) == StrictMode::kOn)
     ReadCopyVersion(call);

@@ -227,8 +227,7 @@ void RunOnRead(Call& call) {
     auto& read = std::get<ReadAnswer>(call.answers()[i].result);
     if (i == 0 && call.command().name == "move" && CrossesStrictDatabase(call))
       state.moved = read.object;
-    workspace.Add(key, call.server().node->keys().ViewOf(key.db, call.now()),
-                  std::move(read.object));
+    workspace.Add(key, call.ViewOf(key.db), std::move(read.object));
     workspace.entries().back().use = read.use;
   }
   RunLocally(call, state.program, std::move(workspace), FinishScattered);
@@ -269,7 +268,7 @@ void RunOnOneKey(Call& call, Answer& answer) {
   CHECK(DecodeCall(call.scratch, &program));
   Workspace& shared = call.server().read_space;
   program.ForEachKey([&](const KeyName& key) {
-    shared.Add(key, call.server().node->keys().ViewOf(key.db, call.now()), std::move(read->object));
+    shared.Add(key, call.ViewOf(key.db), std::move(read->object));
     shared.entries().back().use = read->use;
   });
   ProgramOutcome outcome;
@@ -336,7 +335,7 @@ void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, A
 // Without names the keys get numbers, in a database that has no resolvers.
 void RunOnObjects(Call& call, std::vector<Object> objects, std::vector<std::string> names) {
   const uint32_t db = names.empty() ? UINT32_MAX : call.db();
-  const View view = call.server().node->keys().ViewOf(call.db(), call.now());
+  const View view = call.ViewOf(call.db());
   Workspace workspace;
   for (size_t i = 0; i < objects.size(); ++i) {
     if (i == names.size()) names.push_back(std::to_string(i));

@@ -30,7 +30,7 @@ void ReplyDecided(Call& call, Answer& answer) {
   ReplyDone(call, answer);
 }
 
-View ViewOf(const Call& call) { return call.server().node->keys().ViewOf(call.db(), call.now()); }
+View ViewOf(const Call& call) { return call.ViewOf(call.db()); }
 
 bool HoldsCollection(const Call& call, const ReadAnswer& read) {
   if (!read.object.elements) return false;

@@ -200,8 +200,8 @@ void RunInFlight::DeliverRead(Answer&& answer) {
   const Item& item = items_[step.command];
   const ReplyBound bound = item.is_repeated ? item.bound : SentAs(answer.id).Bound();
   if (command.way == CommandRun::Way::kGet) {
-    const Sibling* const newest =
-        object.Newest(server_->node->keys().ViewOf(command.db, server_->now));
+    const Sibling* const newest = object.Newest(
+        server_->node->keys().ViewOf(command.db, server_->now, command.Has(CommandRun::kImports)));
     const size_t bytes = newest != nullptr ? newest->size() : 0;
     const size_t number = item.spread;
     if (number != 0) {

@@ -203,7 +203,7 @@ Ran Runner::RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot,
   const bool is_cell = !object.empty() && cell.Read(object);
   const View view = context_->ViewOf(command.db, now);
   // The most common read needs no program. An MGET here has one key.
-  if (is_cell && command.way == CommandRun::Way::kGet && cell.LiveAt(view)) {
+  if (is_cell && command.way == CommandRun::Way::kGet && cell.LiveAt(view.ForClients())) {
     outcome_.Clear();
     outcome_.hits = 1;
     ReplyWriter reply(&outcome_.reply, command.resp);

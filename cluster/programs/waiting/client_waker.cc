@@ -136,7 +136,7 @@ void ClientWaker::Look(const NodeStep& step, const Key& key, bool changed, uint6
           ? context_->replica.Load(ref, &version)
           : context_->replica.LoadKept(ref, context_->ring->Replicas(slot), &version);
   if (!loaded) return;
-  const View view = context_->ViewOf(key.db, step.now);
+  const View view = context_->ViewOf(key.db, step.now).ForClients();
   const KeyType type = TypeOf(version.object, view);
   if (type != KeyType::kStream) WakeGroups(step, key, nullptr);
   if (type == KeyType::kNone || !room_->Awaits(key, type)) return;

@@ -15,7 +15,7 @@ bool DisputedPage::Advance(NodeContext* context, const NodeStep& step) {
     CHECK(settled < disputed.size());
     // If the read fails, the key stays in the page: a scan must not skip a live key.
     if (const auto* const found = std::get_if<ReadAnswer>(&(*read)->result)) {
-      const View view = context->ViewOf(db, step.now);
+      const View view = context->ViewOf(db, step.now).ForClients();
       const bool is_wanted = !conflicts || IsInConflict(found->object, view);
       page.keys[disputed[settled]].type = is_wanted ? TypeOf(found->object, view) : KeyType::kNone;
     }

@@ -17,7 +17,7 @@ std::optional<LocalPage> PageFor(NodeContext* context, const NodeStep& step, Nod
                                                : StretchesOfPage(context->replica, request);
     if (!context->waits.Ready(step, from, request, {.stretches = stretches})) return {};
   }
-  const View view = context->ViewOf(request.db, step.now);
+  const View view = context->ViewOf(request.db, step.now).ForClients();
   if (request.conflicts) return ListConflictsLocally(context->replica, request, view);
   return ScanLocally(context->replica, request, view, SliceTimer(context->options.stopwatch));
 }

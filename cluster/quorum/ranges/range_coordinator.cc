@@ -152,7 +152,7 @@ void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
       found[{at, std::move(entry.key)}].Add(entry.type, std::move(entry.object));
     }
   }
-  const View view = context_->ViewOf(scan->db, step.now);
+  const View view = context_->ViewOf(scan->db, step.now).ForClients();
   const auto is_in_doubt = [&](const auto& key) {
     return key.second.pages() < scan->pages.size() && key.second.Type(view) != KeyType::kNone;
   };

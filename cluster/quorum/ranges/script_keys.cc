@@ -43,7 +43,8 @@ std::optional<KeyPage> ScriptKeys::ListHere(uint32_t db, uint64_t cursor, uint32
                             .last_slot = slot_,
                             .count = count,
                             .lean = true};
-  LocalPage local = ScanLocally(context_->replica, request, context_->ViewOf(db, now_));
+  LocalPage local =
+      ScanLocally(context_->replica, request, context_->ViewOf(db, now_).ForClients());
   KeyPage page{{}, local.next < end ? local.next : 0};
   for (LocalPage::Entry& entry : local.entries) {
     if (entry.type != KeyType::kNone) page.keys.emplace_back(std::move(entry.key), entry.type);

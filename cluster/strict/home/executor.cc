@@ -101,8 +101,9 @@ std::optional<KeyPage> Executor::List(uint64_t cursor, uint32_t count, const Now
                             .last_slot = slot,
                             .count = std::max(count, 1U),
                             .lean = true};
-  LocalPage local = ScanLocally(context_->replica, request, context_->ViewOf(request.db, now),
-                                SliceTimer(context_->options.stopwatch));
+  LocalPage local =
+      ScanLocally(context_->replica, request, context_->ViewOf(request.db, now).ForClients(),
+                  SliceTimer(context_->options.stopwatch));
   for (const Position& position : local.damaged) context_->replica.SetAside(position);
   if (local.failed || !local.damaged.empty()) return std::nullopt;
   KeyPage page{{}, local.next < end ? local.next : 0};

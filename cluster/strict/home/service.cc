@@ -249,7 +249,7 @@ bool Service::RunOnKey(LaneReceiver* receiver, const LaneCall& call) {
   if (!executor_.Load(key, &version, call.kind == CallKind::kRead)) return RefuseDamaged(receiver);
   UniteSiblings(&version.object, executor_.view());
   if (call.kind == CallKind::kWatch)
-    return ReplyNumber(receiver, WatchedVersion(version.object, executor_.view()));
+    return ReplyNumber(receiver, WatchedVersion(version.object, executor_.view().ForClients()));
   std::string object;
   if (call.kind == CallKind::kRead) {
     // The coordinator's clock may be behind.

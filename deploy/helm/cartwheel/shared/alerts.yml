@@ -250,7 +250,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            An import into {{ $labels.job }} has lost its follower, and its keys do not expire.
+            An import into {{ $labels.job }} has lost its follower, and expired keys take room.
           action: >-
             `cartwheelctl status` names its source. Run that import again, or end it with --detach.
       - alert: CartwheelManySiblings
