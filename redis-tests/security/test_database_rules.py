@@ -103,6 +103,26 @@ class OnARing(unittest.TestCase):
         self.app(2).call("RPUSH", "list", "x")
         self.assertEqual(staying.read()[1], [b"list", b"x"])
 
+    def test_a_waiting_client_is_refused_when_it_loses_a_key_or_the_command(self):
+        self.admin.call("XGROUP", "CREATE", "group", "g", "$", "MKSTREAM")
+        lines = ("BLPOP a 0", "BRPOP kept a 0", "BLMOVE kept a LEFT LEFT 0", "BZMPOP 0 1 a MIN",
+                 "XREAD BLOCK 0 STREAMS a $", "XREAD BLOCK 0 STREAMS kept a $ $",
+                 "XREADGROUP GROUP g c BLOCK 0 STREAMS group >")
+        self.admin.call("DYN.STRICT", 2, "ON")
+        self.addCleanup(self.admin.call, "DYN.STRICT", 2, "OFF")
+        for loss, cause in (("resetkeys ~kept*", "access a key"), ("-@blocking", "to run the")):
+            self.change("alldbs ~* +@all")
+            waiting = [self.app({"BLMOVE": 1, "BZMPOP": 2}.get(line.split()[0])) for line in lines]
+            for client, line in zip(waiting, lines):
+                client.send(*line.split())
+            wait_until(lambda: b"blocked_clients:7" in self.admin.call("INFO", "clients"))
+            with self.ring.in_order_of("a", db=1)[0].connect() as other:
+                other.call("ACL", "SETUSER", "app", *loss.split())
+            for client in waiting:
+                self.assertRegex(str(client.read()[1]), "^NOPERM .*" + cause)
+        self.admin.call("RPUSH", "a", "x")
+        self.assertEqual(self.admin.call("LLEN", "a"), 1)
+
     def test_a_client_that_tracks_all_keys_is_closed(self):
         self.change("alldbs")
         app = self.app(1)

@@ -149,7 +149,7 @@ void Call::Deliver(Answer&& answer) {
   answer.id &= UINT32_MAX;
   reply_.WaitFor(answer.after);
   --outstanding_;
-  if (blocked_) NoteUnblocked();
+  if (blocked_) NoteUnblocked(&answer);
   const bool has_changed = ChangedSomething(answer);
   if (has_changed) ++server_->counters.changes;
   if (answer.id < events_.size()) NoteAnswer(server_, events_[answer.id], answer);
@@ -192,7 +192,17 @@ void Call::NoteBlocked(uint64_t id) {
   if (owner_ == nullptr) return EndWait(WaitEnd::kGone);
   session_->blocked = true;
   session_->waits_for = id;
-  owner_->Wake();  // keep reading, to notice a disconnect
+  owner_->Wake();      // keep reading, to notice a disconnect
+  CheckRightToWait();  // the rules may have changed during the first try
+}
+
+// A command that may wait has its program in `scratch` (server/execution/programs.cc).
+void Call::CheckRightToWait() {
+  if (session_->user->has_all_rights() || !denial_.empty()) return;
+  ProgramCall program;
+  CHECK(DecodeCall(scratch, &program));
+  denial_ = server_->denials.DenyCommand(*session_, *command_, program.commands[0].words);
+  if (!denial_.empty()) EndWait(WaitEnd::kUnblocked);
 }
 
 void Call::Abandon() {
@@ -206,7 +216,15 @@ void Call::EndWait(WaitEnd how) {
 }
 
 // The wait does not count towards the command's duration.
-void Call::NoteUnblocked() {
+void Call::NoteUnblocked(Answer* answer) {
+  if (!denial_.empty()) {
+    // A pop that was under way may have taken an element. Only this reply has that element.
+    auto* const ended = std::get_if<ProgramAnswer>(&answer->result);
+    const bool pops = (command_->flags & kWrite) != 0;
+    if (ended != nullptr && (!pops || ended->outcome.reply.starts_with("-UNBLOCKED")))
+      ended->outcome.reply = fmt::format("-{}\r\n", denial_);
+    denial_.clear();
+  }
   blocked_ = false;
   begun_us_ += MonotonicUs() - blocked_from_us_;
   if (owner_ == nullptr) return;

@@ -40,6 +40,8 @@ void CallPool::NoteBlocked(uint64_t id) {
   calls_[id >> 32]->NoteBlocked(id);
 }
 
+void CallPool::CheckRightToWait(uint64_t id) { calls_[id >> 32]->CheckRightToWait(); }
+
 void CallPool::LookAhead(const Answer& answer) const {
   if (answer.id >> 32 < calls_.size()) PrefetchWhole(calls_[answer.id >> 32].get());
 }

@@ -37,6 +37,8 @@ class CallPool {
   // The operation waits for keys. Until it is answered, its client counts as blocked, and the
   // operation does not count towards kMaxOperations.
   void NoteBlocked(uint64_t id);
+  // The user of that waiting operation has new rules.
+  void CheckRightToWait(uint64_t id);
 
   // The limit on unanswered operations. At the limit no command on data begins. Clients then wait,
   // and their input stays in their sockets.

@@ -224,6 +224,8 @@ class Call {
   // Its only operation, `id`, waits for keys. The client counts as blocked until the answer.
   void NoteBlocked(uint64_t id);
   bool blocked() const { return blocked_; }
+  // For a blocked call: ends the wait with -NOPERM if its user may no longer run the command.
+  void CheckRightToWait();
   // The client is gone. The call returns to the pool after its last answer.
   void Abandon();
   // The call outlives its words, so it keeps what the statistics need of them.
@@ -279,7 +281,7 @@ class Call {
   void BeginGroup();
   void SubmitNext();
   void EndWait(WaitEnd how);
-  void NoteUnblocked();
+  void NoteUnblocked(Answer* answer);
   void Submit(AnyOperation&& operation);
 
   const uint32_t pool_index_;
@@ -313,6 +315,7 @@ class Call {
   uint8_t sites_ = 0;
   bool blocked_ = false;
   int64_t blocked_from_us_ = 0;
+  std::string denial_;  // the error for a wait that CheckRightToWait has ended
   int64_t begun_us_ = 0;
   KeptWords kept_words_;
   CallReply reply_;

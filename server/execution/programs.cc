@@ -277,7 +277,8 @@ void RunOnOneKey(Call& call, Answer& answer) {
     shared.Clear();
     return ReplyWith(call, outcome);
   }
-  call.state = MakeState(std::move(call.scratch));
+  // Call::CheckRightToWait needs the scratch.
+  call.state = MakeState(program.may_wait ? call.scratch : std::move(call.scratch));
   shared.Detach();
   Workspace own = std::exchange(shared, {});
   if (!own.needs_slices()) return FinishScattered(call, &own, &outcome);
@@ -378,7 +379,8 @@ void RunProgram(Call& call) {
     scattered.result = Scattered{};
     return call.ReplyFailure(scattered);
   }
-  if (program.may_wait && !reads) call.scratch = bytes;  // for UnconfirmedPops::Note
+  // For UnconfirmedPops::Note and Call::CheckRightToWait.
+  if (program.may_wait) call.scratch = bytes;
   if (program.may_wait && !reads && !ShareSlot(call.server(), program)) {
     return StartKeyByKey(call, bytes, ReplyFromHome);
   }

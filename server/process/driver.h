@@ -80,6 +80,7 @@ class Driver {
   Result<void> CheckAlone(const Options& options) const;
   void CloseBus(const Options& options);
   Result<void> OpenOrCloseBus(const Options& changed);
+  void OnUsersChanged(const std::set<const User*>& changed);
   Result<void> ChangeOptions(Options changed, std::string_view* name);
 
   // --- the turn ---

@@ -229,6 +229,7 @@ void Driver::ConnectServer() {
       effects_.answers.push_back({id, 0, Done{}});
     });
   };
+  server_.users.set_on_change([this](const auto& changed) { OnUsersChanged(changed); });
   server_.shut_down = [this] { BeginStop(0, "SHUTDOWN"); };
   server_.change_options = [this](Options changed, std::string_view* name) {
     return ChangeOptions(std::move(changed), name);
@@ -384,6 +385,13 @@ Result<void> Driver::OpenOrCloseBus(const Options& changed) {
   ports_.ListenToPeers(&loop_, bus_.get());
   LogEvent(LogLevel::kNotice, "the bus is open on port {}", changed.bus_port);
   return {};
+}
+
+void Driver::OnUsersChanged(const std::set<const User*>& changed) {
+  for (const auto& [id, session] : server_.sessions) {
+    if (!changed.contains(session->user.get())) continue;
+    if (session->waits_for) server_.calls.CheckRightToWait(*session->waits_for);
+  }
 }
 
 Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {

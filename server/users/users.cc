@@ -99,12 +99,14 @@ Result<void> Users::Follow(Session* current) {
     }
   }
   version_ = ring.version();
-  Adopt(ring.table().empty() && (!are_settled_ || !fits) ? of_options_ : RulesOfRing());
+  const std::set<const User*> changed =
+      Adopt(ring.table().empty() && (!are_settled_ || !fits) ? of_options_ : RulesOfRing());
 
   sessions_->Close(current, [&](Session& session) {
     if (was_unsettled) session.outlet->Wake();
     return !MayStay(&session, was_unsettled);
   });
+  if (on_change_) on_change_(changed);
   return fits;
 }
 
@@ -148,7 +150,7 @@ UserRules Users::RulesOfRing() const {
 }
 
 // A session keeps its User. So a change goes into that object, and a deletion empties it.
-void Users::Adopt(const UserRules& users) {
+std::set<const User*> Users::Adopt(const UserRules& users) {
   const UserTable& table = node_->services().users->table();
   const auto life_of = [&table](const std::string& name) {
     const auto entry = table.find(name);
@@ -161,12 +163,14 @@ void Users::Adopt(const UserRules& users) {
     return true;
   });
   const bool had_one = known_.size() == 1 && !has_default_;
+  std::set<const User*> changed;
   for (const auto& [name, rules] : users) {
     Known& known = known_[name];
     if (known.user == nullptr) known.user = std::make_shared<User>(name, RuleSettings{});
     if (known.rules != rules) {
       *known.user = User::FromStored(name, known.rules = rules);
       WarnOfKeptPowers(*known.user);
+      changed.insert(known.user.get());
     }
     known.life = life_of(name);
   }
@@ -174,6 +178,7 @@ void Users::Adopt(const UserRules& users) {
   RefreshDefault();
   if (has_default_ && !had_default) WarnOfUnusedPassword(*options_, *default_);
   if (had_one && !users.empty()) WarnOfOpenBus(*options_);
+  return changed;
 }
 
 void Users::RefreshDefault() {

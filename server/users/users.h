@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,9 @@ class Users {
  public:
   Users(const Options* options, const Now* now, Sessions* sessions);
   void set_node(Node* node) { node_ = node; }
+  // Follow calls it after each change of the table, with the users that have new rules.
+  using OnChange = std::function<void(const std::set<const User*>& changed)>;
+  void set_on_change(OnChange on_change) { on_change_ = std::move(on_change); }
 
   // Takes the users of the options. They hold until the node knows those of its ring.
   void Start(UserRules of_options);
@@ -84,7 +88,7 @@ class Users {
   UserRules RulesOfRing() const;
   Result<void> CheckUsersOfOptions() const;
   void ResetRing();
-  void Adopt(const UserRules& users);
+  std::set<const User*> Adopt(const UserRules& users);
   void RefreshDefault();
   bool MayStay(Session* session, bool was_unsettled) const;
   void LogDifferences(const UserRules& of_ring) const;
@@ -93,6 +97,7 @@ class Users {
   const Now* now_;
   Sessions* sessions_;
   Node* node_ = nullptr;
+  OnChange on_change_;
   std::map<std::string, Known, std::less<>> known_;  // always has `default`
   std::shared_ptr<User> default_;
   bool has_default_ = false;
