@@ -45,7 +45,7 @@ SETTINGS = {
     },
     "tls": {
         "secret": Value(),  # the harness gives each node a secret
-        "none": Value({"cluster_secret": ""}),
+        "none": Value({"cluster_secret": ""}, fits=lambda row: row["users"] == "none"),
         "certificates": Value({"cluster_secret": "", "tls_cluster": "yes"}, give_certificates),
     },
     "engine": {"lmdb": Value(), "memory": Value({"engine": "memory"})},

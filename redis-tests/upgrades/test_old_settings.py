@@ -99,6 +99,58 @@ class PasswordWithoutSecret(WithNodes):
         self.assertEqual(self.start(joiner).call("GET", "k"), b"v")
 
 
+class UsersWithoutSecret(WithNodes):
+
+    def test_a_lone_node_closes_its_bus_while_default_is_restricted(self):
+        node = self.lone()
+        client = self.start(node)
+        for rules, is_open in (("resetpass >word", False), ("nopass", True), ("-sync", False),
+                               ("+@all", True), ("off", False)):
+            client.call("ACL", "SETUSER", "default", *rules.split())
+            self.assertEqual(listens(node.bus_port), is_open, rules)
+        self.assertIn(WAY_OUT, str(client.ask("DYN.JOIN", "127.0.0.1:1")))
+        node.stop()
+        node.start()
+        node.await_log("the bus is closed", times=4)
+        self.assertFalse(listens(node.bus_port))
+
+    def test_a_new_node_with_such_users_joins_nobody(self):
+        node = self.lone(user="default on >word ~* +@all")
+        node.seeds = "127.0.0.1:%d" % self.lone().bus_port
+        self.assert_refused(node, "option 'user'", "is another node", WAY_OUT)
+        node.seeds = "127.0.0.1:%d" % node.bus_port
+        node.start()
+        node.await_log("the bus is closed")
+        client = self.enterContext(node.connect())
+        self.assertEqual(client.pipeline([("AUTH", "word"), ("SET", "k", "v")]), ["OK", "OK"])
+
+    def test_a_ring_refuses_its_first_password(self):
+        with Cluster(2, cluster_secret="", engine="memory") as ring:
+            client = self.enterContext(ring.nodes[0].connect())
+            self.assertIn(WAY_OUT, str(client.ask("ACL", "SETUSER", "default", ">word")))
+            client.call("ACL", "SETUSER", "app", "on", ">word")
+
+    def test_a_ring_that_has_one_stays_whole_and_takes_no_stranger(self):
+        with Cluster(2) as ring:
+            first, second = ring.nodes
+            self.enterContext(first.connect()).call("ACL", "SETUSER", "default", "-sync")
+            for node in ring.nodes:
+                node.stop()
+                node.options["cluster_secret"] = ""
+            ring.start()
+            client = self.enterContext(second.connect())
+            client.call("ACL", "SETUSER", "default", "-save")
+            stranger = self.lone()
+            stranger.seeds = "127.0.0.1:%d" % first.bus_port
+            stranger.start()
+            first.await_log("it is no member")
+            stranger.await_log("no cluster-secret")
+            self.assertEqual(len(client.call("DYN.NODES")), 2)
+            client.call("DYN.LEAVE")
+            self.assertEqual(second.wait_end(), 0)
+            first.await_log("the bus is closed")
+
+
 class StaysRefused(WithNodes):
 
     def test_a_ring_with_a_password_and_no_secret(self):

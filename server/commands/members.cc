@@ -35,7 +35,7 @@ std::optional<PlacementStrategy> PlacementAt(Call& call, size_t index) {
 }
 
 void StartJoin(Call& call, Address peer, NodeId replaced) {
-  if (call.server().options.KeepsBusClosed()) {
+  if (call.server().bus_is_closed) {
     return call.Error(
         "ERR " + RingNeedsBus(call.server().options, "this node keeps its bus closed").message);
   }

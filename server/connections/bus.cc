@@ -261,6 +261,10 @@ void Bus::OnUp(BusLink* link) {
         "{} announces this address, but from here it leads to another node: see `announce-host`",
         ToString(address)));
   }
+  if (server_->users.DistrustBus(server_->options) &&
+      server_->node->cluster().whole_state().Find(peer) == nullptr) {
+    return link->Close("it is no member, and a ring with passwords needs a cluster-secret to grow");
+  }
   link->was_up = true;
   if (IsClone(link)) return;
   if (link == clone_search_) return link->Close("another node is there now");
@@ -405,12 +409,13 @@ void Bus::LogRefusal(const BusLink& link, std::string_view reason) {
   const auto [found, first] = logged_at_us_.try_emplace(kind, now);
   if (!first && now - found->second < kMinuteUs) return;
   found->second = now;
-  const bool may_be_closed = !server_->options.ProtectsBus() &&
-                             by_address_.contains(link.address()) &&
-                             reason == uv_strerror(UV_ECONNREFUSED);
-  LogEvent(
-      level, "bus link {} {} ended: {}{}", dialled ? "to" : "from", peer, reason,
-      may_be_closed ? " (no node runs there, or it has requirepass and no cluster-secret)" : "");
+  const bool may_be_closed =
+      !server_->options.ProtectsBus() && by_address_.contains(link.address()) && !link.was_up &&
+      (reason == uv_strerror(UV_ECONNREFUSED) || reason == BusLink::kClosedByPeer);
+  LogEvent(level, "bus link {} {} ended: {}{}", dialled ? "to" : "from", peer, reason,
+           may_be_closed
+               ? " (no node runs there, or it has users or requirepass and no cluster-secret)"
+               : "");
 }
 
 // A node closes the links that use a retired secret, because a thief may hold one of them. Each

@@ -182,7 +182,7 @@ int64_t BusLink::patience_us() const {
 void BusLink::OnWritten(int error) { error == 0 ? Flush() : Close(stream_.Explain(error)); }
 
 void BusLink::OnReadEnd(int error) {
-  Close(error == UV_EOF ? "the connection was closed" : stream_.Explain(error));
+  Close(error == UV_EOF ? kClosedByPeer : stream_.Explain(error));
 }
 
 void BusLink::OnRead(std::string_view bytes) {

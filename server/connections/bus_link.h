@@ -48,6 +48,7 @@ struct BusLinkEvents {
 
 class BusLink final : NetStream::Owner {
  public:
+  static constexpr std::string_view kClosedByPeer = "the connection was closed";
   static constexpr int64_t kHandshakeTimeoutUs = 2'000'000;
   // Many nodes that start at once share their processors among all their key exchanges. If those
   // were given up as early, each would begin anew before any has ended.

@@ -119,6 +119,7 @@ struct Server {
   Now started;
   bool loads = false;  // server/process/first_load.h
   bool stops = false;
+  bool bus_is_closed = false;
   bool lingers = false;           // it has left its ring, and only redirects clients until it stops
   uint64_t startup_bytes = 0;     // allocated before the first client came
   uint64_t lazyfree_pending = 0;  // server/memory/lazy_purge.h

@@ -28,14 +28,12 @@ bool IsOwnSeed(const Options& complete, const Address& seed) {
   return seed.port == complete.bus_port && std::ranges::any_of(complete.bind, reaches);
 }
 
-Result<void> CheckSeedsAreOwn(Options options) {
-  CompleteOptions(&options);
-  for (const Address& seed : options.seeds) {
-    if (IsOwnSeed(options, seed)) continue;
-    return tl::unexpected(
-        RingNeedsBus(options, fmt::format("the seed {} is another node", ToString(seed))));
-  }
-  return {};
+// The option that makes the node close a bus without a secret.
+std::string_view OptionThatClosesBus(const Options& options) {
+  if (!options.requirepass.empty()) return "requirepass";
+  if (options.KeepsBusClosed()) return "bind";
+  if (options.NeedsCertificates()) return "tls-auth-clients";
+  return options.HasUsers() ? options.UsersOption() : "cluster-secret";
 }
 
 class Findings {
@@ -290,17 +288,24 @@ Result<void> CheckOptions(const Options& options) {
   return Error(ErrorCode::kInvalid, contradictions.front());
 }
 
+Result<void> CheckSeedsAreOwn(Options options) {
+  CompleteOptions(&options);
+  for (const Address& seed : options.seeds) {
+    if (IsOwnSeed(options, seed)) continue;
+    return tl::unexpected(
+        RingNeedsBus(options, fmt::format("the seed {} is another node", ToString(seed))));
+  }
+  return {};
+}
+
 Status RingNeedsBus(const Options& options, std::string_view cause) {
   if (options.LacksBusPort()) {
     return {ErrorCode::kInvalid,
             fmt::format("option 'bus-port': {}, and with `port 0` the bus has no port: give it one",
                         cause)};
   }
-  return {ErrorCode::kInvalid,
-          fmt::format("option '{}': {}, and without a secret the bus of a ring gives "
-                      "everything away: start all nodes with the same cluster-secret, of 16 bytes "
-                      "or more",
-                      options.requirepass.empty() ? "bind" : "requirepass", cause)};
+  return {ErrorCode::kInvalid, fmt::format("option '{}': {}, {}", OptionThatClosesBus(options),
+                                           cause, kRingNeedsSecret)};
 }
 
 Status RingNeedsBus(const Options& options, size_t members) {

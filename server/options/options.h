@@ -289,6 +289,11 @@ std::string TakeValue(Options* options, const OptionRow& row, std::string_view v
 std::vector<std::string> Contradictions(const Options& options);
 // Fails with the first of them.
 Result<void> CheckOptions(const Options& options);
+// For a node that keeps its bus closed.
+Result<void> CheckSeedsAreOwn(Options options);
+inline constexpr std::string_view kRingNeedsSecret =
+    "and without a secret the bus of a ring gives everything away: start all nodes with the same "
+    "cluster-secret, of 16 bytes or more";
 // The refusal of a ring to a node that keeps its bus closed. `cause` says why it is not alone.
 Status RingNeedsBus(const Options& options, std::string_view cause);
 Status RingNeedsBus(const Options& options, size_t members);

@@ -108,17 +108,21 @@ void CheckUsersOf(const Options& options, StartObstacles* found) {
   if (!users) {
     return found->Add(fmt::format("option '{}': {}", options.UsersOption(), users.error().message));
   }
+  std::error_code error;
+  const bool is_new = !std::filesystem::exists(options.dir + "/node.0", error);
   if (const std::string why = WhyPastBounds({}, ChangesTo({}, *users)); !why.empty()) {
     const std::string line = fmt::format("option '{}': {}", options.UsersOption(), why);
-    std::error_code error;
-    if (!std::filesystem::exists(options.dir + "/node.0", error)) return found->Add(line);
+    if (is_new) return found->Add(line);
     LogEvent(LogLevel::kWarning, "{}; the node starts only if its ring has users already", line);
   }
   for (const auto& [name, rules] : *users) WarnOfKeptPowers(User::FromStored(name, rules));
   if (const auto own = users->find(kDefaultUser); own != users->end()) {
     WarnOfUnusedPassword(options, User::FromStored(own->first, own->second));
   }
-  if (!users->empty()) WarnOfOpenBus(options);
+  if (options.ProtectsBus() || !(RestrictsDefault(*users) || options.NeedsCertificates())) return;
+  if (const Result<void> alone = CheckSeedsAreOwn(options); !alone) {
+    is_new ? found->Add(alone.error().message) : LogText(LogLevel::kWarning, alone.error().message);
+  }
 }
 
 void FitThreads(Options* options) {

@@ -77,6 +77,7 @@ class Driver {
   void ConnectSaver();
   Hello MakeHello() const;
   std::optional<Address> OtherAddress() const;
+  bool IsAlone() const;
   Result<void> CheckAlone(const Options& options) const;
   void CloseBus(const Options& options);
   Result<void> OpenOrCloseBus(const Options& changed);
@@ -158,6 +159,7 @@ class Driver {
   WakePolicy wake_policy_;
   StopRequest stop_request_{&server_};
   WriteHold hold_ = WriteHold::kNone;  // at the last Flush
+  bool has_warned_of_bus_ = false;
   bool stopped_ = false;
   bool begins_anew_ = false;
   int64_t stop_deadline_us_ = 0;

@@ -135,6 +135,10 @@ Result<void> Driver::StartNode() {
   // Such a ring has served clients, so it must not give way to the ring of a seed.
   const bool reloads = first_load_ != nullptr && first_load_->is_reload();
   setup.bootstrap = setup.bootstrap || reloads;
+  if (!had_ring && server_.users.DistrustBus(server_.options)) {
+    if (Result<void> alone = CheckSeedsAreOwn(server_.options); !alone) return alone;
+    setup.seeds.clear();
+  }
   Result<std::unique_ptr<Node>> node =
       Node::Start(std::move(setup), engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
@@ -302,6 +306,7 @@ void Driver::StartHandles() {
     auto* self = static_cast<Driver*>(timer->data);
     self->RefreshTime();
     self->chores_->Run();
+    (void)self->OpenOrCloseBus(self->server_.options);  // the ring may have shrunk to this node
     self->certificates_.Look();
     self->stop_request_.DropIfLapsed();
     self->http_clients_->Sweep();
@@ -353,16 +358,21 @@ Result<void> Driver::CheckMode() const {
   return {};
 }
 
+bool Driver::IsAlone() const {
+  return node_->cluster().ready() && node_->cluster().whole_state().members.size() == 1;
+}
+
 // Only a ring of one can do without its bus.
 Result<void> Driver::CheckAlone(const Options& options) const {
   const size_t members = node_->cluster().whole_state().members.size();
-  if (node_->cluster().ready() && members == 1) return {};
+  if (IsAlone()) return {};
   return tl::unexpected(members > 1
                             ? RingNeedsBus(options, members)
                             : RingNeedsBus(options, "this node is joining or leaving a ring"));
 }
 
 void Driver::CloseBus(const Options& options) {
+  server_.bus_is_closed = true;
   ports_.CloseBus();
   bus_->CloseAll();
   if (options.LacksBusPort()) {
@@ -373,14 +383,19 @@ void Driver::CloseBus(const Options& options) {
   LogEvent(LogLevel::kNotice,
            "the bus is closed, because this node has {} and no cluster-secret: to let "
            "other nodes join, start it with a cluster-secret",
-           options.requirepass.empty() ? "an address beyond loopback" : "requirepass");
+           !options.requirepass.empty() ? "requirepass"
+           : options.KeepsBusClosed()   ? "an address beyond loopback"
+                                        : "clients that must log in,");
 }
 
 Result<void> Driver::OpenOrCloseBus(const Options& changed) {
-  if (changed.KeepsBusClosed() == server_.options.KeepsBusClosed()) return {};
-  if (changed.KeepsBusClosed()) return CheckAlone(changed).map([&] { CloseBus(changed); });
+  // A larger ring needs its bus. Bus::OnUp admits only the members there.
+  const bool closes = changed.KeepsBusClosed() || (server_.users.DistrustBus(changed) && IsAlone());
+  if (closes == server_.bus_is_closed) return {};
+  if (closes) return CheckAlone(changed).map([&] { CloseBus(changed); });
   if (server_.stops) return {};
   if (Result<void> bound = ports_.BindBus(changed); !bound) return bound;
+  server_.bus_is_closed = false;
   bus_->Reopen();
   ports_.ListenToPeers(&loop_, bus_.get());
   LogEvent(LogLevel::kNotice, "the bus is open on port {}", changed.bus_port);
@@ -391,6 +406,14 @@ void Driver::OnUsersChanged(const std::set<const User*>& changed) {
   for (const auto& [id, session] : server_.sessions) {
     if (!changed.contains(session->user.get())) continue;
     if (session->waits_for) server_.calls.CheckRightToWait(*session->waits_for);
+  }
+  if (const Result<void> done = OpenOrCloseBus(server_.options); !done) {
+    LogEvent(LogLevel::kWarning, "the bus stays closed: {}", done.error().message);
+  }
+  const bool lacks_secret = server_.users.DistrustBus(server_.options) && !server_.bus_is_closed;
+  if (lacks_secret && !std::exchange(has_warned_of_bus_, true)) {
+    LogEvent(LogLevel::kWarning, "this ring takes no new node: its clients must log in, {}",
+             kRingNeedsSecret);
   }
 }
 

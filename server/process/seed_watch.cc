@@ -22,7 +22,7 @@ void SeedWatch::LookUpNames() {
       node.cluster().ready() && std::ranges::all_of(node.cluster().whole_state().members, is_alive);
   const int64_t now_us = server_.now.mono_us;
   const int64_t pause_us = is_calm ? kCalmLookUpUs : kEagerLookUpUs;
-  if (server_.options.KeepsBusClosed()) return;
+  if (server_.options.KeepsBusClosed() || server_.bus_is_closed) return;
   if (looked_up_us_ != 0 && now_us - looked_up_us_ < pause_us) return;
   looked_up_us_ = now_us;
   for (const Address& seed : server_.options.seeds) {

@@ -46,11 +46,24 @@ bool KeepsItsDatabases(const Session& session) {
   return last == nullptr || (last->flags & kBlocking) == 0 || may_go_on(std::span(&last->name, 1));
 }
 
+bool IsRestricted(const User& user) {
+  return !user.is_on() || !user.needs_no_password() || !user.has_all_rights();
+}
+
+bool IsRestricted(std::string_view rules) {
+  return IsRestricted(User::FromStored(std::string(kDefaultUser), rules));
+}
+
 }  // namespace
 
 void WarnOfKeptPowers(const User& user) {
   const std::string warning = WarningOfKeptPowers(user);
   if (!warning.empty()) LogText(LogLevel::kWarning, warning);
+}
+
+bool RestrictsDefault(const UserRules& users) {
+  const auto found = users.find(kDefaultUser);
+  return found != users.end() && IsRestricted(found->second);
 }
 
 void WarnOfUnusedPassword(const Options& options, const User& own_default) {
@@ -60,13 +73,6 @@ void WarnOfUnusedPassword(const Options& options, const User& own_default) {
   LogEvent(LogLevel::kWarning,
            "option 'requirepass' has no effect: the ring has its own user 'default'{}",
            is_open ? ", which needs no password" : "");
-}
-
-void WarnOfOpenBus(const Options& options) {
-  if (options.ProtectsBus() || options.KeepsBusClosed()) return;
-  LogText(LogLevel::kWarning,
-          "there are users, and no cluster-secret: any process on this machine can get past them "
-          "through the bus");
 }
 
 Users::Users(const Options* options, const Now* now, Sessions* sessions)
@@ -110,9 +116,21 @@ Result<void> Users::Follow(Session* current) {
   return fits;
 }
 
+// A ring of an earlier release may have a password and no secret. It can still change that
+// password.
+std::string Users::WhyRefused(const UserChanges& changes) const {
+  const size_t members = node_->cluster().whole_state().members.size();
+  const auto change = changes.find(kDefaultUser);
+  if (!options_->ProtectsBus() && members > 1 && change != changes.end() && change->second &&
+      IsRestricted(*change->second) && !RestrictsDefault(RulesOfRing())) {
+    return fmt::format("this restricts the user `default` in a ring of {}, {}", members,
+                       kRingNeedsSecret);
+  }
+  return WhyPastBounds(node_->services().users->table(), changes);
+}
+
 Result<void> Users::CheckUsersOfOptions() const {
-  const UserTable& table = node_->services().users->table();
-  const std::string why = WhyPastBounds(table, ChangesTo(table, of_options_));
+  const std::string why = WhyRefused(ChangesTo(node_->services().users->table(), of_options_));
   if (why.empty()) return {};
   return Error(ErrorCode::kInvalid, fmt::format("option '{}': {}", options_->UsersOption(), why));
 }
@@ -162,7 +180,6 @@ std::set<const User*> Users::Adopt(const UserRules& users) {
     *known.user = User(name, {});
     return true;
   });
-  const bool had_one = known_.size() == 1 && !has_default_;
   std::set<const User*> changed;
   for (const auto& [name, rules] : users) {
     Known& known = known_[name];
@@ -177,7 +194,6 @@ std::set<const User*> Users::Adopt(const UserRules& users) {
   const bool had_default = std::exchange(has_default_, users.contains(kDefaultUser));
   RefreshDefault();
   if (has_default_ && !had_default) WarnOfUnusedPassword(*options_, *default_);
-  if (had_one && !users.empty()) WarnOfOpenBus(*options_);
   return changed;
 }
 
@@ -272,6 +288,12 @@ bool Users::AskForPassword() const {
   return !default_->is_on() || !default_->needs_no_password();
 }
 
+bool Users::DistrustBus(const Options& options) const {
+  if (options.ProtectsBus()) return false;
+  if (options.NeedsCertificates()) return true;
+  return version_ ? has_default_ && IsRestricted(*default_) : RestrictsDefault(of_options_);
+}
+
 // A probe should not take a node for dead that has just started.
 bool Users::HoldUp(const Command& command) const {
   return node_->services().users->state() == RingUsers::State::kComparing &&
@@ -306,7 +328,7 @@ std::string Users::Change(const UserChanges& changes) {
     return fmt::format("one command may delete {} users: delete them in several steps",
                        RingUsers::kMostDeletions);
   }
-  std::string why = WhyPastBounds(node_->services().users->table(), changes);
+  std::string why = WhyRefused(changes);
   if (why.empty()) node_->services().users->Change(changes, now_->wall_ms);
   return why;
 }

@@ -26,7 +26,8 @@ namespace cartwheel {
 // For a node with users: these log a warning, if there is cause.
 void WarnOfKeptPowers(const User& user);  // server/users/rules/kept_powers.h
 void WarnOfUnusedPassword(const Options& options, const User& own_default);
-void WarnOfOpenBus(const Options& options);
+// Whether the users keep anything from a client that has no password.
+bool RestrictsDefault(const UserRules& users);
 
 class Users {
  public:
@@ -58,6 +59,9 @@ class Users {
   // Whether there is only `default`, and it takes every password.
   bool AreOpen() const { return known_.size() == 1 && !AskForPassword(); }
 
+  // Whether a peer needs no secret, and so would get more than a client without a login gets.
+  bool DistrustBus(const Options& options) const;
+
   // False while the node compares its users with its peers, or has yet to hear them.
   bool are_settled() const { return are_settled_; }
   // While they are not: whether the command must wait, or gets -LOADING.
@@ -68,8 +72,8 @@ class Users {
 
   // Returns an error line if the ring's users cannot change now, else an empty string.
   std::string WhyFixed() const;
-  // These change the core's table. Call Follow next. Past a bound (user_bounds.h), they change
-  // nothing and return the reason.
+  // These change the core's table. Call Follow next. Past a bound (user_bounds.h), or if the ring
+  // needs a secret first, they change nothing and return the reason.
   [[nodiscard]] std::string Change(const UserChanges& changes);
   [[nodiscard]] std::string ReplaceAll(const UserRules& users);
 
@@ -86,6 +90,7 @@ class Users {
   };
 
   UserRules RulesOfRing() const;
+  std::string WhyRefused(const UserChanges& changes) const;
   Result<void> CheckUsersOfOptions() const;
   void ResetRing();
   std::set<const User*> Adopt(const UserRules& users);
