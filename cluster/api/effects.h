@@ -88,7 +88,7 @@ struct MemoryWanted {
 // Keys that have changed anywhere in the ring, in any database (Following). The driver
 // takes them before the answers.
 struct ChangedKeys {
-  std::vector<std::string> keys;
+  std::vector<Key> keys;
   bool all = false;  // any key may have changed
 
   bool empty() const { return keys.empty() && !all; }

@@ -67,7 +67,7 @@ void ChangeFollower::Note(const NodeStep& step, NodeId from, KeyChange change) {
     return context_->liveness.IsAlive(node) && !Contains(version.replicas, node);
   };
   version.announced = all_reads_find_it() || std::ranges::none_of(replicas, is_awaited);
-  if (version.announced) step.effects->changed.keys.push_back(version.key.bytes);
+  if (version.announced) step.effects->changed.keys.push_back(version.key);
 }
 
 void ChangeFollower::AnnounceAll(const NodeStep& step) {
@@ -105,7 +105,7 @@ void ChangeFollower::ForgetOldest(const NodeStep& step) {
   Version oldest = std::move(gathered_.extract(due_.front().version).mapped());
   due_.pop_front();
   gathered_bytes_ -= sizeof(Version) + oldest.key.bytes.size();
-  if (!oldest.announced) step.effects->changed.keys.push_back(std::move(oldest.key.bytes));
+  if (!oldest.announced) step.effects->changed.keys.push_back(std::move(oldest.key));
 }
 
 void ChangeFollower::ForgetVersions() {

@@ -56,7 +56,7 @@ class OnARing(unittest.TestCase):
         app.call("SET", "a", 1)
         self.assert_denied(app, """SELECT 0; MOVE a 0; COPY a b DB 2 REPLACE DB 0; SWAPDB 1 0;
             FLUSHALL; DYN.BACKUP BEGIN; SYNC; DYN.IMPORT; DYN.LAYOUT 3 SPREAD FLUSH; SLOWLOG GET;
-            DYN.STRICT 3 ON; CLIENT TRACKING ON BCAST; SUBSCRIBE __keyspace@0__:a;
+            DYN.STRICT 3 ON; SUBSCRIBE __keyspace@0__:a;
             PUBLISH __keyevent@0__:del a""")
         self.assertEqual(str(app.ask("SELECT", 99)), "ERR DB index is out of range")
         self.assertEqual([app.call("COPY", "a", "b", "DB", 2), app.call("MOVE", "a", 2)], [1, 1])
@@ -99,7 +99,7 @@ class OnARing(unittest.TestCase):
         self.change("db=2")
         self.assert_denied(idle, "GET a")
         self.assertIn("NOPERM ACLs rules changed", str(queued.ask("EXEC")))
-        self.assertTrue(waiting.closed_by_server())
+        self.assertEqual([str(waiting.read()[1]), waiting.read()[1]], [DENIED, "PONG"])
         self.app(2).call("RPUSH", "list", "x")
         self.assertEqual(staying.read()[1], [b"list", b"x"])
 
@@ -123,12 +123,21 @@ class OnARing(unittest.TestCase):
         self.admin.call("RPUSH", "a", "x")
         self.assertEqual(self.admin.call("LLEN", "a"), 1)
 
-    def test_a_client_that_tracks_all_keys_is_closed(self):
-        self.change("alldbs")
-        app = self.app(1)
+    def test_bcast_names_only_its_own_keys(self):
+        self.change("resetkeys ~own* %W~written")
+        app = self.app()
+        app.call("HELLO", 3)
         app.call("CLIENT", "TRACKING", "ON", "BCAST")
+        for db, key in ((3, "own elsewhere"), (1, "secret"), (1, "own"), (2, "written")):
+            self.admin.call("SELECT", db)
+            self.admin.call("SET", key, 1)
+        heard = set()
+        while not heard >= {b"own", b"written"}:
+            heard.update(app.read()[1][1] or ())
+        self.assertEqual(heard, {b"own", b"written"})
         self.change("db=1")
-        self.assertTrue(app.closed_by_server())
+        while app.read()[1][1] is not None:  # until it must forget all keys
+            pass
 
     def test_events_and_monitor_show_only_its_databases(self):
         self.change("alldbs")

@@ -406,6 +406,7 @@ void Driver::OnUsersChanged(const std::set<const User*>& changed) {
   for (const auto& [id, session] : server_.sessions) {
     if (!changed.contains(session->user.get())) continue;
     if (session->waits_for) server_.calls.CheckRightToWait(*session->waits_for);
+    server_.tracking.OnRightsChanged(session);
   }
   if (const Result<void> done = OpenOrCloseBus(server_.options); !done) {
     LogEvent(LogLevel::kWarning, "the bus stays closed: {}", done.error().message);

@@ -43,7 +43,7 @@ struct TrackingState {
   bool caching = false;       // CLIENT CACHING holds for the next command
   bool exec_caching = false;  // it holds for the commands of the last EXEC
   ChangeCount exec_began = kBeforeAllChanges;
-  std::map<std::string, OwnWrites> own_writes;
+  std::map<std::string, OwnWrites, std::less<>> own_writes;
 };
 
 struct TrackedCall {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "server/users/rules/acl_user.h"
 
 namespace cartwheel {
 namespace {
@@ -18,18 +19,23 @@ constexpr size_t kMessageBytes = 256;
 constexpr size_t kKeyBytes = 32;
 
 // If the client is writing the key, counts the change: Tracking::EndWrites decides about it.
-bool DeferToOwnWrite(Session* client, const std::string& key) {
+bool DeferToOwnWrite(Session* client, std::string_view key) {
   const auto found = client->tracking.own_writes.find(key);
   if (found == client->tracking.own_writes.end()) return false;
   ++found->second.heard;
   return true;
 }
 
+using NameInDatabase = std::pair<std::string_view, uint32_t>;
+
 // The same for all changed keys with that prefix, without a look at each.
-void CountOwnWrites(Session* client, std::string_view prefix, std::span<const std::string> sorted) {
+void CountOwnWrites(Session* client, std::string_view prefix,
+                    std::span<const NameInDatabase> sorted) {
   for (auto& [key, own] : client->tracking.own_writes) {
-    if (key.starts_with(prefix))
-      own.heard += static_cast<uint32_t>(std::ranges::equal_range(sorted, key).size());
+    if (!key.starts_with(prefix)) continue;
+    const auto changes =
+        std::ranges::equal_range(sorted, std::string_view(key), {}, &NameInDatabase::first);
+    for (const auto& [name, db] : changes) own.heard += client->user->MayUse(db, name) ? 1U : 0U;
   }
 }
 
@@ -87,7 +93,7 @@ void Tracking::OnChanged(const ChangedKeys& changed) {
   if (changed.all) return InvalidateAll();
   if (std::exchange(turn_us_, now_->mono_us) != now_->mono_us)
     spare_bytes_ = options_->budgets().Invalidations();
-  for (const std::string& key : changed.keys) {
+  for (const auto& [db, key] : changed.keys) {
     LastChangeOf(key) = changes_;
     for (const uint64_t id : table_.Take(key)) {
       Session* const client = FindReader(id);
@@ -112,6 +118,11 @@ void Tracking::InvalidateLeftOut() {
   }
 }
 
+void Tracking::OnRightsChanged(Session* client) {
+  if (client->tracking.on && client->tracking.mode.broadcast && !client->user->has_all_rights())
+    invalidations_.Send(client, std::span<const std::string_view>());
+}
+
 void Tracking::InvalidateAll() {
   last_change_of_all_ = changes_;
   table_ = {};
@@ -122,13 +133,16 @@ void Tracking::InvalidateAll() {
 }
 
 // As in Redis, a client gets one message for each of its prefixes.
-void Tracking::Broadcast(std::span<const std::string> keys) {
-  std::vector<std::string> sorted(keys.begin(), keys.end());
+void Tracking::Broadcast(std::span<const Key> keys) {
+  std::vector<NameInDatabase> sorted;
+  sorted.reserve(keys.size());
+  for (const Key& key : keys) sorted.emplace_back(key.bytes, key.db);
   std::sort(sorted.begin(), sorted.end());
   std::vector<std::string_view> message;
   for (const auto& [prefix, ids] : by_prefix_) {
-    const auto first = std::lower_bound(sorted.begin(), sorted.end(), prefix);
-    if (first == sorted.end() || !first->starts_with(prefix)) continue;
+    const auto first =
+        std::lower_bound(sorted.begin(), sorted.end(), std::pair(std::string_view(prefix), 0U));
+    if (first == sorted.end() || !first->first.starts_with(prefix)) continue;
     for (const uint64_t id : ids) {
       Session* const client = invalidations_.Find(id);
       if (client == nullptr) continue;
@@ -139,10 +153,11 @@ void Tracking::Broadcast(std::span<const std::string> keys) {
       }
       message.clear();
       Charge(kMessageBytes);
-      for (auto key = first; key != sorted.end() && key->starts_with(prefix); ++key) {
-        Charge(kKeyBytes + key->size());
-        if (DeferToOwnWrite(client, *key)) continue;
-        if (message.empty() || message.back() != *key) message.emplace_back(*key);
+      for (auto key = first; key != sorted.end() && key->first.starts_with(prefix); ++key) {
+        const auto& [name, db] = *key;
+        Charge(kKeyBytes + name.size());
+        if (!client->user->MayUse(db, name) || DeferToOwnWrite(client, name)) continue;
+        if (message.empty() || message.back() != name) message.push_back(name);
       }
       if (!message.empty()) invalidations_.Send(client, message);
     }

@@ -46,6 +46,8 @@ class Tracking {
   void Enable(Session* client, const TrackingMode& mode, std::span<const std::string> prefixes);
   void Disable(Session* client);
   void OnChanged(const ChangedKeys& changed);
+  // BCAST names only the keys that the user may use. So the client must forget those it has lost.
+  void OnRightsChanged(Session* client);
 
   // --- the calls of a client that tracks ---
   // Before the handler runs. Returns nullptr if the call is of no interest.
@@ -63,7 +65,7 @@ class Tracking {
  private:
   void Tick();
   void InvalidateAll();
-  void Broadcast(std::span<const std::string> keys);
+  void Broadcast(std::span<const Key> keys);
   void Charge(uint64_t bytes) { spare_bytes_ -= std::min(spare_bytes_, bytes); }
   void InvalidateLeftOut();
   void Evict();

@@ -28,24 +28,6 @@ bool KeepsItsChannels(const Session& session) {
   return true;
 }
 
-// A client that waits for keys, or tracks all keys, would go on without another check.
-bool KeepsItsDatabases(const Session& session) {
-  const User& user = *session.user;
-  if (!user.has_database_rules()) return true;
-  const auto may_go_on = [&](std::span<const std::string_view> words) {
-    const Command* const command = FindCommand(words);
-    return std::ranges::any_of(user.selectors(), [&](const Selector& selector) {
-      return selector.AllowsIn(*command, session.db) &&
-             !selector.databases().RefusedWord(*command, words, session.db);
-    });
-  };
-  constexpr std::string_view kBroadcast[] = {"client", "tracking", "on", "bcast"};
-  if (session.tracking.on && session.tracking.mode.broadcast && !may_go_on(kBroadcast))
-    return false;
-  const Command* const last = session.waits_for ? FindByFullName(session.last_command) : nullptr;
-  return last == nullptr || (last->flags & kBlocking) == 0 || may_go_on(std::span(&last->name, 1));
-}
-
 bool IsRestricted(const User& user) {
   return !user.is_on() || !user.needs_no_password() || !user.has_all_rights();
 }
@@ -220,7 +202,7 @@ bool Users::MayStay(Session* session, bool was_unsettled) const {
     session->authenticated = false;
   }
   if (are_settled_) session->unconfirmed_password.reset();
-  return KeepsItsChannels(*session) && KeepsItsDatabases(*session);
+  return KeepsItsChannels(*session);
 }
 
 void Users::LogDifferences(const UserRules& of_ring) const {

@@ -45,6 +45,7 @@ class Selector {
   // `keys` are those of the words. `db` is the client's database.
   std::optional<Denial> Check(const Command& command, std::span<const std::string_view> words,
                               const UsedKeys& keys, uint32_t db) const;
+  bool AllowsKey(const UsedKey& key) const;
   // A pattern of PSUBSCRIBE must equal one of the selector's.
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
   bool AllowsEverything() const;
@@ -92,7 +93,6 @@ class Selector {
   void SetAllCommands(bool allowed);
   bool RulesAllow(const Command& command) const;
   bool AllowsCommand(const Command& command, std::span<const std::string_view> words) const;
-  bool AllowsKey(const UsedKey& key) const;
   uint8_t AccessToAllKeys() const;
   std::optional<Denial> CheckDatabases(const Command& command,
                                        std::span<const std::string_view> words, uint32_t db) const;

@@ -161,6 +161,12 @@ std::optional<Denial> User::Check(const Command& command, std::span<const std::s
   return furthest;
 }
 
+bool User::MayUse(uint32_t db, std::string_view key) const {
+  return has_all_rights_ || std::ranges::any_of(selectors_, [&](const Selector& selector) {
+           return selector.databases().Allows(db) && selector.AllowsKey({key, kKeyRead});
+         });
+}
+
 bool User::MayMonitor(uint32_t db) const {
   if (!has_database_rules_) return true;
   const Command& monitor = *FindCommand("monitor");

@@ -51,6 +51,9 @@ class User {
   // `db` is the database in which the command would run.
   std::optional<Denial> Check(const Command& command, std::span<const std::string_view> words,
                               uint32_t db) const;
+  // Whether a selector has the database, and a pattern to read or write the key. Its commands do
+  // not count.
+  bool MayUse(uint32_t db, std::string_view key) const;
   // Whether MONITOR may show the user the commands of a database.
   bool MayMonitor(uint32_t db) const;
   // Whether the user's subscription to a channel or pattern gets the keyspace events of a database.

@@ -22,14 +22,12 @@ enum DatabaseReach : uint8_t {
   kEveryDatabase = 2,  // it shows or changes keys of any database
   kInFirstWord = 4,
   kInSecondWord = 8,
-  kAfterDbOption = 16,     // COPY
-  kAfterHomeOption = 32,   // DYN.SITES
-  kEveryIfBroadcast = 64,  // CLIENT TRACKING: a changed key is reported without its database
+  kAfterDbOption = 16,    // COPY
+  kAfterHomeOption = 32,  // DYN.SITES
 };
 
 // The commands whose keys and categories do not tell.
 constexpr std::pair<std::string_view, uint8_t> kSpecialReaches[] = {
-    {"client|tracking", kEveryIfBroadcast},
     {"cluster|countkeysinslot", kOwnDatabase},
     {"cluster|getkeysinslot", kOwnDatabase},
     {"commandlog|get", kEveryDatabase},
@@ -69,15 +67,6 @@ uint8_t DatabaseReachOf(const Command& command) {
     return reaches;
   }();
   return kReaches[command.id];
-}
-
-bool AsksForBroadcast(std::span<const std::string_view> words) {
-  if (words.size() < 3 || EqualsIgnoreCase(words[2], "OFF")) return false;
-  for (size_t index = 3; index < words.size(); ++index) {
-    if (EqualsIgnoreCase(words[index], "BCAST")) return true;
-    if (EqualsIgnoreCase(words[index], "PREFIX")) ++index;
-  }
-  return false;
 }
 
 bool NamesDatabase(uint8_t reach, std::span<const std::string_view> words, size_t index) {
@@ -143,7 +132,6 @@ std::optional<size_t> DatabaseRule::RefusedWord(const Command& command,
   if (allows_all_) return std::nullopt;
   const uint8_t reach = DatabaseReachOf(command);
   if ((reach & kEveryDatabase) != 0 || ((reach & kOwnDatabase) != 0 && !Allows(db))) return 0;
-  if ((reach & kEveryIfBroadcast) != 0 && AsksForBroadcast(words)) return 0;
   for (size_t index = 1; reach > kOwnDatabase && index < words.size(); ++index) {
     const auto named =
         NamesDatabase(reach, words, index) ? LooseNumber(words[index]) : std::nullopt;

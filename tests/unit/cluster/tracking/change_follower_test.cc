@@ -25,7 +25,7 @@ class ChangeFollowerTest : public testing::Test, protected RingOfThree {
   std::string Announced() {
     const ChangedKeys changed = std::exchange(effects_.changed, {});
     std::string text = changed.all ? "*" : "";
-    for (const std::string& key : changed.keys) text += key;
+    for (const Key& key : changed.keys) text += key.bytes;
     return text;
   }
   std::string Stored(NodeId node) {

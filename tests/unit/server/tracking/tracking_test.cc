@@ -19,7 +19,7 @@ class TrackingTest : public PipelineTest {
     Send("CLIENT TRACKING ON " + options + "\r\n");
     ASSERT_EQ(Output(), "+OK\r\n");
   }
-  void Change(const std::string& key) { core_.server()->tracking.OnChanged({{key}}); }
+  void Change(const std::string& key) { core_.server()->tracking.OnChanged({{Key{0, key}}}); }
   void FindNothing(const std::string& key) { core_.Fail(key, ReadAnswer{}); }
   static std::string Invalidated(const std::string& key) {
     return ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\n" + key + "\r\n";
