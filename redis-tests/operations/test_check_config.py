@@ -48,7 +48,7 @@ class CheckConfig(Checked):
         self.start(text)
         lines = [line.split(" ", 3)[3] for line in self.valid(text).splitlines()[:-1]]
         for part in ("hz", "databases lowered", "'requirepass' has no effect", "`maxmemory` is",
-                     "pidfile", "-dyn.backup", "redis.conf:7: option 'cluster-secret'"):
+                     "pidfile", "redis.conf:7: option 'cluster-secret'"):
             self.assertIn(part, "\n".join(lines))
         for line in lines:
             self.await_log(line)

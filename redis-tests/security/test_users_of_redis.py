@@ -1,10 +1,8 @@
 """Users as they come from Redis 8 and Valkey 9: rules for commands that Cartwheel lacks, and lists
 of denials that do not know the DYN. commands."""
 
-import re
 import unittest
 
-from cluster import Cluster, wait_until
 from configured import Configured
 
 DEFAULT = "user default on nopass ~* &* +@all\n"
@@ -44,38 +42,45 @@ class ForeignRules(Configured):
         self.assertIn("there is no command 'hotkey'", self.refusal('rename-command hotkey ""\n'))
 
 
-class KeptPowers(Configured):
+class Equivalents(Configured):
 
-    def advice(self, name):
-        self.await_log(f"warning: user '{name}' may not run")
-        return re.search(f"user '{name}' may not run .* `(.*)`", self.log())[1].split()
+    def allowed(self, client, name):
+        """The DYN. commands that the user may run."""
+        def allows(command):
+            arity = client.call("COMMAND", "INFO", command)[0][1]
+            words = command.split("|")
+            return client.call("ACL", "DRYRUN", name, *words,
+                               *["0"] * (abs(arity) - len(words))) == "OK"
+        names = map(bytes.decode, client.call("COMMAND", "LIST", "FILTERBY", "PATTERN", "dyn.*"))
+        return {name for name in names if name != "dyn.resolver" and allows(name)}
 
-    def test_the_advice_closes_every_dyn_command_that_changes_something(self):
-        client = self.start(f"engine memory\n{DEFAULT}user app on nopass ~* +@all "
+    def test_denials_close_every_dyn_command_that_changes_or_shows_data(self):
+        client = self.start(f"engine memory\n{DEFAULT}user app on nopass ~* +@all -scan "
                             f"{' '.join(DENIALS)}\n")
-        names = {name.decode().split("|")[0] for category in ("admin", "write")
-                 for name in client.call("ACL", "CAT", category) if name.startswith(b"dyn.")}
-        harmless = {"dyn.plan", "dyn.repair"}
-        self.assertEqual({rule[1:].split("|")[0] for rule in self.advice("app")},
-                         names - harmless | {"dyn.get", "dyn.siblings"})
+        powerful = {name.decode() for category in ("admin", "write", "read")
+                    for name in client.call("ACL", "CAT", category)}
+        self.assertEqual(self.allowed(client, "app") & powerful,
+                         {"dyn.plan", "dyn.repair", "dyn.resolver|list"})
 
-    def test_only_a_user_who_keeps_such_a_power_gets_a_warning(self):
-        client = self.start("engine memory\n")
-        quiet = ["+@all", "+@all -@dangerous -sync", "+@all -keys", "+@all -sync -dyn.backup",
-                 "+@read -sync", "+@all -sync -@admin +dyn.backup", "+@all -sync off",
-                 "+@all -sync +sync"]
-        for number, rules in enumerate(quiet):
-            client.call("ACL", "SETUSER", f"quiet{number}", "on", *rules.split())
-        client.call("ACL", "SETUSER", "a", "on", "+@admin", "-shutdown")
-        client.call("ACL", "SETUSER", "b", "on", "(~* +@all -psync)")
-        self.assertEqual((self.advice("a"), self.advice("b")), (["-dyn.leave"], ["-dyn.backup"]))
-        self.assertNotIn("quiet", self.log())
-
-    def test_every_node_warns(self):
-        with Cluster(2, engine="memory") as ring, ring.nodes[0].connect() as client:
-            client.call("ACL", "SETUSER", "app", "on", "+@all", "-sync")
-            for node in ring.nodes:
-                wait_until(lambda: "user 'app' may not run SYNC" in node.log(), node.log)
+    def test_only_a_rule_with_its_name_brings_one_back(self):
+        client = self.start(f"engine memory\n{DEFAULT}")
+        for rules, command, is_allowed in (
+                ("+@all -psync", "dyn.backup", False), ("(~* +@all -sync)", "dyn.backup", False),
+                ("+@all -sync +sync", "dyn.backup", True), ("+@admin", "dyn.backup", True),
+                ("+@all -sync +dyn.backup", "dyn.backup", True),
+                ("+@all +dyn.backup +@admin -sync", "dyn.backup", True),
+                ("+@all +dyn.backup -@admin +@admin -sync", "dyn.backup", False),
+                ("+@all -cluster|reset", "dyn.leave", False), ("+dyn.get", "dyn.get", True),
+                ("+@all -@string", "dyn.siblings", False), ("+@all -get", "dyn.put", True),
+                ("+@all -function +dyn.resolver", "dyn.resolver|set", True)):
+            client.call("ACL", "SETUSER", "app", "reset", "~*", *rules.split())
+            self.assertEqual(command in self.allowed(client, "app"), is_allowed, rules)
+        client.call("ACL", "SETUSER", "app", "reset", "~*", "+@all", "-sync")
+        for rule in "-dyn.backup", "+sync":  # the first is not dropped as needless
+            client.call("ACL", "SETUSER", "app", rule)
+        self.assertNotIn("dyn.backup", self.allowed(client, "app"))
+        client.call("ACL", "SETUSER", "default", "-get")
+        self.assertIn("ACL failure", str(client.ask("EVAL", "redis.call('DYN.GET', 'k')", 1, "k")))
 
 
 if __name__ == "__main__":

@@ -115,7 +115,6 @@ void CheckUsersOf(const Options& options, StartObstacles* found) {
     if (is_new) return found->Add(line);
     LogEvent(LogLevel::kWarning, "{}; the node starts only if its ring has users already", line);
   }
-  for (const auto& [name, rules] : *users) WarnOfKeptPowers(User::FromStored(name, rules));
   if (const auto own = users->find(kDefaultUser); own != users->end()) {
     WarnOfUnusedPassword(options, User::FromStored(own->first, own->second));
   }

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "io/log/log.h"
 #include "server/users/rules/absent_names.h"
-#include "server/users/rules/kept_powers.h"
 #include "server/users/user_bounds.h"
 
 namespace cartwheel {
@@ -37,11 +36,6 @@ bool IsRestricted(std::string_view rules) {
 }
 
 }  // namespace
-
-void WarnOfKeptPowers(const User& user) {
-  const std::string warning = WarningOfKeptPowers(user);
-  if (!warning.empty()) LogText(LogLevel::kWarning, warning);
-}
 
 bool RestrictsDefault(const UserRules& users) {
   const auto found = users.find(kDefaultUser);
@@ -168,7 +162,6 @@ std::set<const User*> Users::Adopt(const UserRules& users) {
     if (known.user == nullptr) known.user = std::make_shared<User>(name, RuleSettings{});
     if (known.rules != rules) {
       *known.user = User::FromStored(name, known.rules = rules);
-      WarnOfKeptPowers(*known.user);
       changed.insert(known.user.get());
     }
     known.life = life_of(name);

@@ -23,8 +23,7 @@
 
 namespace cartwheel {
 
-// For a node with users: these log a warning, if there is cause.
-void WarnOfKeptPowers(const User& user);  // server/users/rules/kept_powers.h
+// Logs a warning, if there is cause.
 void WarnOfUnusedPassword(const Options& options, const User& own_default);
 // Whether the users keep anything from a client that has no password.
 bool RestrictsDefault(const UserRules& users);

@@ -163,8 +163,9 @@ bool Selector::CommandRule::Covers(const Command& other) const {
 }
 
 bool Selector::CommandRule::Replaces(const CommandRule& earlier) const {
-  return std::string_view(text).substr(1) == std::string_view(earlier.text).substr(1) ||
-         (earlier.command != nullptr && Covers(*earlier.command));
+  if (std::string_view(text).substr(1) == std::string_view(earlier.text).substr(1)) return true;
+  if (earlier.command == nullptr || !Covers(*earlier.command)) return false;
+  return category == 0 || !allows() || !earlier.GrantsByName();
 }
 
 // A category stays even if it changes nothing today. It may matter for a later release's commands.
@@ -192,7 +193,7 @@ void Selector::Add(CommandRule rule) {
       allowed_[subcommand.id] = rule.allows();
     }
   }
-  if (!is_needless) command_rules_.push_back(std::move(rule));
+  if (!is_needless || rule.GrantsByName()) command_rules_.push_back(std::move(rule));
 }
 
 void Selector::SetAllCommands(bool allowed) {
@@ -206,6 +207,30 @@ bool Selector::RulesAllow(const Command& command) const {
   const auto last = std::find_if(command_rules_.rbegin(), command_rules_.rend(),
                                  [&command](const auto& rule) { return rule.Covers(command); });
   return last != command_rules_.rend() ? last->allows() : all_commands_;
+}
+
+// A command that Cartwheel lacks has no categories. So only a rule with its name denies it.
+bool Selector::RulesAllow(const Equivalents::OfRedis& theirs) const {
+  if (theirs.command != nullptr) return RulesAllow(*theirs.command);
+  const std::string_view container = theirs.name.substr(0, theirs.name.find('|'));
+  const auto names_it = [&](const CommandRule& rule) {
+    const std::string_view name = std::string_view(rule.text).substr(1);
+    return name == theirs.name || name == container;
+  };
+  const auto last = std::find_if(command_rules_.rbegin(), command_rules_.rend(), names_it);
+  return last == command_rules_.rend() || last->allows();
+}
+
+void Selector::DenyEquivalents() {
+  const auto is_allowed = [this](const auto& theirs) { return RulesAllow(theirs); };
+  for (const Equivalents& row : AllEquivalents()) {
+    const auto names_ours = [&row](const CommandRule& rule) {
+      return rule.allows() && rule.category == 0 && rule.Covers(*row.ours);
+    };
+    allowed_[row.ours->id] =
+        RulesAllow(*row.ours) && (std::ranges::all_of(row.theirs, is_allowed) ||
+                                  std::ranges::any_of(command_rules_, names_ours));
+  }
 }
 
 bool Selector::AllowsCommand(const Command& command,
@@ -241,8 +266,8 @@ uint8_t Selector::AccessToAllKeys() const {
 }
 
 bool Selector::AllowsEverything() const {
-  return all_commands_ && command_rules_.empty() && all_keys_ && all_channels_ &&
-         databases_.allows_all();
+  return all_commands_ && std::ranges::all_of(command_rules_, &CommandRule::allows) && all_keys_ &&
+         all_channels_ && databases_.allows_all();
 }
 
 bool Selector::AllowsIn(const Command& command, uint32_t db) const {

@@ -15,6 +15,7 @@
 #include "server/table/command_keys.h"
 #include "server/table/command_table.h"
 #include "server/users/rules/database_rule.h"
+#include "server/users/rules/equivalents.h"
 
 namespace cartwheel {
 
@@ -41,6 +42,9 @@ class Selector {
 
   // Returns the reason if the rule is wrong, else an empty string.
   std::string_view Apply(std::string_view rule, const RuleSettings& settings);
+  // Call it after the last rule. It denies each DYN. command that no rule names, unless all its
+  // equivalents are allowed (server/users/rules/equivalents.h).
+  void DenyEquivalents();
 
   // `keys` are those of the words. `db` is the client's database.
   std::optional<Denial> Check(const Command& command, std::span<const std::string_view> words,
@@ -82,6 +86,8 @@ class Selector {
     std::string first_argument = {};  // if set, the rule allows only calls that begin with it
 
     bool allows() const { return text.front() == '+'; }
+    // Such a rule matters even if the earlier ones allow its command.
+    bool GrantsByName() const { return allows() && command != nullptr && HasEquivalents(*command); }
     bool Covers(const Command& other) const;
     bool Replaces(const CommandRule& earlier) const;
   };
@@ -92,6 +98,7 @@ class Selector {
   void Add(CommandRule rule);
   void SetAllCommands(bool allowed);
   bool RulesAllow(const Command& command) const;
+  bool RulesAllow(const Equivalents::OfRedis& theirs) const;
   bool AllowsCommand(const Command& command, std::span<const std::string_view> words) const;
   uint8_t AccessToAllKeys() const;
   std::optional<Denial> CheckDatabases(const Command& command,

@@ -82,6 +82,7 @@ std::optional<BadRule> User::Apply(std::span<const std::string_view> words,
     }
     follows_password = rule.starts_with('>') || rule.starts_with('<');
   }
+  for (Selector& selector : selectors_) selector.DenyEquivalents();
   has_all_rights_ = std::ranges::any_of(selectors_, &Selector::AllowsEverything);
   has_database_rules_ =
       !std::ranges::all_of(selectors_, &DatabaseRule::allows_all, &Selector::databases);
