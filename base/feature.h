@@ -25,6 +25,7 @@ enum class Feature : uint32_t {
   kWholeRarity = 5,       // a score counts the documents that have a word in any field
   kTypedContents = 5,     // an aggregation gets its values as JSON texts
   kTemporaryIndexes = 5,  // definitions of the forms 3 and 4; calls that ask how long one is idle
+  kKeptSiblings = 5,      // a command replaces only the versions that it builds on
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

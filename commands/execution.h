@@ -308,6 +308,11 @@ class Execution {
   // These replace the key's whole contents.
   void Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms = 0);
   void PutVersions(const KeyName& key, Versions&& versions);
+  // The writes below replace only the versions that they build on: those with the value that Get
+  // shows, or all if a resolver has made it. Without `next`, those versions just go. If `is_used`
+  // is given, it names the other values that the command has taken in, and no resolver counts.
+  using IsUsed = bool (*)(std::string_view value);
+  void ReplaceShown(const KeyName& key, std::optional<SiblingCopy> next, IsUsed is_used = nullptr);
   // Changes the string that GetString shows, and keeps its expiry. Zeros first extend it to
   // `length`, behind which no edit ends. If this returns false, the program must return.
   [[nodiscard]] bool Edit(const KeyName& key, std::span<const StringEdit> edits, uint64_t length);
@@ -319,6 +324,8 @@ class Execution {
   // The key's entry, whose object has all of its versions and their context. nullptr if the program
   // must return.
   Workspace::Entry* ShowSiblings(const KeyName& key);
+  // Whether the key has a live value that Get neither shows nor gives to a resolver.
+  bool HidesValue(const KeyName& key);
   // Workspace::PutSibling, on such an entry.
   CausalContext PutSibling(Workspace::Entry* entry, CausalContext given, Sibling&& put,
                            bool replaces_all);
@@ -417,6 +424,11 @@ class Execution {
   static const Bytes& Joined(Workspace::Entry* entry, const String& string);
   // The live versions, to be written again with another expiry or a sum.
   Versions KeptVersions(Workspace::Entry* entry) const;
+  // Those of them that ReplaceShown leaves.
+  Versions HiddenVersions(Workspace::Entry* entry, IsUsed is_used = nullptr);
+  bool KeepsHidden() const { return Has(settings().level, Feature::kKeptSiblings); }
+  // Adds those to the new `versions`. If this returns false, the program must return.
+  bool AddHidden(Workspace::Entry* entry, IsUsed is_used, Versions* versions);
   bool EditChunks(Workspace::Entry* entry, const String& old, std::span<const StringEdit> edits,
                   uint64_t length, bool is_copy);
   void SetStringExpiry(Workspace::Entry* entry, int64_t expires_at_ms);

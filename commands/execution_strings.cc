@@ -190,7 +190,8 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
       old && old->is_resolved)
     return Put(key, std::move(sum), old->expires_at_ms);
   Versions versions = KeptVersions(entry);
-  const bool begins = versions.empty();
+  const size_t count = versions.size();
+  const bool begins = count == 0;
   versions.resize(1);
   SiblingCopy& number = versions.front();
   if (begins) number.origin.from_nothing = true;
@@ -205,6 +206,16 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
   const bool is_amount = sum.size() <= std::numeric_limits<int64_t>::digits10 || ParseAmount(sum);
   if (!amount || !InRange(number.added) || !is_amount) number = {number.expires_at_ms, {}};
   number.bytes = std::move(sum);
+  if (count > 1 && !AddHidden(entry, nullptr, &versions)) return;
+  PutVersions(key, std::move(versions));
+}
+
+void Execution::ReplaceShown(const KeyName& key, std::optional<SiblingCopy> next, IsUsed is_used) {
+  Workspace::Entry* const entry = FindLazily(key);
+  if (entry == nullptr) return;
+  Versions versions;
+  if (next) versions.push_back(*std::move(next));
+  if (HasSeveralVersions(*entry) && !AddHidden(entry, is_used, &versions)) return;
   PutVersions(key, std::move(versions));
 }
 
@@ -219,7 +230,8 @@ bool Execution::Edit(const KeyName& key, std::span<const StringEdit> edits, uint
   for (const StringEdit& edit : edits) written += edit.bytes.size();
   const bool is_little = std::max(written, length - old.size) <= kMostPatchBytes;
   if (is_little && length >= workspace_->chunks_from() && length <= UINT32_MAX &&
-      !HasCollection(entry->object) && !old.is_resolved) {
+      !HasCollection(entry->object) && !old.is_resolved &&
+      !(HasSeveralVersions(*entry) && KeepsHidden() && HidesValue(key))) {
     return EditChunks(entry, old, edits, length, false);
   }
   if (!AffordsCopy(length)) return false;
@@ -233,7 +245,7 @@ bool Execution::Edit(const KeyName& key, std::span<const StringEdit> edits, uint
       edit.bytes.copy(bytes.data() + edit.offset + begin, count, begin);
     });
   }
-  Put(key, std::move(bytes), old.expires_at_ms);
+  ReplaceShown(key, SiblingCopy{old.expires_at_ms, std::move(bytes)});
   return true;
 }
 

@@ -11,6 +11,8 @@
 #include "commands/json/whole.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
+#include "commands/siblings/dyn_programs.h"
+#include "commands/siblings/sibling_host.h"
 #include "commands/streams/stream_copy.h"
 #include "storage/sibling_copy.h"
 
@@ -19,11 +21,23 @@ namespace {
 
 constexpr std::string_view kSameObject = "ERR source and destination objects are the same";
 
+// Such a database keeps one value of a string.
+bool EntersStrict(Execution& x, const KeyName& to) {
+  const SiblingHost* const host = x.settings().siblings;
+  return to.db != x.db() && host != nullptr && x.Affords(0) && host->IsStrict(to.db);
+}
+
 // A hash must keep its order, and a stream's groups must not name events of the source. A document
 // becomes one text, and a filter joins the bits of all sides.
 void CopyContents(Execution& x, const KeyName& from, const KeyName& to) {
   const KeyType type = x.Peek(from);
   const auto kind = static_cast<ElementKind>(type);
+  if (type == KeyType::kString && EntersStrict(x, to)) {
+    const auto value = x.Get(from);
+    if (value && x.AffordsCopy(value->bytes.size()))
+      x.Put(to, Bytes(value->bytes), value->expires_at_ms);
+    return;
+  }
   if (type != KeyType::kHash && type != KeyType::kStream && !IsRooted(kind))
     return x.CopyKey(from, to);
   Collection& source = x.Read(from, kind);
@@ -73,6 +87,7 @@ void Move(Execution& x) {
   if (*db == x.db()) return x.Error(kSameObject);
   const KeyName to(*db, x.word(1));
   if (!x.Exists(x.Key(1)) || x.Exists(to)) return x.reply().Integer(0);
+  if (EntersStrict(x, to) && x.HidesValue(x.Key(1))) return x.Error(SiblingsStayBehind(x.word(1)));
   Carry(x, x.Key(1), to, "move_from", "move_to");
   x.reply().Integer(1);
 }

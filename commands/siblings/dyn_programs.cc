@@ -118,6 +118,13 @@ constexpr CommandRow kDynPrograms[] = {
 
 }  // namespace
 
+std::string SiblingsStayBehind(std::string_view key) {
+  return fmt::format(
+      "ERR key '{}' has siblings, and only one value would arrive: merge them first, with DYN.GET "
+      "and DYN.PUT or with a resolver",
+      Shown(key));
+}
+
 std::string NoSiblingsInStrict(uint32_t db, bool puts) {
   return fmt::format(
       "ERR database {} is strict, so its keys have no siblings: use {}, with WATCH if it depends "

@@ -1,4 +1,5 @@
-// Execution, at strings that have several versions: writes with a context, and resolvers.
+// Execution, at strings that have several versions: writes with a context, resolvers, and the
+// versions that a command leaves because it does not build on them.
 #include <absl/container/flat_hash_set.h>
 #include <fmt/format.h>
 
@@ -12,6 +13,7 @@
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "commands/scripting/script_engine.h"
+#include "commands/siblings/dyn_programs.h"
 #include "commands/siblings/sibling_host.h"
 #include "storage/collection/interruption.h"
 #include "values/hyperloglog_coding.h"
@@ -49,7 +51,55 @@ Result<std::string> RunResolver(Execution& x, ConflictResolver resolver, const K
                            WithoutControls(reason.substr(0, kMostReasonBytes))));
 }
 
+// Only one version of a key may have increments. So a hidden number with some becomes a value of
+// its own, which ranks below the counter. Both sides of a network partition give it the same base.
+void FreezeBelow(const SiblingCopy& counter, SiblingCopy* number) {
+  uint64_t time = number->origin.time;
+  if (counter.origin.time > 1) time = std::min(time, counter.origin.time - 1);
+  number->origin = {.operation = ~number->origin.operation, .time = time};
+  number->counter = {};
+  number->stands_apart = true;
+}
+
 }  // namespace
+
+Versions Execution::HiddenVersions(Workspace::Entry* entry, IsUsed is_used) {
+  if (!entry->changed && IsChunked(entry->object)) return {};
+  if (is_used == nullptr && ShownOf(entry).value_or(String()).is_resolved) return {};
+  Versions versions = KeptVersions(entry);
+  if (versions.empty()) return versions;
+  const Bytes shown = versions.front().bytes;
+  std::erase_if(versions, [&](const SiblingCopy& version) {
+    return version.bytes.view() == shown.view() || (is_used != nullptr && is_used(version.bytes));
+  });
+  return versions;
+}
+
+[[gnu::noinline]] bool Execution::HidesValue(const KeyName& key) {
+  return Peek(key) == KeyType::kString && !HiddenVersions(Find(key)).empty();
+}
+
+[[gnu::noinline]] bool Execution::AddHidden(Workspace::Entry* entry, IsUsed is_used,
+                                            Versions* versions) {
+  Versions hidden = KeepsHidden() ? HiddenVersions(entry, is_used) : Versions();
+  if (!refusal_.empty() || hidden.empty()) return refusal_.empty();
+  const bool writes = !versions->empty();
+  const bool counts = writes && versions->front().counts;
+  // Each pair of concurrent values leaves one more sibling. Increments leave none.
+  if (writes && !counts && hidden.size() >= settings().siblings_max) {
+    Refuse(kTooManySiblings);
+    return false;
+  }
+  for (SiblingCopy& version : hidden) {
+    // The cuts of all replaced versions go to one of the new ones (storage/successor.h).
+    if (version.counter && !version.counter->Counts()) version.counter = {};
+    if (version.counter && counts) FreezeBelow(versions->front(), &version);
+    versions->push_back(std::move(version));
+  }
+  size_t bytes = 0;
+  for (const SiblingCopy& version : *versions) bytes += version.bytes.size();
+  return (!writes || HasRoomFor(bytes)) && AffordsCopy(bytes);
+}
 
 Workspace::Entry* Execution::ShowSiblings(const KeyName& key) {
   Workspace::Entry* const entry = Find(key);

@@ -18,4 +18,11 @@ std::optional<std::string> ResolveCopy(const ProgramSettings& settings, const Ke
   return value ? std::optional(std::string(value->bytes)) : std::nullopt;
 }
 
+bool HidesValue(const ProgramSettings& settings, const KeyName& key, int64_t now_ms,
+                Workspace* workspace) {
+  ProgramOutcome outcome;
+  const Execution::Setting setting{&settings, now_ms, Resp::k2, false};
+  return Execution(*FindProgram("get"), {}, key.db, setting, workspace, &outcome).HidesValue(key);
+}
+
 }  // namespace cartwheel

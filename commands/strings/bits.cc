@@ -212,12 +212,14 @@ void BitOp(Execution& x) {
   std::string result = Combine(*operation, sources, x.meter());
   const KeyName destination = x.Key(2);
   x.reply().Integer(static_cast<int64_t>(result.size()));
+  const bool builds_on_it = std::ranges::count(x.words().subspan(3), destination.bytes) > 0;
   if (!result.empty()) {
-    x.Put(destination, std::move(result));
+    builds_on_it ? x.ReplaceShown(destination, SiblingCopy{0, std::move(result)})
+                 : x.Put(destination, std::move(result));
     return x.Note(kNotifyString, "set", destination);
   }
   if (!x.Exists(destination)) return;
-  x.Remove(destination);
+  builds_on_it ? x.ReplaceShown(destination, std::nullopt) : x.Remove(destination);
   x.Note(kNotifyGeneric, "del", destination);
 }
 

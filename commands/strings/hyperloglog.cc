@@ -1,5 +1,6 @@
 // Commands on HyperLogLogs: PFADD, PFCOUNT, PFMERGE, PFDEBUG, PFSELFTEST. All of them merge the
 // versions of a key (commands/strings/hyperloglog_union.h).
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,14 +24,19 @@ std::optional<HyperLogLogRead> Read(Execution& x, const KeyName& key, HyperLogLo
   return std::nullopt;
 }
 
-// Keeps the old value's expiry.
+// Keeps the old value's expiry, and the siblings that are no part of the union.
+void Store(Execution& x, const KeyName& key, std::string bytes, const HyperLogLogRead& old) {
+  const int64_t expires_at_ms = old.newest ? old.newest->expires_at_ms : 0;
+  x.ReplaceShown(key, SiblingCopy{expires_at_ms, std::move(bytes)}, IsHyperLogLog);
+}
+
 void Write(Execution& x, const KeyName& key, const HyperLogLogUnion& all,
            const HyperLogLogRead& old) {
   const uint64_t count = StaleCount(old.newest ? RawCount(old.newest->bytes) : 0);
-  x.Put(
-      key,
+  Store(
+      x, key,
       EncodeHyperLogLog(all.registers, all.dense, x.settings().values.hll_sparse_max_bytes, count),
-      old.newest ? old.newest->expires_at_ms : 0);
+      old);
   x.Note(kNotifyString, "pfadd", key);
 }
 
@@ -62,11 +68,14 @@ void CountOne(Execution& x) {
   if (!old->newest) return x.reply().Integer(0);
   const uint64_t count = EstimateCount(all.registers);
   x.reply().Integer(static_cast<int64_t>(count));
-  if (x.lacks_room()) return;
+  // The count must not fail for the sake of its cache.
+  if (x.lacks_room() ||
+      !std::ranges::all_of(x.GetVersions(key), IsHyperLogLog, &Execution::Value::bytes))
+    return;
   std::string bytes(old->newest->bytes);
   if (old->several) bytes = EncodeHyperLogLog(all.registers, all.dense, UINT64_MAX, 0);
   KeepCount(&bytes, count);
-  x.Put(key, std::move(bytes), old->newest->expires_at_ms);
+  Store(x, key, std::move(bytes), *old);
 }
 
 void PfCount(Execution& x) {
@@ -99,8 +108,7 @@ void PfDebug(Execution& x) {
   const std::string_view value = read->newest->bytes;
   if (EqualsIgnoreCase(subcommand, "TODENSE")) {
     if (IsDense(value)) return x.reply().Integer(0);
-    x.Put(x.Key(2), EncodeHyperLogLog(all.registers, true, 0, RawCount(value)),
-          read->newest->expires_at_ms);
+    Store(x, x.Key(2), EncodeHyperLogLog(all.registers, true, 0, RawCount(value)), *read);
     return x.reply().Integer(1);
   }
   if (EqualsIgnoreCase(subcommand, "GETREG")) {

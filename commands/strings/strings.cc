@@ -39,6 +39,9 @@ bool ShowsValue(Execution& x, const KeyName& key, std::string_view expected) {
   return value && value->bytes == expected;
 }
 
+// With these, a command names the one value that it may replace.
+constexpr uint32_t kNamesValue = kIfEqual | kIfDigestEqual;
+
 constexpr size_t kDigestDigits = 16;
 
 std::string DigestOfValue(Execution& x, std::string_view value) {
@@ -50,7 +53,7 @@ std::string DigestOfValue(Execution& x, std::string_view value) {
 // refuses the command.
 [[gnu::noinline]] bool ComparisonHolds(Execution& x, const KeyName& key, uint32_t flags,
                                        std::string_view expected) {
-  const bool wants_equal = (flags & (kIfEqual | kIfDigestEqual)) != 0;
+  const bool wants_equal = (flags & kNamesValue) != 0;
   if ((flags & (kIfEqual | kIfUnequal)) != 0) return ShowsValue(x, key, expected) == wants_equal;
   const auto value = x.Get(key);
   if (!value) return !wants_equal;
@@ -74,7 +77,12 @@ Result<int64_t> ExpiryIn(Execution& x, const StringOptions& options) {
 
 void SetWithOptions(Execution& x, size_t key, const StringOptions& options, int64_t expires_at_ms) {
   if ((options.flags & kKeepTtl) != 0) expires_at_ms = x.ExpiryOf(x.Key(key));
-  SetValue(x, x.Key(key), key + 1, expires_at_ms);
+  if ((options.flags & kNamesValue) != 0) {
+    x.ReplaceShown(x.Key(key), SiblingCopy{expires_at_ms, x.KeepWord(key + 1)});
+    x.Note(kNotifyString, "set", x.Key(key));
+  } else {
+    SetValue(x, x.Key(key), key + 1, expires_at_ms);
+  }
   if (options.expiry.given) x.Note(kNotifyGeneric, "expire", x.Key(key));
 }
 
@@ -129,14 +137,14 @@ void GetDel(Execution& x) {
   x.Note(kNotifyGeneric, "del", x.Key(1));
 }
 
-void DeleteKeyIf(Execution& x, bool condition) {
+void DeleteKeyIf(Execution& x, bool condition, uint32_t comparison = 0) {
   if (!condition) return x.reply().Integer(0);
-  x.Remove(x.Key(1));
+  (comparison & kNamesValue) != 0 ? x.ReplaceShown(x.Key(1), std::nullopt) : x.Remove(x.Key(1));
   x.Note(kNotifyGeneric, "del", x.Key(1));
   x.reply().Integer(1);
 }
 
-void DelIfEq(Execution& x) { DeleteKeyIf(x, ShowsValue(x, x.Key(1), x.word(2))); }
+void DelIfEq(Execution& x) { DeleteKeyIf(x, ShowsValue(x, x.Key(1), x.word(2)), kIfEqual); }
 
 // key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]
 void DelEx(Execution& x) {
@@ -149,7 +157,7 @@ void DelEx(Execution& x) {
   if (!x.GetShown(key)) return x.reply().Integer(0);
   const uint32_t comparison = ComparisonNamed(x.word(2));
   if (comparison == 0) return x.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
-  DeleteKeyIf(x, ComparisonHolds(x, key, comparison, x.word(3)));
+  DeleteKeyIf(x, ComparisonHolds(x, key, comparison, x.word(3)), comparison);
 }
 
 // Keeps every version, like EXPIRE and PERSIST: a read must not lose one.

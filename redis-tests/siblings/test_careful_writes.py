@@ -5,8 +5,9 @@ import re
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import ReplyError, wait_until
-from conflicting import CACHE, FAR, WithSharedRing, call_all, context_of, put_siblings, values_of
+from cluster import Cluster, ReplyError, wait_until
+from conflicting import (CACHE, CARTS, FAR, WithSharedRing, call_all, context_of, put_siblings,
+                         values_of)
 
 SIBLINGS_MAX = 100
 MOST_DEAD_VERSIONS = 100
@@ -35,9 +36,16 @@ SET b; DYN.PUT NONE a; SET c; DYN.PUT NONE d -> d c
 DEL; DYN.PUT SEEN a -> a
 DYN.PUT NONE a; DEL ->
 APPEND x; DYN.PUT SEEN a -> a 10x
-DYN.PUT NONE a; APPEND x -> ax
+DYN.PUT NONE a; APPEND x -> ax 10
+DYN.PUT NONE 10; APPEND x -> 10x
+DYN.PUT NONE a; SETRANGE 1 x; SETBIT 6 1; BITFIELD SET u8 16 33 -> cx! 10
+DYN.PUT NONE a; SET b IFEQ a -> b 10
+DYN.PUT NONE a; DELIFEQ a -> 10
+DYN.PUT NONE a; GETSET b -> b
 DYN.PUT SEEN 5; INCR -> 6
-DYN.PUT NONE 5; INCR -> 6
+DYN.PUT NONE 5; INCR; INCRBYFLOAT 1 -> 7 10
+INCR; DYN.PUT NONE 5; INCR; INCR -> 7 11
+INCR; DYN.PUT NONE 5; APPEND 0; INCR -> 51 11
 DYN.DEL SEEN; INCR -> 1
 INCR; DYN.PUT NONE a -> a 11
 INCR; DYN.PUT SEEN 20 -> 20 11
@@ -273,6 +281,22 @@ class Writes(WithKey):
                     way(self.client, [("DYN.PUT", self.key, context, "merged", "KEEPTTL")])
                     self.assert_values("merged", "unseen")
                     self.assertEqual(self.client.call("EXPIRETIME", self.key), expected)
+
+    def test_a_key_with_a_hidden_value_does_not_go_where_only_one_fits(self):
+        target = self.enterContext(Cluster(1)).nodes[0]
+        self.client.call("DYN.STRICT", 9, "ON")
+        self.client.call("FUNCTION", "LOAD", CARTS)
+        migrate = ("MIGRATE", "127.0.0.1", target.port, self.key, 0, 20000, "REPLACE")
+        for command, there in ((migrate, self.connect(target)),
+                               (("MOVE", self.key, 9), self.connect(self.nodes[1], 9))):
+            put_siblings(self.client, self.key, "book", "lamp")
+            self.assert_error(self.client.ask(*command), "has siblings")
+            self.assert_values("lamp", "book")
+            self.client.call("DYN.RESOLVER", "SET", self.key, "unite")
+            self.client.call(*command)
+            self.client.call("DYN.RESOLVER", "DEL", self.key)
+            self.assert_values()
+            self.assertEqual(there.call("GET", self.key), b"book,lamp")
 
     def test_options_that_contradict_each_other_are_refused(self):
         for unit in ("EX", "PX", "EXAT", "PXAT"):

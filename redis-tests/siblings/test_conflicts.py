@@ -66,7 +66,7 @@ class InMemory(WithSharedRing):
             self.assertEqual(self.found(), [count + 1 for count in before])
 
     def test_each_write_that_leaves_one_value_ends_the_conflict(self):
-        for name, *words in (("SET", "v"), ("APPEND", "0"), ("INCR",), ("DEL",), ("GETDEL",),
+        for name, *words in (("SET", "v"), ("GETSET", "v"), ("DEL",), ("GETDEL",),
                              ("DYN.PUT", "v"), ("DYN.DEL",)):
             with self.subTest(name):
                 put_siblings(self.client, name, 1, 2)

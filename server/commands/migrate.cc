@@ -13,6 +13,8 @@
 #include "base/text.h"
 #include "commands/argument_errors.h"
 #include "commands/programs.h"
+#include "commands/siblings/dyn_programs.h"
+#include "commands/siblings/stored_value.h"
 #include "server/commands/families.h"
 #include "server/connections/conversation.h"
 #include "server/execution/call_stats.h"
@@ -105,6 +107,8 @@ void AddRestore(Call& call, const Key& key, Object object) {
   workspace.Add(key, view, std::move(object));
   const std::string dump = ReplyOnWorkspace(call, "dump", key, &workspace);
   if (dump.starts_with('-')) return migration.NoteError(dump.substr(1));
+  if (!migration.copy && HidesValue(SettingsOf(call.server()), key, call.now().wall_ms, &workspace))
+    return migration.NoteError(SiblingsStayBehind(key.bytes));
   std::string ttl_ms = ReplyOnWorkspace(call, "pttl", key, &workspace).substr(1);
   if (ttl_ms == "0") ttl_ms = "1";  // an import holds the clock; RESTORE takes 0 for no expiry
   if (ttl_ms == "-1") ttl_ms = "0";
@@ -191,8 +195,8 @@ constexpr CommandRow kMigrateCommands[] = {
      "host port key-selector:(key | empty-string='\"\"') destination-db timeout [COPY] "
      "[REPLACE] authentication:[AUTH auth=password | AUTH2 auth2:(username password)] [KEYS "
      "keys=key:key#1 ...]",
-     "blocks no other client; if a key changes on the way, it stays and the reply is an error; "
-     "scripts cannot call it"},
+     "blocks no other client; if a key has siblings or changes on the way, it stays and the "
+     "reply is an error; scripts cannot call it"},
 };
 
 }  // namespace

@@ -8,6 +8,15 @@
 #include "tests/simulation/programs.h"
 
 namespace cartwheel::sim {
+namespace {
+
+// Whether the value is there, perhaps with what APPEND has added.
+bool HasValueOf(const std::set<std::string>& values, const std::string& value) {
+  const auto next = values.lower_bound(value);
+  return next != values.end() && (*next == value || next->starts_with(value + "+"));
+}
+
+}  // namespace
 
 std::set<std::string> ValuesOf(Object object) {
   UniteSiblings(&object, {});
@@ -35,6 +44,7 @@ AnyOperation Cart::Draw(Random* random, Request* request) {
   ++requests_;
   if (random->Chance(1, 16)) {
     request->is_neutral = true;
+    if (requests_ % 2 == 0) return MakeProgram(key_, {"append", key_.bytes, "+"});
     // It copies each version, and lets none expire during the run.
     return MakeProgram(key_, {"expire", key_.bytes, std::to_string(300'000'000 + requests_)});
   }
@@ -85,7 +95,7 @@ bool Cart::Take(const Request& request, const Answer& answer) {
 
 std::optional<std::string> Cart::Lost(const std::set<std::string>& shown) const {
   for (const std::string& value : acknowledged_) {
-    if (!shown.contains(value) && !replaceable_.contains(value)) return value;
+    if (!HasValueOf(shown, value) && !HasValueOf(replaceable_, value)) return value;
   }
   return std::nullopt;
 }

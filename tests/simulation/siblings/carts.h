@@ -31,7 +31,7 @@ class Cart {
     bool reads = false;
     std::string value = {};   // of a put
     std::string token = {};   // of a conditional write
-    bool is_neutral = false;  // an EXPIRE
+    bool is_neutral = false;  // an EXPIRE or APPEND
   };
 
   Cart(Key key, Habit habit, bool uses_programs)

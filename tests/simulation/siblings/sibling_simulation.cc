@@ -130,7 +130,7 @@ void SiblingRun::Act(int node) {
   AnyOperation operation = asked.cart->Draw(&random_, &asked.request);
   world_.Trace(fmt::format("{}: request {} of device {} to node {}: {} {}", asked.cart->key().bytes,
                            id, asked.request.device, node + 1,
-                           asked.request.is_neutral ? "expire"
+                           asked.request.is_neutral ? "expire or append"
                            : asked.request.reads    ? "read"
                                                     : "write",
                            asked.request.value));

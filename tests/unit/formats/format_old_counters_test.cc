@@ -42,7 +42,7 @@ TEST_F(CountersWithoutCuts, StayASiblingOfASet) {
   Apart({"expire", "k", "60"}, {"expire", "k", "60"});
   EXPECT_EQ(a_.Values(), (Listed{"7", "101"}));
   Apart({"incr", "k"}, {"incr", "k"});
-  EXPECT_EQ(a_.Values(), Listed{"9"});
+  EXPECT_EQ(a_.Values(), (Listed{"9", "101"}));
 }
 
 TEST_F(CountersWithoutCuts, AreCollectedOnce) {

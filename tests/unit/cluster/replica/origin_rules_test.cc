@@ -26,6 +26,8 @@ struct Written {
   int64_t expires_at_ms = 0;
   Known values = {};        // the SETs whose values it has
   bool is_counted = false;  // the first of those has increments
+
+  std::array<int64_t, kMostWrites> inherited_ms = {};  // an INCR leaves each value its expiry
 };
 
 class Reference {
@@ -38,16 +40,13 @@ class Reference {
 
   Shown ShownTo(const Known& known) const {
     Known reset;
-    Known dropped;  // an INCR replaces the siblings beside its number
     for (size_t i = 0; i < writes.size(); ++i) {
       if (known[i] && writes[i].verb >= Written::Verb::kSet) reset |= writes[i].seen;
-      if (known[i] && writes[i].verb == Written::Verb::kIncr)
-        dropped |= writes[i].seen & ~writes[i].values;
     }
     Shown shown;
     for (size_t i = writes.size(); i-- > 0;) {
       if (!known[i] || reset[i]) continue;
-      if (writes[i].verb == Written::Verb::kSet && !dropped[i]) shown.sets.push_back(i);
+      if (writes[i].verb == Written::Verb::kSet) shown.sets.push_back(i);
       if (writes[i].verb == Written::Verb::kIncr) shown.increments |= uint64_t{1} << i;
     }
     return shown;
@@ -71,8 +70,9 @@ class Reference {
     bool is_counted = false;
     for (size_t i = 0; i < writes.size(); ++i) {
       if (!heads[i] || !writes[i].values[set]) continue;
-      latest_ms = std::max(latest_ms, writes[i].expires_at_ms);
-      persists = persists || writes[i].verb == Written::Verb::kPersist;
+      const int64_t at_ms = std::max(writes[i].expires_at_ms, writes[i].inherited_ms[set]);
+      latest_ms = std::max(latest_ms, at_ms);
+      persists = persists || (writes[i].verb < Written::Verb::kSet && at_ms == 0);
       is_counted = is_counted || (writes[i].is_counted && (writes[i].values >> (set + 1)).none());
     }
     return persists && !is_counted ? 0 : latest_ms;
@@ -146,10 +146,10 @@ class History {
       write.expires_at_ms = 2 * Side::kStartMs + static_cast<int64_t>(random_.Below(1000));
     if (write.verb == Verb::kSet) write.values.set(id);
     for (size_t i = 0; i < shown.sets.size() && write.verb < Verb::kSet; ++i) {
-      if (i == 0 || write.verb != Verb::kIncr) write.values.set(shown.sets[i]);
+      const size_t set = shown.sets[i];
+      write.values.set(set);
+      if (write.verb == Verb::kIncr) write.inherited_ms[set] = reference_.ExpiryOf(set, known_[at]);
     }
-    if (write.verb == Verb::kIncr && !shown.sets.empty())
-      write.expires_at_ms = reference_.ExpiryOf(shown.sets[0], known_[at]);
     write.is_counted =
         write.verb == Verb::kIncr || (write.verb < Verb::kSet && shown.increments != 0);
 

@@ -13,7 +13,8 @@ constexpr char kLeast[] = "-9223372036854775808";
 TEST(CounterProgramsTest, TheNewestVersionIsWhatACommandSees) {
   const Object object = Siblings("5", "40");
   ASSERT_EQ(object.siblings.size(), 2U);
-  Expect(Apply({"incrby", "k", "2"}, object), Number(42), One("42"));
+  Expect(Apply({"incrby", "k", "2"}, object), Number(42),
+         Versions{{0, std::string("42")}, {0, std::string("5")}});
 }
 
 TEST(CounterProgramsTest, IncrementsCountFromZeroAndKeepTheTtl) {
