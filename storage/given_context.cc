@@ -94,8 +94,9 @@ void AddPutTo(const Object& delta, uint64_t operation, CausalContext* given) {
 
 bool IsCurrent(const Object& united, CausalContext given, const View& view) {
   if (given.empty()) return !IsAlive(united, view);
-  // Another write with this context may have deleted the key, and its tombstone may be gone.
-  if (united.context.empty()) return false;
+  // The context is newer than this copy, so the client may have built on an older value. Or another
+  // write with this context has deleted the key, and its tombstone is gone.
+  if (!united.context.Covers(given)) return false;
   if (HasCollection(united) && !given.Covers(united.context)) return false;
   CoverTwins(united, &given);
   return std::ranges::all_of(united.siblings, [&](const Sibling& version) {

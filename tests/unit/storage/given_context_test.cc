@@ -83,6 +83,12 @@ TEST_F(GivenContextTest, IsCurrentUntilAnyWrite) {
   EXPECT_FALSE(IsCurrent({}, first, kView)) << "the tombstone is gone";
 }
 
+TEST_F(GivenContextTest, AContextThatIsNewerThanTheCopyIsNotCurrent) {
+  CausalContext newer = PutWith({});
+  newer.Add({{2, 5}, 1});
+  EXPECT_FALSE(IsCurrent(object_, newer, kView));
+}
+
 TEST_F(GivenContextTest, KeepsTheLatestExpiryOfTheCoveredVersions) {
   const CausalContext early = PutWith({}, Kind::kValue, 2000);
   PutWith({}, Kind::kValue, 3000);
