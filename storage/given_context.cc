@@ -1,6 +1,7 @@
 #include "storage/given_context.h"
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "storage/collection/liveness.h"
@@ -55,6 +56,17 @@ bool HasSeenVersion(const Object& united, const Sibling& version, const CausalCo
          (!version.counter || std::ranges::none_of(version.counter->parts, is_unseen));
 }
 
+// Of the chosen live versions. 0 if one of them never expires, and nothing if there is none.
+std::optional<int64_t> LatestExpiry(const Object& united, const View& view, const auto& is_chosen) {
+  std::optional<int64_t> latest_ms;
+  for (const Sibling& version : united.siblings) {
+    if (!version.LiveAt(view) || !is_chosen(version)) continue;
+    if (version.expires_at_ms == 0) return 0;
+    latest_ms = std::max(latest_ms.value_or(0), version.expires_at_ms);
+  }
+  return latest_ms;
+}
+
 }  // namespace
 
 void CoverOldestDead(const Object& object, const View& view, CausalContext* given) {
@@ -104,16 +116,18 @@ bool IsCurrent(const Object& united, CausalContext given, const View& view) {
   });
 }
 
-int64_t ExpiryOfCovered(const Object& united, const CausalContext& given, const View& view) {
-  int64_t latest_ms = 0;
-  for (const Sibling& version : united.siblings) {
+int64_t ExpiryToKeep(const Object& united, const CausalContext& given, std::string_view value,
+                     const View& view) {
+  if (given.empty()) return 0;
+  std::optional<int64_t> at_ms = LatestExpiry(united, view, [&given](const Sibling& version) {
     // The put also ends the copies that EXPIRE has made of a covered version.
-    const bool is_covered = given.Contains(version.dot) || given.Contains(version.OwnOrigin().dot);
-    if (!is_covered || !version.LiveAt(view)) continue;
-    if (version.expires_at_ms == 0) return 0;
-    latest_ms = std::max(latest_ms, version.expires_at_ms);
-  }
-  return latest_ms;
+    return given.Contains(version.dot) || given.Contains(version.OwnOrigin().dot);
+  });
+  // Another write has replaced all that the client has read. It may be this put's first try.
+  const auto has_value = [value](const Sibling& version) { return version.bytes.view() == value; };
+  if (!at_ms) at_ms = LatestExpiry(united, view, has_value);
+  if (!at_ms) at_ms = LatestExpiry(united, view, [](const Sibling&) { return true; });
+  return at_ms.value_or(0);
 }
 
 }  // namespace cartwheel

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include "storage/object.h"
 
@@ -25,7 +26,8 @@ void AddPutTo(const Object& delta, uint64_t operation, CausalContext* given);
 // These take an object as clients see it (storage/shown.h).
 // The condition of IFCURRENT.
 bool IsCurrent(const Object& united, CausalContext given, const View& view);
-// The expiry of KEEPTTL, 0 for none.
-int64_t ExpiryOfCovered(const Object& united, const CausalContext& given, const View& view);
+// The expiry of a put of `value` with KEEPTTL, 0 for none.
+int64_t ExpiryToKeep(const Object& united, const CausalContext& given, std::string_view value,
+                     const View& view);
 
 }  // namespace cartwheel

@@ -94,8 +94,9 @@ void WriteSibling(Execution& x, Kind kind) {
   if (if_current && !IsCurrent(entry->object, *given, entry->view)) return x.Error(kNotCurrent);
   Sibling put;
   put.kind = kind;
-  put.expires_at_ms = options->keeps_ttl ? ExpiryOfCovered(entry->object, *given, entry->view)
-                                         : x.KeptExpiry(key, options->expires_at_ms);
+  put.expires_at_ms = options->keeps_ttl
+                          ? ExpiryToKeep(entry->object, *given, x.word(3), entry->view)
+                          : x.KeptExpiry(key, options->expires_at_ms);
   put.stands_apart = !host.is_cache();
   if (puts) put.bytes = x.KeepWord(3);
   if (!HasRoomBeside(x, *entry, if_current ? entry->object.context : *given, put)) return;

@@ -271,7 +271,7 @@ class Writes(WithKey):
     def test_keepttl_takes_the_latest_expiry_that_the_context_covers(self):
         for way in WAYS:
             for expiries, expected in (((FAR + 9, FAR), FAR + 9), ((FAR, FAR + 9), FAR + 9),
-                                       ((None, FAR), -1), ((FAR, None), -1), ((), -1)):
+                                       ((None, FAR), -1), ((FAR, None), -1), ((), FAR + 99)):
                 with self.subTest(expiries, way=way.__name__):
                     self.client.call("DEL", self.key)
                     for number, expiry in enumerate(expiries):
@@ -281,6 +281,14 @@ class Writes(WithKey):
                     way(self.client, [("DYN.PUT", self.key, context, "merged", "KEEPTTL")])
                     self.assert_values("merged", "unseen")
                     self.assertEqual(self.client.call("EXPIRETIME", self.key), expected)
+
+    def test_a_repeated_put_keeps_the_expiry(self):
+        for way in WAYS:
+            self.client.call("SET", self.key, "old", "EXAT", FAR)
+            put = ("DYN.PUT", self.key, context_of(self.client, self.key), "new", "KEEPTTL")
+            for _ in range(2):
+                way(self.client, [put])
+                self.assertEqual(self.client.call("EXPIRETIME", self.key), FAR)
 
     def test_a_key_with_a_hidden_value_does_not_go_where_only_one_fits(self):
         target = self.enterContext(Cluster(1)).nodes[0]

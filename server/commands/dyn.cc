@@ -218,7 +218,7 @@ void PutWithKeptTtl(Call& call, Answer& answer) {
   PutOperation& put = static_cast<KeptTtlState&>(*state).put;
   const auto* const read = std::get_if<ReadAnswer>(&answer.result);
   if (read == nullptr) return call.is_abandoned() ? void() : call.ReplyFailure(answer);
-  put.expires_at_ms = ExpiryOfCovered(read->object, *put.context, ViewOf(call));
+  put.expires_at_ms = ExpiryToKeep(read->object, *put.context, put.bytes, ViewOf(call));
   call.Start(std::move(put), ReplyNewContext);
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <string>
 #include <utility>
 
 namespace cartwheel {
@@ -89,13 +90,23 @@ TEST_F(GivenContextTest, AContextThatIsNewerThanTheCopyIsNotCurrent) {
   EXPECT_FALSE(IsCurrent(object_, newer, kView));
 }
 
+TEST_F(GivenContextTest, ARepeatedPutKeepsTheExpiryOfItsFirstTry) {
+  const CausalContext read = PutWith({}, Kind::kValue, 2000);
+  PutWith(read, Kind::kValue, 2000);
+  object_.siblings.front().bytes = std::string("v");
+  PutWith({}, Kind::kValue, 3000);
+  EXPECT_EQ(ExpiryToKeep(object_, read, "v", kView), 2000);
+  EXPECT_EQ(ExpiryToKeep(object_, read, "another client's merge", kView), 3000);
+  EXPECT_EQ(ExpiryToKeep(object_, {}, "v", kView), 0);
+}
+
 TEST_F(GivenContextTest, KeepsTheLatestExpiryOfTheCoveredVersions) {
   const CausalContext early = PutWith({}, Kind::kValue, 2000);
   PutWith({}, Kind::kValue, 3000);
-  EXPECT_EQ(ExpiryOfCovered(object_, early, kView), 2000);
-  EXPECT_EQ(ExpiryOfCovered(object_, object_.context, kView), 3000);
+  EXPECT_EQ(ExpiryToKeep(object_, early, "v", kView), 2000);
+  EXPECT_EQ(ExpiryToKeep(object_, object_.context, "v", kView), 3000);
   PutWith({});
-  EXPECT_EQ(ExpiryOfCovered(object_, object_.context, kView), 0);
+  EXPECT_EQ(ExpiryToKeep(object_, object_.context, "v", kView), 0);
 }
 
 }  // namespace
