@@ -28,6 +28,7 @@ constexpr size_t kLeastSteps = 16;
 constexpr uint64_t kStepWork = 4;
 // Loading a library may take a script's steps divided by this.
 constexpr uint64_t kLoadingShare = 4;
+constexpr std::string_view kNoLuaMemory = "ERR not enough memory";
 constexpr char kScriptSource[] = "@user_script";
 constexpr char kFunctionSource[] = "@user_function";
 // Its address is the engine's key in the registry.
@@ -53,9 +54,15 @@ const CommandRow* FindProgramOf(std::span<const std::string_view> words) {
 }
 
 std::string NoMemoryError(const LuaMemory& memory) {
-  if (!memory.is_lowered) return "ERR not enough memory";
-  return "ERR not enough memory: 'maxmemory' or the container's limit leaves " +
+  if (!memory.is_lowered) return std::string(kNoLuaMemory);
+  return std::string(kNoLuaMemory) + ": 'maxmemory' or the container's limit leaves " +
          std::to_string(memory.most_bytes) + " bytes to Lua";
+}
+
+// Redis would have run the script to its end, and a client may well send it again.
+bool IsFaultOfRing(std::string_view error) {
+  return error.starts_with("NOQUORUM ") || error.starts_with(kPastMemoryShare) ||
+         error.starts_with(kNoLuaMemory);
 }
 
 // The first line may say "#!lua flags=no-writes,allow-stale". Leaves the rest in *text, with the
@@ -463,7 +470,9 @@ void ScriptEngine::RunProgram(Running* running) {
   const Execution::Mark mark = x.SetMark();
   if (RunProtected(running)) return x.reply().Encoded(std::move(running->reply));
   if (x.misses_keys()) return;  // the home takes everything back
-  x.TakeBack(mark);
+  if (running->stopped || IsFaultOfRing(running->error) ||
+      !Has(x.settings().level, Feature::kErrorsKeepWrites))
+    x.TakeBack(mark);
   x.Error(running->error);
 }
 

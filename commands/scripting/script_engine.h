@@ -2,8 +2,8 @@
 // run. It never waits for a client, and sees its node only through ScriptHost.
 //
 // If a script names a key that is not confirmed, it is ended at once, and the home runs it again
-// from its start with that key. A script that fails leaves nothing behind, whereas Redis keeps its
-// earlier writes.
+// from its start with that key. A script that raises an error keeps its earlier writes, as in
+// Redis. One that is killed, passes a bound, or is failed by the ring leaves nothing behind.
 //
 // Each node has one engine, and each script that runs in slices has another. The loop's thread
 // only.

@@ -103,26 +103,25 @@ constexpr uint32_t kEvaluatesRo = kNoScript | kSkipMonitor | kNoMandatoryKeys | 
                                   kMovableKeys | kReadonly | kOneSlot | kRunsScript;
 constexpr KeyRange kScriptKeys = CountedKeys(2, kChangesKey);
 constexpr KeyRange kScriptKeysRo = CountedKeys(2, kReadsKey);
-constexpr std::string_view kFailsWhole =
-    "a script that raises an error leaves no writes behind; its keys must share a slot; it can "
-    "list keys only in an unsharded database";
+constexpr std::string_view kInOneSlot =
+    "its keys must share a slot; it can list keys only in an unsharded database";
 
 constexpr CommandRow kScriptPrograms[] = {
     {"eval", -3, kEvaluates, kScriptKeys, Eval, "2.6.0", "Runs a script.",
-     "script numkeys:integer [key ...] [arg ...]", kFailsWhole},
+     "script numkeys:integer [key ...] [arg ...]", kInOneSlot},
     {"eval_ro", -3, kEvaluatesRo, kScriptKeysRo, EvalRo, "7.0.0", "Runs a script that only reads.",
-     "script numkeys:integer [key ...] [arg ...]", kFailsWhole},
+     "script numkeys:integer [key ...] [arg ...]", kInOneSlot},
     {"evalsha", -3, kEvaluates, kScriptKeys, EvalSha, "2.6.0",
      "Runs a script that the ring knows, by its SHA1.", "sha1 numkeys:integer [key ...] [arg ...]",
-     kFailsWhole},
+     kInOneSlot},
     {"evalsha_ro", -3, kEvaluatesRo, kScriptKeysRo, EvalShaRo, "7.0.0",
      "Runs a script that only reads, by its SHA1.", "sha1 numkeys:integer [key ...] [arg ...]",
-     kFailsWhole},
+     kInOneSlot},
     {"fcall", -3, kEvaluates, kScriptKeys, Fcall, "7.0.0", "Calls a function of a library.",
-     "function numkeys:integer [key ...] [arg ...]", kFailsWhole},
+     "function numkeys:integer [key ...] [arg ...]", kInOneSlot},
     {"fcall_ro", -3, kEvaluatesRo, kScriptKeysRo, FcallRo, "7.0.0",
      "Calls a function that only reads.", "function numkeys:integer [key ...] [arg ...]",
-     kFailsWhole},
+     kInOneSlot},
 };
 
 }  // namespace

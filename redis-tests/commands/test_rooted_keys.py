@@ -128,8 +128,8 @@ class OnOneNode(unittest.TestCase):
 
     @for_both
     def test_scripts_and_transactions(self, kind):
-        failing = "redis.call(unpack(ARGV)) redis.call('DEL', KEYS[1]) error('undone')"
-        self.assertIn("undone", str(self.client.ask("EVAL", failing, 1, "k", *kind.change("k"))))
+        failing = "redis.call(unpack(ARGV)) redis.call('DEL', KEYS[1]) KEYS[1] = KEYS return KEYS"
+        self.assertIn("limit", str(self.client.ask("EVAL", failing, 1, "k", *kind.change("k"))))
         self.assertEqual(self.call("EVAL_RO", "return redis.call(unpack(ARGV))", 1, "k",
                                    *kind.read("k")), kind.made)
         self.call("WATCH", "k")

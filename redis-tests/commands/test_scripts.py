@@ -1,5 +1,5 @@
 """Lua scripts must give the same bytes on redis-server and Cartwheel. Further tests need a ring:
-every node knows every script, and a failed script leaves nothing behind."""
+every node knows every script, and a script that raises an error keeps its writes."""
 
 import hashlib
 import shutil
@@ -377,12 +377,20 @@ class ScriptTest(unittest.TestCase):
                     for words, reply in steps:
                         self.assertEqual(client.read()[1], reply, words)
 
-    def test_a_script_that_fails_leaves_nothing(self):
-        with Cluster(3) as ring, ring.nodes[0].connect() as client:
-            client.call("SET", "k", "old")
-            failed = client.ask("EVAL", "redis.call('set', KEYS[1], 'new'); error('no')", 1, "k")
-            self.assertIn("no", str(failed))
-            self.assertEqual(client.call("GET", "k"), b"old")
+    def test_a_script_that_raises_an_error_keeps_its_writes(self):
+        script = "redis.call('incr', KEYS[1]) for i = 1, ARGV[1] do end error('no')"
+        with Cluster(3, strict=2) as ring:
+            for node in ring.nodes:
+                with node.connect() as client:
+                    for db in (0, 1, 2):  # sharded, unsharded and strict
+                        key = f"tries:{node.port}"
+                        short, sliced = (("EVAL", script, 1, key, steps) for steps in (0, 10**7))
+                        client.call("SELECT", db)
+                        replies = [client.ask(*short), *client.pipeline([short, short, sliced]),
+                                   *client.pipeline([("MULTI",), short, sliced, ("EXEC",)])[-1]]
+                        for reply in replies:
+                            self.assertIn(": no script", str(reply))
+                        self.assertEqual(client.call("GET", key), b"6", db)
 
 
 if __name__ == "__main__":

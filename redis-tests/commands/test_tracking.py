@@ -62,7 +62,7 @@ class OnARing(unittest.TestCase):
 
     def test_a_script_tracks_the_keys_that_it_reads_and_no_others(self):
         script = ("redis.call('incr', '{s}written') redis.call('mget', '{s}late', KEYS[1]) "
-                  "if ARGV[1] then error('undone') end")
+                  "if ARGV[1] then error('no') end")
         once = ["EVAL", script, 2, "{s}read", "{s}declared"]
         for node in self.nodes:
             for commands in ([once], [[*once, "fails"]], [["MULTI"], once, ["EXEC"]]):

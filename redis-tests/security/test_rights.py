@@ -146,7 +146,7 @@ class RightsTest(unittest.TestCase):
             (entry,) = map(pairs, admin.call("ACL", "LOG"))
         self.assertEqual([entry[name] for name in ("reason", "context", "object", "username")],
                          [b"key", b"lua", b"{own}there", b"u"])
-        self.assertEqual(self.admin.call("MGET", "{own}", "{own}there"), [None, b"the-value"])
+        self.assertEqual(self.admin.call("MGET", "{own}", "{own}there"), [b"half", b"the-value"])
         long = "for i = 1, 2e7 do end " + CALL
         self.assertEqual(user.call("EVAL", long, 1, "{own}", "GET", "{own}there"), b"the-value")
         self.assertIsInstance(user.ask("EVAL", long, 1, "{own}", "DEL", "{own}there"), ReplyError)

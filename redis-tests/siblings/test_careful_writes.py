@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""DYN.PUT and DYN.DEL with IFCURRENT and KEEPTTL, in MULTI, in scripts and in a cache."""
+"""DYN.PUT and DYN.DEL with IFCURRENT and KEEPTTL, in MULTI, in scripts and in a cache. Commands
+that build on one sibling, or move a key."""
 
 import re
 import unittest
@@ -231,9 +232,10 @@ class Writes(WithKey):
                  "local context = redis.call('DYN.GET', KEYS[1])[1]")
         leak = "'<<' .. context .. '>>'"
         for number, take in enumerate(takes):
-            with self.subTest("the script fails", take=take):
+            with self.subTest("the ring fails the script", take=take):
                 key = f"{self.key}:fails:{number}"
-                reply = self.client.ask("EVAL", f"{take} error({leak})", 1, key)
+                reply = self.client.ask("EVAL", f"{take} error({{err = 'NOQUORUM ' .. {leak}}})",
+                                        1, key)
                 context = re.search("<<(.+)>>", str(reply))[1]
                 for client in self.clients:
                     client.call("EVAL", CALL, 1, key, "DYN.PUT", key, "", "later")

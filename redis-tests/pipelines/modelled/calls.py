@@ -64,15 +64,13 @@ class Call:
         self.form = form
         self.commands = commands
         self.keys = sorted({key for words in commands for key in model.keys_of(words)})
-        self.writes = form != "failing script" and any(
-            words[0] not in model.READS for words in commands)
+        self.writes = any(words[0] not in model.READS for words in commands)
         self.outcome = self.reply = self.raw = self.port = None
 
     def run(self, state):
         """Runs it in the model."""
-        if self.form == "failing script":
-            return model.ERROR
-        return [model.run(state, words) for words in self.commands]
+        replies = [model.run(state, words) for words in self.commands]
+        return model.ERROR if self.form == "failing script" else replies
 
     def fits(self, reply):
         return self.reply is ANY or self.reply == reply

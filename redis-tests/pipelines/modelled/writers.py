@@ -11,7 +11,6 @@ from modelled import calls, model
 from modelled.calls import Call, Expiry, is_error
 from modelled.forms import MOST_SHORT_EXPIRY_MS, Draw, Texts, expires_soon
 from modelled.groups import Group
-from modelled.values import copied
 
 ACTIVE_GROUPS = 10
 FORMS = {"command": 70, "transaction": 13, "script": 13, "failing script": 4}
@@ -119,7 +118,6 @@ class Writer:
 
     def draw_call(self, group):
         form, = self.chance.choices(list(FORMS), FORMS.values())
-        before = (copied(group.state), dict(group.expiring)) if form == "failing script" else None
         commands, replies = [], []
         for _ in range(1 if form == "command" else self.chance.randint(1, 5)):
             if not (keys := group.awake_keys()):
@@ -129,8 +127,8 @@ class Writer:
             replies.append(model.run(group.state, commands[-1]))
             if expires_soon(commands[-1]):
                 group.expiring[key] = None
-        if before:
-            (group.state, group.expiring), replies = before, model.ERROR
+        if form == "failing script":
+            replies = model.ERROR
         call = Call(form, commands)
         return [Request(call.to_send(), [Expected(group, call, replies)])] if commands else []
 

@@ -133,18 +133,34 @@ TEST_F(ScriptsTest, CallsCommandsOnItsKeys) {
   EXPECT_EQ(keys_.WrittenTo("k"), One("oldv"));
 }
 
-TEST_F(ScriptsTest, LeavesNothingWhenItFails) {
-  EXPECT_EQ(
-      Eval("redis.call('set', KEYS[1], 'new'); redis.call('lpush', KEYS[1], 'x')").substr(0, 10),
-      "-WRONGTYPE");
+TEST_F(ScriptsTest, KeepsItsWritesAfterAnErrorFromLevel5On) {
+  const std::string_view script = "redis.call('set', 'k', 'new'); redis.call('lpush', 'k', 'x')";
+  keys_.settings.level = LevelOf(Feature::kErrorsKeepWrites) - 1;
+  EXPECT_EQ(Eval(script).substr(0, 10), "-WRONGTYPE");
   EXPECT_EQ(keys_.WrittenTo("k"), kLeft);
-  EXPECT_EQ(Eval("return redis.call('get', KEYS[1])"), Bulk("old"));
+  keys_.settings.level = LevelOf(Feature::kErrorsKeepWrites);
+  EXPECT_EQ(Eval(script).substr(0, 10), "-WRONGTYPE");
+  EXPECT_EQ(keys_.WrittenTo("k"), One("new"));
+}
+
+TEST_F(ScriptsTest, LeavesNothingWhenItIsStoppedOrTheRingFailsIt) {
+  engine_.set_most_steps(100'000);
+  engine_.memory()->most_bytes = 20 << 20;
+  keys_.settings.max_write_bytes = 32;
+  for (const char* const end :
+       {"while true do end", "string.rep('x', 1e8)", "error({err = 'NOQUORUM of a listing'})",
+        "redis.call('setbit', 'k', 400, 1)"}) {
+    EXPECT_EQ(Eval("redis.call('set', 'k', 'new') "s + end).front(), '-') << end;
+    EXPECT_EQ(keys_.WrittenTo("k"), kLeft) << end;
+  }
+}
+
 }
 
 TEST_F(ScriptsTest, KeepsWhatTheTransactionDidBeforeIt) {
   ProgramCall call = CallOf({"set", "k", "first"});
   call.commands.push_back(
-      CommandOf({"eval", "redis.call('set', KEYS[1], 'x'); error('no')", "1", "k"}));
+      CommandOf({"eval", "redis.call('set', 'k', 'x') KEYS[1] = KEYS return KEYS", "1", "k"}));
   call.transaction = true;
   EXPECT_NE(keys_.Run(call), std::nullopt);
   EXPECT_EQ(keys_.WrittenTo("k"), One("first"));
