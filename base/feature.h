@@ -27,6 +27,7 @@ enum class Feature : uint32_t {
   kTemporaryIndexes = 5,  // definitions of the forms 3 and 4; calls that ask how long one is idle
   kKeptSiblings = 5,      // a command replaces only the versions that it builds on
   kErrorsKeepWrites = 5,  // a script that raises an error keeps its writes
+  kJsonArrayMarks = 5,    // cjson.decode_array_with_array_mt
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

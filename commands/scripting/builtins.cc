@@ -267,7 +267,6 @@ constexpr GuardRow kGuards[] = {
     {"_G", "setmetatable", RefuseView},
     {"_G", "unpack", UnpackFew},
     {"bit", "tohex", FormatHex},
-    {"cjson", "decode", MeterText<32>},
     {"coroutine", "create", CreateCoroutine},
     {"coroutine", "resume", ResumeCoroutine},
     {"coroutine", "wrap", WrapCoroutine},

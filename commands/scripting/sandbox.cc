@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/memory_budgets.h"
 #include "commands/scripting/builtins.h"
+#include "commands/scripting/json_arrays.h"
 #include "commands/scripting/libraries.h"
 #include "commands/scripting/pure_run.h"
 #include "commands/scripting/script_engine.h"
@@ -25,8 +26,8 @@ constexpr size_t kLargeBlockBytes = 1 << 20;
 constexpr size_t kLeastMeteredBytes = 32 << 10;
 
 // Makes the globals of scripts from the state's own, which have their guards. Returns the table in
-// which scripts run, the real globals behind it, all views, and the Lua functions for Reset and
-// ShowLibraryGlobals.
+// which scripts run, the real globals behind it, all views, the Lua functions for Reset and
+// ShowLibraryGlobals, and the metatable of JSON arrays.
 constexpr std::string_view kPrelude = R"lua(
 local redis_of_libraries, view_mark, charge, clock, raw_pcall = ...
 local metatable_of = debug.getmetatable
@@ -135,7 +136,7 @@ local function reset()
     json_defaults[set] = nil
   end
 end
-return scope, globals, views, reset, show_library_globals
+return scope, globals, views, reset, show_library_globals, view_of({__is_cjson_array = true})
 )lua";
 
 // charge(work), for the prelude.
@@ -186,7 +187,8 @@ Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool lo
   lua_pushcfunction(lua, ReadScriptClock);
   lua_getglobal(lua, "pcall");
   GuardBuiltins(lua, &chance_);
-  lua_call(lua, 5, 5);
+  lua_call(lua, 5, 6);
+  KeepArrayMark(lua);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   views_ = luaL_ref(lua, LUA_REGISTRYINDEX);

@@ -293,6 +293,11 @@ int64_t ScriptEngine::ClockUs(lua_State* lua) {
   return static_cast<int64_t>(engine->running_->steps * kStepWork / 1000);
 }
 
+uint32_t ScriptEngine::LevelIn(lua_State* lua) {
+  const Execution* const x = OwnerOf(lua)->running_->x;
+  return x != nullptr ? x->settings().level : kOldestLevel;
+}
+
 void ScriptEngine::Stop(std::string_view error) {
   running_->stopped = true;
   running_->error = error;

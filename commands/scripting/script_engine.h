@@ -119,6 +119,8 @@ class ScriptEngine {
   // The time of os.clock. Only differences within one run have a meaning. It goes on during a run,
   // because scripts wait for it in loops. Without a stopwatch it counts the script's steps.
   static int64_t ClockUs(lua_State* lua);
+  // The feature level of the running script's ring.
+  static uint32_t LevelIn(lua_State* lua);
   // Counts the steps of a coroutine that `lua` has just made.
   static void WatchCoroutine(lua_State* lua, lua_State* coroutine);
   // Ends the script from a function in C. The client gets exactly this error.

@@ -2,6 +2,7 @@
 """A Lua function settles the conflicts of a prefix for each command that reads a string."""
 
 import concurrent.futures
+import json
 import os
 import pathlib
 import tempfile
@@ -74,6 +75,17 @@ class Resolvers(WithSharedRing):
         with cls.nodes[0].connect() as client:
             load_libraries(client)
             client.call("DYN.RESOLVER", "SET", "cart:", "unite")
+
+    def test_the_example_for_json_keeps_empty_arrays_and_long_numbers(self):
+        example = pathlib.Path(__file__).parents[2] / "examples/json/resolver.lua"
+        self.client.call("FUNCTION", "LOAD", example.read_text())
+        self.register("json:", "merge_json")
+        both = {"id": 2**63 + 1, "tags": [], "more": {}, "#": ['"1\\', "#2", -1.5e300, None, False]}
+        put_siblings(self.client, "json:ada",
+                     json.dumps({**both, "seen": [{"a": 1, "b": []}, 2], "old": [[]], "v": 1}),
+                     json.dumps({**both, "seen": [3, {"b": [], "a": 1}], "v": 2}))
+        self.assertEqual(json.loads(self.client.call("GET", "json:ada")),
+                         {**both, "seen": [3, {"a": 1, "b": []}, 2], "old": [[]], "v": 2})
 
     def register(self, prefix, function, client=None):
         client = client or self.client

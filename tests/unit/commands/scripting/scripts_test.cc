@@ -155,6 +155,25 @@ TEST_F(ScriptsTest, LeavesNothingWhenItIsStoppedOrTheRingFailsIt) {
   }
 }
 
+TEST_F(ScriptsTest, MarkedArraysOfJsonStayArrays) {
+  const std::string marks = "cjson.decode_array_with_array_mt(true) ";
+  for (const std::string text : {"[]", "{}", R"([[],{},[[1,null]],"[]\\","\"]",{"a":[]}])"}) {
+    EXPECT_EQ(Eval(marks + "return cjson.encode(cjson.decode([==[" + text + "]==]))"), Bulk(text));
+  }
+  EXPECT_EQ(Eval("return cjson.encode(cjson.decode('[]'))"), Bulk("{}")) << "the setting has ended";
+  const std::string array = marks + "local t = cjson.decode('[ 1 ]') ";
+  EXPECT_EQ(Eval(array + "t[1], t.x = nil, 7 return cjson.encode({t, t}) .. #t .. t.x"),
+            Bulk("[[],[]]07"));
+  EXPECT_EQ(Eval(array + "t[1] = nil pcall(cjson.encode, {t, type}) return #t"), Number(0));
+  EXPECT_EQ(Eval("return cjson.encode(setmetatable({}, {__is_cjson_array = true}))"), Bulk("[]"));
+  const auto fails_with = [&](const std::string& script, std::string_view text) {
+    EXPECT_NE(Eval(script).find(text), std::string::npos) << Eval(script);
+  };
+  fails_with(array + "getmetatable(t).__is_cjson_array = 1", "readonly table");
+  fails_with(array + "cjson.encode({t, type})", "user_script:1: Cannot serialise function");
+  fails_with(marks + "cjson.decode('[[],]')", "at character 5");
+  keys_.settings.level = LevelOf(Feature::kJsonArrayMarks) - 1;
+  fails_with(marks, "DYN.UPGRADE");
 }
 
 TEST_F(ScriptsTest, KeepsWhatTheTransactionDidBeforeIt) {
