@@ -149,10 +149,11 @@ class ConversionTest(unittest.TestCase):
     def test_a_start_with_the_memory_engine_leaves_the_store_for_later(self):
         ring, sample = self.install("killed")
         node = ring.nodes[0]
-        for engine in ("memory", "lmdb"):
-            node.stop()
-            node.options["engine"] = engine
-            ring.start()
+        node.options["engine"] = "memory"
+        node.start()
+        self.assertEqual(node.wait_end(), 1)
+        node.options["engine"] = "lmdb"
+        ring.start()
         self.assertEqual(keys_of(node), sample["keys"])
 
     def test_without_room_it_names_the_missing_bytes_and_changes_no_file(self):

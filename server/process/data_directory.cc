@@ -40,6 +40,13 @@ bool IsThere(const std::string& directory, std::string_view name) {
 Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
   Result<DataDirectory> directory = Open(options.dir, options.recover);
   if (!directory) return directory;
+  if (options.engine == EngineKind::kMemory && IsThere(options.dir, "store/tree.mdb")) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("option 'engine': bad value 'memory': {0} has a store on the disk, "
+                             "whose keys this node would not serve. Start it with `engine lmdb`, "
+                             "or remove {0}/store if you do not need them",
+                             options.dir));
+  }
   Result<std::string> control = directory->control();
   if (!directory->loss_.empty()) {
     control = legacy::RaiseControl(*control).and_then([&](const legacy::RaisedControl& survivor) {
