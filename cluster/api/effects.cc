@@ -40,7 +40,7 @@ void Effects::Clear() {
   memory_wanted.clear();
   blocked.clear();
   stop.reset();
-  libraries_changed = departed = false;
+  libraries_changed = stops_at_once = departed = false;
 }
 
 }  // namespace cartwheel

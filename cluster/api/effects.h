@@ -110,6 +110,7 @@ struct Effects {
   std::vector<MemoryWanted> memory_wanted;
   std::vector<uint64_t> blocked;    // operations that have begun to wait for keys
   std::optional<std::string> stop;  // why this node must exit with 1, such as its removal
+  bool stops_at_once = false;       // with `stop`: no other effect may be carried out
   // A peer has changed the libraries of functions. The driver must end its lease on them before it
   // sends any frame.
   bool libraries_changed = false;

@@ -154,14 +154,19 @@ bool Layout(auto& frame, Is<CountResponse> auto& m) {
 
 bool Layout(auto& frame, Is<Ping> auto& m) {
   frame.Number(m.request).Number(m.epoch).Sent(m.stamp).Flags(m.off_duty).Flags(m.full);
-  if (!frame.Runs(m.release).GoesOn(m.backup_ms != 0 || !m.imports.empty())) return frame.End();
-  return frame.Number(m.backup_ms).End(m.imports);
+  if (!frame.Runs(m.release).GoesOn(m.backup_ms != 0 || !m.imports.empty() || m.ring != 0))
+    return frame.End();
+  if (frame.Number(m.backup_ms).GoesOn(m.ring != 0))
+    frame.Fixed(m.ring).Number(m.forgotten_ms, INT64_MAX).Number(m.voted_ms, INT64_MAX);
+  return frame.End(m.imports);
 }
 
 bool Layout(auto& frame, Is<Pong> auto& m) {
   frame.Number(m.request).Number(m.wall_ms).Sent(m.stamp).Flags(m.off_duty).Runs(m.release);
   auto& vitals = m.vitals;
-  if (!frame.GoesOn(vitals.is_known || m.time.is_known)) return frame.End();
+  const bool has_guards = m.forgotten_ms != 0 || m.repaired_w != 0;
+  const bool has_time = m.time.is_known || has_guards;
+  if (!frame.GoesOn(vitals.is_known || has_time)) return frame.End();
   auto& usage = vitals.usage;
   frame.Flags(vitals.is_known, vitals.catches_up, vitals.hands_over, vitals.is_full,
               vitals.has_outage, vitals.disk_stalls);
@@ -172,14 +177,15 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
     frame.Number(*number, Vitals::kMost);
   }
   auto& notices = vitals.notices;
-  if (!frame.GoesOn(notices != Notices() || m.time.is_known)) return frame.End();
+  if (!frame.GoesOn(notices != Notices() || has_time)) return frame.End();
   frame.Number(notices.certificate_end_s, Vitals::kMost);
   frame.Number(notices.stop_asked_ms, Vitals::kMost);
-  if (!frame.GoesOn(m.time.is_known)) return frame.End();
+  if (!frame.GoesOn(has_time)) return frame.End();
   frame.Flags(m.time.is_known, m.time.is_backed).Number(m.time.backed_size);
   frame.Number(m.time.correction_ms);
   auto& indexes = notices.indexes;
-  const bool has_crowding = notices.crowding_db != 0 || notices.console.port != 0;
+  const bool has_console = notices.console.port != 0 || has_guards;
+  const bool has_crowding = notices.crowding_db != 0 || has_console;
   const bool has_conflicts = notices.conflicts != ConflictTotals() || has_crowding;
   const bool has_totals = indexes != IndexTotals() || has_conflicts;
   if (!frame.GoesOn(notices.cross_slot_db != 0 || has_totals)) return frame.End();
@@ -193,8 +199,10 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
   frame.Number(notices.conflicts.resolver_failed_ms, Vitals::kMost);
   if (!frame.GoesOn(has_crowding)) return frame.End();
   frame.Number(notices.crowding_db, kSelectableDatabases);
-  if (!frame.GoesOn(notices.console.port != 0)) return frame.End();
-  return frame.Number(notices.console.port).Flags(notices.console.has_tls).End();
+  if (!frame.GoesOn(has_console)) return frame.End();
+  frame.Number(notices.console.port).Flags(notices.console.has_tls);
+  if (frame.GoesOn(has_guards)) frame.Number(m.forgotten_ms, INT64_MAX).Number(m.repaired_w);
+  return frame.End();
 }
 
 bool Layout(auto& frame, Is<Publish> auto& m) {

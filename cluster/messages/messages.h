@@ -255,6 +255,10 @@ struct Ping {
   // Optional (cluster/shared/tool_watch.h).
   uint64_t backup_ms = 0;
   std::string imports = {};  // { id:varint heard_ms:varint }
+  // Optional (cluster/shared/forgetting.h).
+  uint64_t ring = 0;
+  uint64_t forgotten_ms = 0;
+  uint64_t voted_ms = 0;
 };
 struct Pong {
   static constexpr uint8_t kType = 25;
@@ -265,6 +269,8 @@ struct Pong {
   Release release = {};
   Vitals vitals = {};
   ToldTime time = {};
+  uint64_t forgotten_ms = 0;  // as in a Ping
+  uint8_t repaired_w = 0;     // cluster/node/settings_guard.h
 };
 
 // Asks whether a replica's disk has all writes that the context covers. The asker wants to drop its
@@ -312,6 +318,7 @@ struct ReapRequest {
   uint64_t ring = 0;
   uint8_t absent = 0;            // a bit for each site that is not asked
   std::string_view actors = {};  // if there is one: the encoded context of each entry, as bytes
+  uint64_t latest_ms = 0;        // when the last of the entries died (cluster/shared/forgetting.h)
 };
 // Only a member in the same epoch answers.
 struct ReapResponse {
@@ -325,6 +332,7 @@ struct ReapCommit {
   uint64_t epoch = 0;
   Stamp stamp;
   std::string_view entries;
+  uint64_t latest_ms = 0;  // as in the request, or 0 if a site has not voted
 };
 
 // Anti-entropy (Dynamo, section 4.7): one level down the tree of the keys that both nodes replicate

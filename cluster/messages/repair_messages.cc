@@ -23,14 +23,19 @@ bool Layout(auto& frame, Is<LeavesResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ReapRequest> auto& m) {
-  if (!frame.Number(m.request).Number(m.epoch).GoesOn(m.ring != 0)) return frame.End(m.entries);
-  return frame.Fixed(m.ring).Number(m.absent).End(m.entries, m.actors);
+  if (!frame.Number(m.request).Number(m.epoch).GoesOn(m.ring != 0 || m.latest_ms != 0))
+    return frame.End(m.entries);
+  if (frame.Fixed(m.ring).Number(m.absent).GoesOn(m.latest_ms != 0))
+    frame.Number(m.latest_ms, INT64_MAX);
+  return frame.End(m.entries, m.actors);
 }
 
 bool Layout(auto& frame, Is<ReapResponse> auto& m) { return frame.Number(m.request).End(m.votes); }
 
 bool Layout(auto& frame, Is<ReapCommit> auto& m) {
-  return frame.Number(m.epoch).Sent(m.stamp).End(m.entries);
+  if (frame.Number(m.epoch).Sent(m.stamp).GoesOn(m.latest_ms != 0))
+    frame.Number(m.latest_ms, INT64_MAX);
+  return frame.End(m.entries);
 }
 
 bool Layout(auto& frame, Is<TreeRequest> auto& m) {

@@ -42,7 +42,9 @@ std::string NodeParts::EncodedControl() {
                              .membership = membership.Durable(),
                              .users = context.users.Durable(),
                              .strict = strict.Durable(),
-                             .sites = sites.Durable()});
+                             .sites = sites.Durable(),
+                             .voted_ms = context.forgetting.voted_ms(),
+                             .forgotten_ms = context.forgetting.forgotten_ms()});
 }
 
 Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* engine,
@@ -71,6 +73,8 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   if (!control.empty() && !parts->sites.Restore(parsed->sites)) {
     return Error(ErrorCode::kCorrupt, "the sites' times in the node's control image are damaged");
   }
+  parts->context.forgetting.Restore(parsed->voted_ms, parsed->forgotten_ms,
+                                    parts->context.replica.disk().stats().records > 0);
   if (auto found = parts->context.replica.FindHints(); !found) {
     return tl::unexpected(found.error());
   }

@@ -242,6 +242,7 @@ void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
   duty.Tick(step);
   handoff.Tick(step);
   reaper.Tick(step);
+  if (context.forgetting.TakeDirty(step.now)) control_dirty = true;
   anti_entropy.Tick(step);
   context.leases.Tick(step, [this](NodeId peer, int64_t at_us) {
     return anti_entropy.HasAllOf(peer, at_us) && !anti_entropy.WasBehind(peer);

@@ -78,6 +78,7 @@ void NodeParts::AdoptState(const NodeStep& step) {
   context.audience.LookSoon();
   const bool has_joined = membership.TakeJoined();
   context.users.OnState(step, has_joined);
+  context.forgetting.OnState(step.now, has_joined, step.effects);
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
   for (ClientOp& op : strict.TakeReleased()) {
     Dispatch(step, std::move(op));

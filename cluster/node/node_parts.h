@@ -200,6 +200,7 @@ struct NodeParts {
     coordinator.OnMintsResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const MergeRequest& m) {
+    if (m.synced && context.forgetting.IsOldCopy(from)) return;
     if (service.OnMerge(step, from, m)) anti_entropy.OnMerged(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const ScanRequest& m) {
@@ -294,6 +295,7 @@ struct NodeParts {
       duty.OnPing(from, m);
       context.full_disks.Note(from, m.full);
     }
+    context.forgetting.OnPing(step.now, from, m, step.effects);
     context.tools.OnPing(m, step.now.wall_ms);
     membership.SetRelease(step.now, from, m.release);
     if (context.liveness.WantsPingBack(from, step.now.mono_us)) {
@@ -306,12 +308,14 @@ struct NodeParts {
                             .off_duty = context.homes.IsOffDuty(context.self()),
                             .release = context.options.release,
                             .vitals = health.Own(),
-                            .time = prober.TellTime(step.now)});
+                            .time = prober.TellTime(step.now),
+                            .forgotten_ms = context.forgetting.ToTell(from)});
   }
   void On(const NodeStep& step, NodeId from, const Pong& m) {
     const bool is_far = IsFar(from);
     if (!is_far) duty.OnPong(step, from, m);
     membership.SetRelease(step.now, from, m.release);
+    context.forgetting.OnPong(step.now, from, m, step.effects);
     prober.OnPong(step, from, m);
     health.OnPong(from, m.vitals);
     context.audience.OnPong(from);
@@ -335,12 +339,15 @@ struct NodeParts {
   }
   void On(const NodeStep& step, NodeId from, const ReapRequest& m) {
     reaper.OnRequest(step, from, m);
+    if (context.forgetting.TakeDirty(step.now)) control_dirty = true;
   }
   void On(const NodeStep& step, NodeId from, const ReapResponse& m) {
     reaper.OnResponse(step, from, m);
+    if (context.forgetting.TakeDirty(step.now)) control_dirty = true;
   }
   void On(const NodeStep& step, NodeId from, const ReapCommit& m) {
     reaper.OnCommit(step, from, m);
+    if (context.forgetting.TakeDirty(step.now)) control_dirty = true;
   }
   void On(const NodeStep& step, NodeId from, const HoldsResponse& m) {
     handoff.OnHoldsResponse(step, from, m);

@@ -167,6 +167,7 @@ void Reaper::OnRequest(const NodeStep& step, NodeId from, const ReapRequest& req
   // After AWAY on two sides, two rings have common members.
   if (request.ring != 0 && request.ring != context_->state->ring_id) return;
   FollowEpoch();
+  context_->forgetting.OnPoll(step.now, static_cast<int64_t>(request.latest_ms));
   Reader actors(request.actors);
   for (size_t i = 0; request.absent != 0 && i < entries->size(); ++i) {
     const auto context = DecodeContext(actors.Bytes());
@@ -348,8 +349,12 @@ void Reaper::Ask(const NodeStep& step, Batch batch) {
   ++request_;
   std::vector<NodeId> peers = OtherVoters();
   const uint64_t ring = context_->other_sites != nullptr ? context_->state->ring_id : 0;
+  const int64_t latest_ms = LatestDeathIn(batch);
+  context_->forgetting.OnPoll(step.now, latest_ms);
+  batch.asks_all = absent == 0;
   for (const NodeId peer : peers) {
-    step.Request(peer, ReapRequest{request_, epoch_, entries, ring, absent, actors});
+    step.Request(peer, ReapRequest{request_, epoch_, entries, ring, absent, actors,
+                                   static_cast<uint64_t>(latest_ms)});
   }
   const int64_t deadline_us = step.now.mono_us + 4 * context_->timeouts.ReplicaUs();
   Poll poll{.batch = std::move(batch), .survey = {std::move(peers), deadline_us}};
@@ -400,13 +405,20 @@ bool Reaper::FinishWhenAllSaidSo(const NodeStep& step, Poll* poll) {
   return true;
 }
 
+int64_t Reaper::LatestDeathIn(const Batch& batch) const {
+  if (!context_->state->Has(Feature::kToldForgetting)) return 0;
+  return std::ranges::max(batch.entries, {}, &Entry::due_ms).due_ms;
+}
+
 void Reaper::Commit(const NodeStep& step, const Batch& batch) {
   std::string entries;
   Encode(batch.entries, &entries);
+  // The members of an absent site have not voted, and must not take themselves for old copies.
+  const int64_t latest_ms = batch.asks_all ? LatestDeathIn(batch) : 0;
+  context_->forgetting.OnDropped(latest_ms);
   for (const NodeId peer : OtherVoters()) {
-    step.Request(
-        peer,
-        ReapCommit{.epoch = epoch_, .stamp = context_->StampOf(step.now), .entries = entries});
+    step.Request(peer, ReapCommit{epoch_, context_->StampOf(step.now), entries,
+                                  static_cast<uint64_t>(latest_ms)});
   }
   Apply(step, batch.entries);
 }
@@ -419,6 +431,7 @@ void Reaper::OnCommit(const NodeStep& step, NodeId from, const ReapCommit& commi
     CODE_PROBE_IF(context_, "repair/late-commit-ignored", entries.has_value());
     return;
   }
+  context_->forgetting.OnDropped(static_cast<int64_t>(commit.latest_ms));
   Apply(step, *entries);
 }
 

@@ -62,7 +62,8 @@ class Reaper {
   struct Batch {
     std::vector<Entry> entries;
     int poll = 1;
-    int64_t due_us = 0;  // of the second poll
+    int64_t due_us = 0;    // of the second poll
+    bool asks_all = true;  // no site is absent from the current poll
   };
   struct Poll {
     Batch batch;
@@ -89,6 +90,8 @@ class Reaper {
   void Ask(const NodeStep& step, Batch batch);
   // Returns whether the poll is over.
   bool FinishWhenAllSaidSo(const NodeStep& step, Poll* poll);
+  // When the last of the entries died, for cluster/shared/forgetting.h. 0 below that level.
+  int64_t LatestDeathIn(const Batch& batch) const;
   void Commit(const NodeStep& step, const Batch& batch);
   // A later pass proposes the entry again.
   void PutOff(const Entry& entry);

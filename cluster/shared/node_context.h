@@ -20,6 +20,7 @@
 #include "cluster/shared/cache_trust.h"
 #include "cluster/shared/catch_up.h"
 #include "cluster/shared/fitness.h"
+#include "cluster/shared/forgetting.h"
 #include "cluster/shared/full_disks.h"
 #include "cluster/shared/homes.h"
 #include "cluster/shared/key_questions.h"
@@ -109,6 +110,7 @@ struct NodeContext : KnownRing, HigherParts {
   uint32_t event_flags = 0;
   OtherSites* other_sites = nullptr;
   std::function<int64_t()> unsent_since_us;  // UnsentSince
+  Forgetting forgetting{&options, this};
 
   // The answers that could leave in turns before this time have left the process.
   int64_t SentBeforeUs(const Now& now) const {
@@ -139,12 +141,14 @@ struct NodeContext : KnownRing, HigherParts {
 
   // The request id is the time of sending, which the answer repeats.
   Ping MakePing(const Now& now) {
-    return {.request = static_cast<uint64_t>(now.mono_us),
-            .epoch = state == nullptr ? 0 : epoch(),
-            .stamp = StampOf(now),
-            .off_duty = homes.IsOffDuty(self()),
-            .full = full_disks.TellsFull(),
-            .release = options.release};
+    Ping ping{.request = static_cast<uint64_t>(now.mono_us),
+              .epoch = state == nullptr ? 0 : epoch(),
+              .stamp = StampOf(now),
+              .off_duty = homes.IsOffDuty(self()),
+              .full = full_disks.TellsFull(),
+              .release = options.release};
+    forgetting.AddTo(&ping);
+    return ping;
   }
 
   Stamp StampOf(const Now& now) { return {replica.births()->era(), now.mono_us}; }

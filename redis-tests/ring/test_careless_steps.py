@@ -1,13 +1,19 @@
 """Steps of an operator that would lose data or split a ring. Each is refused, with the way out."""
 
+import shutil
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, ReplyError, wait_until
+from ctl import run_ctl
 
 
 def ask(node, *words):
     with node.connect() as client:
         return client.ask(*words)
+
+
+def copy_of(node):
+    return shutil.copytree(node.directory, node.directory + ".copy")
 
 
 class Directories(unittest.TestCase):
@@ -24,6 +30,46 @@ class Directories(unittest.TestCase):
             node.options["engine"] = "lmdb"
             ring.start()
             self.assertEqual(ask(node, "GET", "k"), b"v")
+
+    def test_an_old_copy_starts_only_with_its_whole_ring_or_by_order(self):
+        with Cluster(3, engine="lmdb", tombstone_min_age=2, w=3) as ring:
+            first, moved, last = ring.nodes
+            ask(first, "SET", "k", "deleted")
+            last.stop()
+            old = copy_of(last)
+            oldest = shutil.copytree(old, old + ".again")
+            last.start()
+            ring.wait_ready()
+            wait_until(lambda: not isinstance(ask(first, "DEL", "k"), ReplyError))
+            wait_until(lambda: all(node.status("tombstones-dropped") for node in ring.nodes))
+            for node in ring.nodes:
+                node.stop()
+            moved.directory = copy_of(moved)
+            ring.start()
+
+            last.stop()
+            last.directory = old
+            for _ in range(2):
+                last.start()
+                self.assertEqual(last.wait_end(), 1)
+            self.assertIn("this directory is an old copy", last.log())
+            self.assertIsNone(ask(first, "GET", "k"))
+            last.options["recover"] = "yes"
+            last.start()
+            ring.wait_ready()
+            last.stop()
+            del last.options["recover"]
+            last.start()
+            ring.wait_ready()
+
+            # Copies of all nodes, from different times.
+            for node in ring.nodes:
+                node.stop()
+            first.directory, moved.directory = copy_of(first), copy_of(moved)
+            last.directory = oldest
+            ring.start()
+            run_ctl("-p", first.port, "repair")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -63,6 +63,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   const std::string key = RandomBytes(node.context_key.size());
   std::copy(key.begin(), key.end(), node.context_key.begin());
   node.may_have_lost = may_have_lost;
+  node.recovers = options.recover;
   return node;
 }
 

@@ -167,6 +167,7 @@ bool Driver::HoldMemory() {
 
 // The contract of cluster/api/effects.h.
 void Driver::CarryOut() {
+  if (effects_.stops_at_once) Fatal({ErrorCode::kInvalid, *effects_.stop});
   if (effects_.control) {
     const bool is_outside = !node_->cluster().whole_state().members.empty() &&
                             node_->cluster().state().Find(node_->id()) == nullptr;

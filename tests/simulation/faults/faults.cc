@@ -226,8 +226,8 @@ void Nemesis::LoseWhenAllowed(FaultKind kind, int node, int64_t until_us) {
   losses_.Crash(node, loss);
 }
 
-// Restores a copy only while it is younger than tombstone-min-age. An older copy would bring back
-// deleted values that all other nodes have forgotten.
+// Restores a copy only while it is younger than tombstone-min-age. An older copy may have to stop
+// (cluster/shared/forgetting.h).
 void Nemesis::CopyAndRestore(int node) {
   if (w_ == 1 || !world_->IsUp(node) || copied_until_us_ > world_->now_us()) return;
   const int64_t lasts_us = std::min(world_->tombstone_min_age_us() / 2, 20 * kSecond);

@@ -6,6 +6,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "cluster/membership/own_ring.h"
+#include "cluster/node/control_image.h"
 #include "cluster/node/node.h"
 #include "cluster/ring/sites.h"
 #include "legacy/conversion/old_levels.h"
@@ -215,6 +216,15 @@ TEST(FormatOfControlImages, WithTheTimesOfSitesStaysAsFrozen) {
   PutBytes(&image, "");
   PutBytes(&image, std::string("\0\5\6\7", 4));
   CheckImage(&samples, "with_sites", image, kNodeA, ViewOfSite(state, state.sites.front()));
+}
+
+TEST(FormatOfControlImages, WithTheTimesOfForgettingStaysAsFrozen) {
+  const ControlImage image{.level = 5, .membership = "", .voted_ms = 400, .forgotten_ms = 300};
+  const auto reads = [](const std::string& bytes) {
+    const Result<ControlImage> read = DecodeControlImage(bytes, kThisRelease);
+    return read && read->voted_ms == 400 && read->forgotten_ms == 300;
+  };
+  Samples(5, "control_images").Check("forgetting", EncodeControlImage(image), reads);
 }
 
 }  // namespace

@@ -289,11 +289,21 @@ void AddEndAboutLeases(DataMessage* message) {
   if (auto* const writes = std::get_if<WritesRequest>(message)) writes->answer_to = 3;
 }
 
+void AddEndOfLevel5(DataMessage* message) {
+  if (auto* const ping = std::get_if<Ping>(message)) ping->ring = 1;
+  if (auto* const pong = std::get_if<Pong>(message)) pong->forgotten_ms = 2;
+  if (auto* const request = std::get_if<ReapRequest>(message)) request->latest_ms = 3;
+  if (auto* const commit = std::get_if<ReapCommit>(message)) commit->latest_ms = 4;
+  if (auto* const scripts = std::get_if<ScriptsRequest>(message)) scripts->libraries_changed = true;
+  if (auto* const sync = std::get_if<SyncRequest>(message)) sync->skips_sync = true;
+}
+
 TEST(MessagesTest, TrailingFieldsAndNumbersAreIgnored) {
   for (DataMessage message : Samples()) {
     AddEndOfLevel3(&message);
     AddEndAboutBounds(&message);
     AddEndAboutLeases(&message);
+    AddEndOfLevel5(&message);
     const std::string frame = FrameOf(message);
     const FrameReader reader(frame);
     const std::string head = std::string(reader.fields()[0]) + '\x05';
