@@ -29,6 +29,7 @@ enum class Feature : uint32_t {
   kErrorsKeepWrites = 5,  // a script that raises an error keeps its writes
   kJsonArrayMarks = 5,    // cjson.decode_array_with_array_mt
   kToldForgetting = 5,    // polls and pings name the time up to which deletions are forgotten
+  kToldRepair = 5,        // a pong says whether its sender has caught up with a higher W
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -89,7 +89,7 @@ void NodeParts::Dispatch(const NodeStep& step, ClientOp&& op) {
         } else if constexpr (std::is_same_v<Type, RemoveOperation>) {
           membership.Remove(step.now, op.id, operation, step.effects);
         } else if constexpr (std::is_same_v<Type, SettingsOperation>) {
-          membership.Set(step.now, op.id, operation.settings, step.effects);
+          settings_guard.Start(step, op.id, operation.settings);
         } else if constexpr (std::is_same_v<Type, UpgradeOperation>) {
           membership.Upgrade(step.now, op.id, step.effects);
         } else if constexpr (std::is_same_v<Type, CountOperation> ||
@@ -343,6 +343,7 @@ void NodeParts::NoticePause(const NodeStep& step) {
 
 void NodeParts::Probe(const NodeStep& step) {
   prober.Probe(step);
+  settings_guard.Expire(step);
   context.links.Expire(step.now.mono_us);
   context.segments.Expire(step);
   context.segment_receiver.Expire(step.now.mono_us);

@@ -79,6 +79,7 @@ void NodeParts::AdoptState(const NodeStep& step) {
   const bool has_joined = membership.TakeJoined();
   context.users.OnState(step, has_joined);
   context.forgetting.OnState(step.now, has_joined, step.effects);
+  settings_guard.OnState(step.now);
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
   for (ClientOp& op : strict.TakeReleased()) {
     Dispatch(step, std::move(op));

@@ -21,6 +21,7 @@
 #include "cluster/node/node_siblings.h"
 #include "cluster/node/prober.h"
 #include "cluster/node/replica_log.h"
+#include "cluster/node/settings_guard.h"
 #include "cluster/programs/shared/inquiry.h"
 #include "cluster/quorum/ranges/range_answers.h"
 #include "cluster/quorum/ranges/range_coordinator.h"
@@ -309,13 +310,15 @@ struct NodeParts {
                             .release = context.options.release,
                             .vitals = health.Own(),
                             .time = prober.TellTime(step.now),
-                            .forgotten_ms = context.forgetting.ToTell(from)});
+                            .forgotten_ms = context.forgetting.ToTell(from),
+                            .repaired_w = settings_guard.RepairedW()});
   }
   void On(const NodeStep& step, NodeId from, const Pong& m) {
     const bool is_far = IsFar(from);
     if (!is_far) duty.OnPong(step, from, m);
     membership.SetRelease(step.now, from, m.release);
     context.forgetting.OnPong(step.now, from, m, step.effects);
+    settings_guard.OnPong(step, from, m);
     prober.OnPong(step, from, m);
     health.OnPong(from, m.vitals);
     context.audience.OnPong(from);
@@ -455,6 +458,7 @@ struct NodeParts {
   ValueCensus census;
   Scrub scrub;
   RingSearch search{&context, &strict};
+  SettingsGuard settings_guard{&context, &membership, &anti_entropy};
 
   // With named sites: the adopted state, and the view of this node's site.
   ClusterState with_sites;

@@ -16,6 +16,25 @@ def copy_of(node):
     return shutil.copytree(node.directory, node.directory + ".copy")
 
 
+class Quorums(unittest.TestCase):
+
+    def test_r_falls_only_when_all_replicas_have_the_earlier_writes(self):
+        with Cluster(3) as ring:
+            first, last = ring.nodes[0], ring.nodes[2]
+            self.assertRegex(str(ask(first, "DYN.SETTINGS", "R", 1, "W", 3)),
+                             "^ERR with R 1, .* first send DYN.SETTINGS W 3")
+            self.assertRegex(str(ask(first, "DYN.SETTINGS", "N", 2, "R", 1)), "first lower N")
+            last.stop()
+            self.assertEqual(ask(first, "SET", "k", "on two replicas"), "OK")
+            self.assertEqual(ask(first, "DYN.SETTINGS", "W", 3), "OK")
+            self.assertRegex(str(ask(first, "DYN.SETTINGS", "R", 1)), "run `cartwheelctl repair`")
+            last.start()
+            ring.wait_ready()
+            run_ctl("-p", first.port, "repair")
+            self.assertEqual(ask(first, "DYN.SETTINGS", "R", 1), "OK")
+            self.assertEqual(ask(last, "GET", "k"), b"on two replicas")
+
+
 class Directories(unittest.TestCase):
 
     def test_the_memory_engine_does_not_start_beside_a_store(self):

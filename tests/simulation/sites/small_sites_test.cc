@@ -19,6 +19,7 @@ class SmallSites : public TwoSites {
     Rest();
   }
   void SetN(uint8_t n) {
+    ASSERT_EQ(Await(kA, {0, SettingsOperation{{0, 1, 1}}}), "done");
     ASSERT_EQ(Await(kA, {0, SettingsOperation{{n, 1, 1}}}), "done");
     Rest();
   }

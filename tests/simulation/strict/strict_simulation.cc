@@ -217,7 +217,11 @@ void StrictRun::Operate(int node) {
   } else if (plot_.changes_n && random_.Chance(1, 4)) {
     const auto n = static_cast<uint8_t>(3 + random_.Below(3));
     const auto most = static_cast<uint8_t>(n / 2 + 1);
-    AskOperator(node, SettingsOperation{{n, most, most}});
+    // R may fall only after N has.
+    const ClusterSettings now =
+        world_.IsUp(node) ? world_.node(node).cluster().state().settings : ClusterSettings();
+    const uint8_t quorum = n < now.n ? std::min(std::max(most, now.r), n) : most;
+    AskOperator(node, SettingsOperation{{n, quorum, quorum}});
   } else if (plot_.switches && random_.Chance(1, 2)) {
     stage_ = Stage::kBeforeOff;
     first_loose_id_ = requests_.next_id();
