@@ -101,7 +101,7 @@ struct SeedAnswer {
   uint64_t members = 0;
   bool has_data = false;
   bool joining = false;
-  bool candidate = false;  // fresh, and first in its own list of seeds
+  bool candidate = false;  // fresh or alone, and first in its own list of seeds
   ClusterSettings settings;
   std::string_view refusal;       // why this ring would not take the asker; empty: it would
   bool refused_for_good = false;  // the ring will never take the asker

@@ -113,6 +113,7 @@ class Membership {
   void NoteLookUp(Now now, const SeedLookUp& found) { joiner_.NoteLookUp(now, found); }
   void NoteRefusal(Now now, const Address& address) { joiner_.NoteRefusal(now, address); }
   std::string WhyWaiting(int64_t mono_us) const { return joiner_.WhyWaiting(mono_us); }
+  std::string WhyApart(int64_t mono_us) const { return joiner_.WhyApart(mono_us); }
   LoadVerdict JudgeLoad(int64_t mono_us) const { return joiner_.JudgeLoad(mono_us); }
   const Sightings& sightings() const { return sightings_; }
 

@@ -157,4 +157,8 @@ LoadVerdict StatusView::JudgeLoad(const Now& now) const {
   return parts_->membership.JudgeLoad(now.mono_us);
 }
 
+std::string StatusView::WhyApart(const Now& now) const {
+  return parts_->membership.WhyApart(now.mono_us);
+}
+
 }  // namespace cartwheel

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/clock.h"
@@ -106,6 +107,8 @@ class StatusView {
   // Whether all live peers report their changes, and know the flushes that this node knows.
   bool FollowsAll() const;
   LoadVerdict JudgeLoad(const Now& now) const;
+  // Why this ring of one must refuse its clients. Empty if it may serve.
+  std::string WhyApart(const Now& now) const;
 
  private:
   NodeParts* parts_;

@@ -90,5 +90,33 @@ class Directories(unittest.TestCase):
             run_ctl("-p", first.port, "repair")
 
 
+class LateSeeds(unittest.TestCase):
+
+    def test_of_nodes_with_data_only_the_first_seed_serves(self):
+        ring = Cluster(3, engine="lmdb")
+        self.addCleanup(ring.stop)
+        for node in ring.nodes:
+            seeds, node.seeds = node.seeds, ""
+            node.start()
+            wait_until(node.serves)
+            ask(node, "SET", "whose", node.port)
+            node.stop()
+            node.seeds = seeds
+        first, *others = ring.nodes
+        for node in ring.nodes:
+            node.start()
+            wait_until(first.serves)
+        for node in others:
+            node.await_log("start it with an empty directory")
+            self.assertRegex(str(ask(node, "SET", "lock", 1, "NX")), "^LOADING ")
+        first.stop()
+        self.assertFalse(any(node.serves() for node in others), "a silent seed may still serve")
+        for node in others:
+            node.stop()
+            shutil.rmtree(node.directory)
+        ring.start()
+        self.assertEqual(ask(others[0], "GET", "whose"), b"%d" % first.port)
+
+
 if __name__ == "__main__":
     unittest.main()

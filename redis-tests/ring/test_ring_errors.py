@@ -225,8 +225,14 @@ class BadJoins(RingErrors):
         node.start()
         wait_until(lambda: "they are not mixed (neither is empty)" in node.log(), node.log)
         with node.connect() as connection:
-            self.assertEqual(connection.call("GET", "mine"), b"v")
+            wait_until(lambda: "data of its own" in str(connection.ask("GET", "mine")))
             self.assertEqual(len(connection.call("DYN.NODES")), 1)
+        node.stop()
+        node.seeds = ""
+        node.start()
+        wait_until(node.serves)
+        with node.connect() as connection:
+            self.assertEqual(connection.call("GET", "mine"), b"v")
 
     def test_a_directory_that_is_in_use(self):
         node = self.cluster.nodes[1]

@@ -118,6 +118,9 @@ struct Server {
   Now now;        // of this loop turn
   Now started;
   bool loads = false;  // server/process/first_load.h
+  // It loads, or has `why_apart`. Only Driver::FollowHold sets these two.
+  bool holds_clients = false;
+  std::string why_apart;
   bool stops = false;
   bool bus_is_closed = false;
   bool lingers = false;           // it has left its ring, and only redirects clients until it stops

@@ -155,6 +155,7 @@ Verdict ByPassword(const Case& c) {
 Verdict ByLoad(const Case& c) {
   if (c.Has(kLoading)) return Verdict::kRuns;
   if (!c.server.node->cluster().ready()) return c.RefuseWith(WaitsForRing(*c.server.node));
+  if (!c.server.loads) return c.RefuseWith("LOADING " + c.server.why_apart);
   return c.RefuseWith("LOADING Cartwheel is loading Redis's data");
 }
 
@@ -239,7 +240,8 @@ constexpr std::array kChecks{
           Check::kAllPorts},
     Check{BySentinel, [](const Situation& s) { return s.session.sentinel; }, Check::kAllPorts},
     Check{ByPassword, [](const Situation& s) { return s.server.NeedsAuth(s.session); }},
-    Check{ByLoad, [](const Situation& s) { return s.server.loads && !s.session.is_loader; }},
+    Check{ByLoad,
+          [](const Situation& s) { return s.server.holds_clients && !s.session.is_loader; }},
     Check{ByKeyLength, [](const Situation&) { return true; }, Check::kLongWords},
     Check{BySubscriptions,
           [](const Situation& s) {

@@ -109,7 +109,13 @@ void Driver::GoOnLoading() {
   if (load->has_begun() && load->is_snapshot()) NoteSnapshotLoaded(&server_);
   server_.loads = false;
   node_->Tell(Loads{false});
+  FollowHold();
   service_.NoteReady();
+}
+
+void Driver::FollowHold() {
+  server_.why_apart = node_->status().WhyApart(server_.now);
+  server_.holds_clients = server_.loads || !server_.why_apart.empty();
 }
 
 void Driver::EndTurn() {

@@ -98,6 +98,7 @@ class Driver {
   }
   bool HasWork() const;
   void GoOnLoading();
+  void FollowHold();
   void EndTurn();
   void CarryOut();
   // Returns false if the next turn must free more memory.

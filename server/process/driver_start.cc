@@ -146,6 +146,7 @@ Result<void> Driver::StartNode() {
   node_ = std::move(*node);
   node_->services().scripts->set_cpu_clock(ThreadCpuUs);
   node_->Tell(Loads{server_.loads});
+  FollowHold();
   if (server_.options.KeepsBusClosed()) {
     if (Result<void> alone = CheckAlone(server_.options); !alone) return alone;
   }
@@ -306,6 +307,7 @@ void Driver::StartHandles() {
   const auto run_chores = [](uv_timer_t* timer) {
     auto* self = static_cast<Driver*>(timer->data);
     self->RefreshTime();
+    self->FollowHold();
     self->chores_->Run();
     (void)self->OpenOrCloseBus(self->server_.options);  // the ring may have shrunk to this node
     self->certificates_.Look();

@@ -30,7 +30,7 @@ Health HealthOf(const Server& server) {
                                : server.loads && server.node->cluster().ready()
                                    ? "this node loads Redis's data"
                                : lacks_users ? "this node has yet to learn its ring's users"
-                                             : "";
+                                             : std::string_view(server.why_apart);
   if (!why.empty()) health.why_not_serving = health.why_not_ready = why;
   const CertificateEnd& end = server.tls.end_for_clients;
   if (health.why_not_ready.empty() && end.HasPassed(server.now.wall_ms)) {

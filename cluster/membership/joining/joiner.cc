@@ -19,7 +19,6 @@ constexpr int64_t kEagerMs = 10000;  // after that only every gossip-interval
 constexpr int64_t kRequestMs = 500;  // between two JoinRequests
 constexpr int64_t kFirstWaitLogMs = 1000;
 constexpr int64_t kOccupantHoldsMs = 3000;
-constexpr int64_t kAwaitSeedsMs = 5000;  // before a load resumes
 constexpr int kCalmIntervals = 10;
 constexpr size_t kMostProbed = 8;
 
@@ -27,7 +26,7 @@ constexpr size_t kMostProbed = 8;
 
 void Joiner::Start(ControlStep step) {
   started_us_ = step.now.mono_us;
-  if (ring_.ready()) return;
+  if (ring_.ready()) return LookForRivals(step);
   next_wait_log_us_ = step.in_ms(kFirstWaitLogMs);
   if (options_.bootstrap && options_.replaces == 0) {
     target_.reset();
@@ -61,6 +60,7 @@ void Joiner::ApplyStartRules(ControlStep step) {
 }
 
 void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
+  rivals_.clear();
   uint64_t ring = 0;
   while (ring == 0) ring = random_->Next();
   Member founder = options_.self;
@@ -191,7 +191,9 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     if (Has(options_.release.highest_level, Feature::kToldLevel)) answer.level = state.level;
     answer.has_sites = JoinsSeveralSites(state, probe.site);
     answer.knows_site = probe.site != kDefaultSite;
+    answer.candidate = answer.level != 0 && ring_.IsAlone() && Leads();
     refusal = WhyNotAdmitted(ring_, from, probe);
+    if (refusal.empty() && FindRival(step.now.mono_us)) refusal = kHasRival;
     answer.refusal = refusal;
     answer.refused_for_good =
         !refusal.empty() && (state.WasRemoved(probe.replaces) || !MayRun(state, probe.release) ||
@@ -218,9 +220,10 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedAnswer& answer) {
   if (answer.asked.starts_with(kLevelTest)) return AnsweredTest(step, from, answer);
   if (from == ring_.self()) return AnsweredSelf(step, answer.asked);
   const Address asked = ParseAddress(answer.asked).value_or(Address());
-  if (!ring_.ready() || ring_.loads()) seeds_.NoteAnswer(step.now.mono_us, from, asked, answer);
+  if (!ring_.ready() || ring_.IsAlone()) seeds_.NoteAnswer(step.now.mono_us, from, asked, answer);
   if (!answer.joining) sightings_.NoteRing(step, from, answer.ring);
   if (MustTestLevel(answer)) return TestLevel(step, asked);
+  NoteRival(step, from, asked, answer);
   if (join_op_ && join_op_->peer == asked && AnsweredJoinOp(step, from, asked, answer)) return;
   if (!ring_.ready() && answer.ring == 0) {
     AnsweredWithoutRing(step, asked);
@@ -341,6 +344,7 @@ void Joiner::Enter(ControlStep step, ClusterState state) {
   step.Log(LogLevel::kNotice, fmt::format("joined ring {:016x}, epoch {}, {} members",
                                           state.ring_id, state.epoch, state.members.size()));
   target_.reset();
+  rivals_.clear();
   has_joined_ = true;
   occupant_ = 0;
   calm_intervals_ = kCalmIntervals;
@@ -388,27 +392,6 @@ void Joiner::MetOtherRing(ControlStep step, const Address& asked, const SeedAnsw
     }
   }
   WarnOfRing(step, asked, answer.ring, why);
-}
-
-// A ring that still loads has served no client, so it gives way. Of two such rings, the one with
-// the larger id does.
-void Joiner::MetRivalOfLoad(ControlStep step, const Address& asked, const SeedAnswer& answer) {
-  if (answer.refusal == kFounderLoads && answer.ring > ring_.state().ring_id) {
-    rival_loads_until_us_ = step.in_ms(kAwaitSeedsMs);
-    return WarnOfRing(step, asked, answer.ring, "both still load, and that one must give way");
-  }
-  if (std::exchange(gives_way_, true)) return;
-  step.Log(LogLevel::kWarning,
-           fmt::format("{} has founded another ring before this node had loaded Redis's data: "
-                       "this node discards what it has loaded, and joins that ring",
-                       ToString(asked)));
-}
-
-LoadVerdict Joiner::JudgeLoad(int64_t mono_us) const {
-  if (gives_way_) return LoadVerdict::kGiveWay;
-  const bool has_asked = options_.bootstrap || seeds_.HaveAllAnswered(mono_us) ||
-                         mono_us >= started_us_ + kAwaitSeedsMs * 1000;
-  return has_asked && mono_us >= rival_loads_until_us_ ? LoadVerdict::kGoOn : LoadVerdict::kWait;
 }
 
 void Joiner::WarnOfRing(ControlStep step, const Address& at, uint64_t ring, std::string_view why) {

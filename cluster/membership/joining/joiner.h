@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -70,6 +71,8 @@ class Joiner {
   // refusal in a line of its own.
   std::string WhyWaiting(int64_t mono_us, bool with_refusal = true) const;
   LoadVerdict JudgeLoad(int64_t mono_us) const;
+  // For a ring of one: why it must not serve clients, and the way out. Empty if it may.
+  std::string WhyApart(int64_t mono_us) const;
 
   void ExpireJoinOp(ControlStep step);
   void Tick(ControlStep step);
@@ -77,6 +80,8 @@ class Joiner {
 
  private:
   static constexpr std::string_view kLevelTest = "level of ";  // before the asked address
+  static constexpr std::string_view kHasRival =
+      "that node is alone, and one of its own seeds is in another ring";
 
   static constexpr int64_t kRepeatLogMs = 10'000;
 
@@ -109,6 +114,11 @@ class Joiner {
   bool ShouldYieldTo(uint64_t ring, uint64_t members, bool has_data) const;
   void MetOtherRing(ControlStep step, const Address& asked, const SeedAnswer& answer);
   void MetRivalOfLoad(ControlStep step, const Address& asked, const SeedAnswer& answer);
+  bool Leads() const { return options_.bootstrap || seeds_.IsFirst(); }
+  bool MayHaveRivals() const;
+  void LookForRivals(ControlStep step);
+  void NoteRival(ControlStep step, NodeId from, const Address& asked, const SeedAnswer& answer);
+  std::optional<Address> FindRival(int64_t mono_us) const;
   void WarnOfRing(ControlStep step, const Address& at, uint64_t ring, std::string_view why);
   void Yield(ControlStep step, const Address& peer, uint64_t ring);
   bool AnsweredJoinOp(ControlStep step, NodeId from, const Address& asked,
@@ -138,7 +148,9 @@ class Joiner {
   int64_t next_wait_log_us_ = INT64_MAX;
   bool gives_way_ = false;
   int64_t rival_loads_until_us_ = 0;  // as far as its last answer shows
-  std::string refusal_;               // the latest
+  std::set<Address> rivals_;          // seeds whose rings serve in place of this ring of one
+  int64_t awaits_rivals_until_us_ = 0;
+  std::string refusal_;  // the latest
   RareWarning refusal_warning_{kRepeatLogMs};
   bool settings_logged_ = false;
 };
