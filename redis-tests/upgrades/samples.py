@@ -95,12 +95,15 @@ def describe(call: Call, key: bytes) -> str:
     return f"{kind} {call('PEXPIRETIME', key)} {short(read_value(call, key, kind))}"
 
 
+def read_users(call: Call) -> Any:
+    # Releases before 0.6.0 do not list this default.
+    return plain([line.replace(b" sanitize-payload", b"") for line in call("ACL", "LIST")])
+
+
 def read_level1(call: Call) -> dict[str, Any]:
     """What level 1 stores besides values: users, the order and deadlines of fields, and the times
     of consumers. Reads the keys that make_directories.py writes, in database 0."""
-    # Releases before 0.6.0 do not list this default.
-    users = [line.replace(b" sanitize-payload", b"") for line in call("ACL", "LIST")]
-    found: dict[str, Any] = {"users": plain(users),
+    found: dict[str, Any] = {"users": read_users(call),
                              "order": plain(call("HKEYS", "ordered"))}
     for key in ("deadlines", "paged deadlines"):
         fields = sorted(call("HKEYS", key))

@@ -97,8 +97,7 @@ class ReleasedDirectories(unittest.TestCase):
 
     def check_users(self, node, answers):
         with node.connect() as connection:
-            users = samples.plain(connection.call("ACL", "LIST"))
-            self.assertEqual(users, answers["level1"]["users"])
+            self.assertEqual(samples.read_users(connection.call), answers["level1"]["users"])
             self.assertEqual(connection.call("AUTH", "reader", PASSWORD), "OK")
             self.assertRegex(str(connection.ask("DEL", "paged set")), "^NOPERM")
 
