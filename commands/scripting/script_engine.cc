@@ -13,6 +13,7 @@
 #include "commands/scripting/pure_run.h"
 #include "commands/scripting/redis_library.h"
 #include "commands/scripting/sandbox.h"
+#include "commands/scripting/shebang.h"
 
 namespace cartwheel {
 namespace {
@@ -63,39 +64,6 @@ std::string NoMemoryError(const LuaMemory& memory) {
 bool IsFaultOfRing(std::string_view error) {
   return error.starts_with("NOQUORUM ") || error.starts_with(kPastMemoryShare) ||
          error.starts_with(kNoLuaMemory);
-}
-
-// The first line may say "#!lua flags=no-writes,allow-stale". Leaves the rest in *text, with the
-// end of that line, so that lines keep their numbers.
-Result<void> ReadHeader(std::string_view* text, Script* script) {
-  if (!text->starts_with("#!")) return {};
-  const size_t end = text->find('\n');
-  if (end == std::string_view::npos) {
-    return Error(ErrorCode::kInvalid, "ERR Invalid script shebang");
-  }
-  const size_t length = (*text)[end - 1] == '\r' ? end - 1 : end;
-  const std::vector<std::string_view> parts = WordsIn(text->substr(0, length), ' ');
-  text->remove_prefix(end);
-  const auto refuse = [](std::string_view reason, std::string_view word) {
-    return Error(ErrorCode::kInvalid, std::string(reason).append(word));
-  };
-  if (parts[0] != "#!lua") return refuse("ERR Unexpected engine in script shebang: ", parts[0]);
-  for (size_t i = 1; i < parts.size(); ++i) {
-    constexpr std::string_view kOption = "flags=";
-    if (!parts[i].starts_with(kOption)) {
-      return refuse("ERR Unknown lua shebang option: ", parts[i]);
-    }
-    for (const std::string_view flag : WordsIn(parts[i].substr(kOption.size()), ',')) {
-      if (flag == "no-writes") {
-        script->only_reads = true;
-      } else if (flag == "allow-oom") {
-        script->allows_oom = true;
-      } else if (flag != "allow-stale" && flag != "no-cluster" && flag != "allow-cross-slot-keys") {
-        return refuse("ERR Unexpected flag in script shebang: ", flag);
-      }
-    }
-  }
-  return {};
 }
 
 }  // namespace
@@ -193,7 +161,7 @@ Result<const Script*> ScriptEngine::Load(std::string_view text) {
     Release(scripts_.TakeOldest([this](const Script& script) { return IsPinned(script); }));
   auto script = std::make_unique<Script>();
   std::string_view body = text;
-  if (Result<void> good = ReadHeader(&body, script.get()); !good) {
+  if (Result<void> good = ReadShebang(&body, script.get()); !good) {
     return tl::unexpected(std::move(good.error()));
   }
   const size_t lua_bytes = memory()->bytes;
