@@ -436,15 +436,7 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckReports(&level4);
   CheckLeases(&level4);
   Frames level5(5, &sampled);
-  level5.Check("SeedAnswer.level",
-               SeedAnswer{.asked = "asked", .settings = {}, .refusal = {}, .level = 300});
-  level5.Check("ScriptsRequest.libraries_changed",
-               ScriptsRequest{.request = kRequest, .epoch = kEpoch, .libraries_changed = true});
-  level5.Check("SyncRequest.skips_sync", SyncRequest{kRequest, kEpoch, "keys", "slots", true});
-  level5.Check("Ping.voted", Ping{1, 2, kStamp, false, false, {5, 6}, 0, "", kRing, 300, 400});
-  level5.Check("Pong.forgotten", Pong{1, kWallMs, kStamp, false, {5, 6}, {}, {}, 300, 3});
-  level5.Check("ReapRequest.latest", ReapRequest{.entries = "entries", .latest_ms = 300});
-  level5.Check("ReapCommit.latest", ReapCommit{.stamp = {}, .entries = "e", .latest_ms = 300});
+  CheckFramesOfLevel5(&level5);
   Frames level3(3, &sampled);
   level3.Check(
       "SeedAnswer_with_weight",

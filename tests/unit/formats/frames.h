@@ -81,5 +81,6 @@ class Frames {
 };
 
 void CheckLeases(Frames* frames);
+void CheckFramesOfLevel5(Frames* frames);
 
 }  // namespace cartwheel::frozen

@@ -1,0 +1,25 @@
+// The frames and fields of level 5, for format_messages_test.cc.
+#include "cluster/membership/control_messages.h"
+#include "cluster/messages/messages.h"
+#include "tests/unit/formats/frames.h"
+#include "tests/unit/formats/frozen_values.h"
+
+namespace cartwheel::frozen {
+
+void CheckFramesOfLevel5(Frames* frames) {
+  constexpr uint64_t kId = 0x1001;
+  constexpr uint64_t kOfState = 0x1002;
+  constexpr uint64_t kRingId = 0x0102030405060708;
+  constexpr Stamp kSent = {0x1006, 0x1007};
+  frames->Check("SeedAnswer.level",
+                SeedAnswer{.asked = "asked", .settings = {}, .refusal = {}, .level = 300});
+  frames->Check("ScriptsRequest.libraries_changed",
+                ScriptsRequest{.request = kId, .epoch = kOfState, .libraries_changed = true});
+  frames->Check("SyncRequest.skips_sync", SyncRequest{kId, kOfState, "keys", "slots", true});
+  frames->Check("Ping.voted", Ping{1, 2, kSent, false, false, {5, 6}, 0, "", kRingId, 300, 400});
+  frames->Check("Pong.forgotten", Pong{1, kWallMs, kSent, false, {5, 6}, {}, {}, 300, 3});
+  frames->Check("ReapRequest.latest", ReapRequest{.entries = "entries", .latest_ms = 300});
+  frames->Check("ReapCommit.latest", ReapCommit{.stamp = {}, .entries = "e", .latest_ms = 300});
+}
+
+}  // namespace cartwheel::frozen
