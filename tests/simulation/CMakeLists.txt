@@ -119,7 +119,7 @@ pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
             --no-runs --cache --seed 295 --seconds 60)
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 pinned_seed(former_site sites/write-of-former-member
-            --sites --seed 10207419 --seconds 20 --ops-per-second 116)
+            --sites --seed 10207419 --seconds 20 --ops-per-second 146)
 # A relay loses a message while round trips take seconds. Its origin must still repeat it soon.
 pinned_seed(slow_relay pubsub/relayed-message-overdue
             --sites --seed 88000014 --seconds 20)
