@@ -103,7 +103,7 @@ void Execution::Finish() {
 
 // --- for scripts
 
-[[gnu::noinline]] void Execution::Run(const CommandRow& row,
+[[gnu::noinline]] bool Execution::Run(const CommandRow& row,
                                       std::span<const std::string_view> words, uint32_t db,
                                       Resp resp, std::string* reply) {
   ProgramOutcome outcome;
@@ -121,6 +121,7 @@ void Execution::Finish() {
   NoteRead(outcome.events.size() * sizeof(KeyspaceEvent));
   std::move(outcome.events.begin(), outcome.events.end(), std::back_inserter(outcome_->events));
   reply->swap(outcome.reply);
+  return !x.is_own_refusal_;
 }
 
 // Messages count as read, so that an endless script cannot fill the memory with them.
@@ -191,7 +192,7 @@ KeyType Execution::Peek(const KeyName& key) {
 
 bool Execution::Finds(const KeyName& key, KeyType type) {
   const KeyType found = Peek(key);
-  if (found != type && found != KeyType::kNone && !has_waited()) Refuse(kWrongType);
+  if (found != type && found != KeyType::kNone && !has_waited()) RefuseAsRedis(kWrongType);
   return found == type;
 }
 
@@ -293,7 +294,7 @@ Workspace::Entry* Execution::FindOfKind(const KeyName& key, ElementKind kind) {
   if (entry == nullptr) return nullptr;
   const KeyType type = entry->type();
   if (type == KeyType::kNone || type == static_cast<KeyType>(kind)) return entry;
-  Refuse(kWrongType);
+  RefuseAsRedis(kWrongType);
   return nullptr;
 }
 

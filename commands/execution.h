@@ -334,11 +334,17 @@ class Execution {
   ReplyWriter reply() { return ReplyWriter(&outcome_->reply, setting_.resp); }
   void Error(std::string_view line) { reply().Error(line); }
   // The reply becomes this error, whatever the program writes. It must not have changed anything.
-  void Refuse(std::string_view line) { refusal_ = refusal_.empty() ? line : refusal_; }
+  void RefuseAsRedis(std::string_view line) { refusal_ = refusal_.empty() ? line : refusal_; }
+  // The same for an error that Redis lacks. A script that then fails is undone.
+  void Refuse(std::string_view line) {
+    is_own_refusal_ = is_own_refusal_ || refusal_.empty();
+    RefuseAsRedis(line);
+  }
 
   // --- for scripts ---
-  // Runs another command on the same keys. Its reply is appended to *reply.
-  void Run(const CommandRow& row, std::span<const std::string_view> words, uint32_t db, Resp resp,
+  // Runs another command on the same keys. Its reply is appended to *reply. Returns false
+  // after Refuse.
+  bool Run(const CommandRow& row, std::span<const std::string_view> words, uint32_t db, Resp resp,
            std::string* reply);
   Workspace* workspace() const { return workspace_; }
   void Publish(bool sharded, std::string_view channel, std::string_view message);
@@ -441,6 +447,7 @@ class Execution {
   ProgramOutcome* const outcome_;
   const size_t first_reply_;
   std::string_view refusal_;
+  bool is_own_refusal_ = false;
   absl::InlinedVector<Opened, 1> opened_;
   std::vector<std::unique_ptr<Nothing>> nothing_;
   size_t written_bytes_ = 0;

@@ -96,7 +96,7 @@ std::optional<Execution::String> Execution::GetString(const KeyName& key) {
   Workspace::Entry* const entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
   if (HoldsCollection(*entry)) {
-    Refuse(kWrongType);
+    RefuseAsRedis(kWrongType);
     return std::nullopt;
   }
   const std::optional<String> string = ShownOf(entry);
@@ -107,7 +107,7 @@ std::optional<Execution::String> Execution::GetString(const KeyName& key) {
 [[gnu::flatten, gnu::noinline]] std::optional<Execution::Value> Execution::Get(const KeyName& key) {
   const Workspace::Entry* entry = FindLazily(key);
   if (entry == nullptr) return std::nullopt;
-  if (HoldsCollection(*entry)) Refuse(kWrongType);
+  if (HoldsCollection(*entry)) RefuseAsRedis(kWrongType);
   return GetIfString(key);
 }
 
@@ -139,7 +139,7 @@ std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
   std::vector<Value> values;
   if (entry == nullptr) return values;
   if (HoldsCollection(*entry)) {
-    Refuse(kWrongType);
+    RefuseAsRedis(kWrongType);
   } else if (entry->changed) {
     for (const SiblingCopy& version : entry->versions) {
       if (version.LiveAt(entry->view.wall_ms))

@@ -50,7 +50,7 @@ void MoveElement(Execution& x, ListEnd from, ListEnd to) {
   if (source->Count() == 0) return x.reply().Null();
   // If the destination has another type, the element stays in the source.
   const KeyType type = x.Peek(x.Key(2));
-  if (type != KeyType::kNone && type != KeyType::kList) return x.Refuse(kWrongType);
+  if (type != KeyType::kNone && type != KeyType::kList) return x.RefuseAsRedis(kWrongType);
   Collection* destination = &x.Open(x.Key(2), ElementKind::kList);
   auto at = AtListEnd(source, from);
   const std::string place(at.name());

@@ -155,24 +155,33 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
   if (allowed && running.only_reads && (row->flags & (kWrite | kMayReplicate)) != 0) {
     return reply.Error("ERR Write commands are not allowed from read-only scripts.");
   }
+  const auto refuse = [&](std::string_view line) {
+    running.was_refused = true;
+    reply.Error(line);
+  };
+  const auto run = [&](const CommandRow& program) {
+    if (!running.x->Run(program, words, running.db, running.resp, &running.reply))
+      running.was_refused = true;
+  };
   const CommandRow* const program =
       row->action.program != nullptr ? row : FindDynProgram(row->name);
   if (allowed && program != nullptr) {
     Execution& x = *running.x;
     if ((row->flags & kDenyOom) != 0 && !running.allows_oom && x.lacks_room()) {
-      return reply.Error(NoRoomError(x.settings().in_memory));
+      return refuse(NoRoomError(x.settings().in_memory));
     }
     if (x.reports_reads()) ReportReads(x, *row, words);
-    return x.Run(*program, words, running.db, running.resp, &running.reply);
+    return run(*program);
   }
   if (const Program listing = FindListing(row->name);
       listing != nullptr && engine->host() != nullptr) {
-    if (!engine->host()->StaysTogether(running.db)) return reply.Error(kSpreadDatabase);
+    if (!engine->host()->StaysTogether(running.db)) return refuse(kSpreadDatabase);
     CommandRow as_program = *row;
     as_program.action = listing;
-    return running.x->Run(as_program, words, running.db, running.resp, &running.reply);
+    return run(as_program);
   }
   if (allowed && RunWithoutKeys(engine, row->name, words)) return;
+  running.was_refused = running.was_refused || allowed;
   reply.Error("ERR This Redis command is not allowed from script");
 }
 

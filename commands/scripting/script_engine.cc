@@ -60,12 +60,6 @@ std::string NoMemoryError(const LuaMemory& memory) {
          std::to_string(memory.most_bytes) + " bytes to Lua";
 }
 
-// Redis would have run the script to its end, and a client may well send it again.
-bool IsFaultOfRing(std::string_view error) {
-  return error.starts_with("NOQUORUM ") || error.starts_with(kPastMemoryShare) ||
-         error.starts_with(kNoLuaMemory);
-}
-
 }  // namespace
 
 ScriptEngine::ScriptEngine(FindRow find_row)
@@ -443,9 +437,10 @@ void ScriptEngine::RunProgram(Running* running) {
   const Execution::Mark mark = x.SetMark();
   if (RunProtected(running)) return x.reply().Encoded(std::move(running->reply));
   if (x.misses_keys()) return;  // the home takes everything back
-  if (running->stopped || IsFaultOfRing(running->error) ||
-      !Has(x.settings().level, Feature::kErrorsKeepWrites))
-    x.TakeBack(mark);
+  // Redis would have run such a script to its end, and a client may well send it again.
+  const bool is_cut_short =
+      running->stopped || running->was_refused || running->error.starts_with(kNoLuaMemory);
+  if (is_cut_short || !Has(x.settings().level, Feature::kErrorsKeepWrites)) x.TakeBack(mark);
   x.Error(running->error);
 }
 

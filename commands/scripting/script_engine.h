@@ -140,6 +140,7 @@ class ScriptEngine {
     FunctionLibrary* library = nullptr;  // receives the registered functions
     Resp resp = Resp::k2;                // the version of the replies that the script gets
     bool stopped = false;                // nothing that it does has an effect any more
+    bool was_refused = false;            // a command has failed as none of Redis would
     int64_t denials = 0;
     WorkMeter* meter = nullptr;  // none for a library, unless it is a resolver's
     uint64_t steps = 0;

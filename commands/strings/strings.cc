@@ -58,7 +58,7 @@ std::string DigestOfValue(Execution& x, std::string_view value) {
   const auto value = x.Get(key);
   if (!value) return !wants_equal;
   if (expected.size() != kDigestDigits) {
-    x.Refuse("ERR must be exactly 16 hexadecimal characters");
+    x.RefuseAsRedis("ERR must be exactly 16 hexadecimal characters");
     return false;
   }
   return EqualsIgnoreCase(DigestOfValue(x, value->bytes), expected) == wants_equal;

@@ -392,6 +392,16 @@ class ScriptTest(unittest.TestCase):
                             self.assertIn(": no script", str(reply))
                         self.assertEqual(client.call("GET", key), b"6", db)
 
+    def test_only_the_errors_of_redis_keep_a_scripts_writes(self):
+        with Cluster(1, siblings_max=1) as ring, ring.nodes[0].connect() as client:
+            client.call("SET", "{k}full", "v")
+            for call, count in (("'keys', '*'", 0), ("'get', ('k'):rep(70000)", 0),
+                                ("'dyn.put', '{k}full', '', 'w'", 0), ("'lpop', '{k}full'", 1),
+                                ("'incr', '{k}full'", 2)):
+                script = f"redis.call('incr', KEYS[1]) redis.call({call})"
+                self.assertIn("script:", str(client.ask("EVAL", script, 1, "k")))
+                self.assertEqual(int(client.call("GET", "k") or 0), count, call)
+
 
 if __name__ == "__main__":
     unittest.main()
