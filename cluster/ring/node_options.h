@@ -65,7 +65,6 @@ struct NodeOptions : LiveOptions {
   ProbeListener on_probe = {};    // only the simulator has one
   // Writes that this node acknowledged may be missing from the engine.
   bool may_have_lost = false;
-  bool is_copy = false;   // the directory was copied or moved since the last run
   bool recovers = false;  // the operator wants it to run, even if it is an old copy
 };
 

@@ -8,8 +8,7 @@ namespace cartwheel {
 
 void Forgetting::Restore(int64_t voted_ms, int64_t forgotten_ms, bool has_records) {
   voted_ms_ = voted_ms;
-  // The directories of a ring that is restored as a whole may have been copied one after another.
-  stored_forgotten_ms_ = forgotten_ms_ = options_.is_copy ? 0 : forgotten_ms;
+  stored_forgotten_ms_ = forgotten_ms_ = forgotten_ms;
   is_trusted_ = !has_records || options_.recovers;
 }
 

@@ -55,15 +55,17 @@ class Directories(unittest.TestCase):
             first, moved, last = ring.nodes
             ask(first, "SET", "k", "deleted")
             last.stop()
+            for node in first, moved:
+                node.stop()
+            together = [shutil.copytree(n.directory, n.directory + ".all") for n in ring.nodes]
             old = copy_of(last)
-            oldest = shutil.copytree(old, old + ".again")
-            last.start()
+            ring.start()
             ring.wait_ready()
             wait_until(lambda: not isinstance(ask(first, "DEL", "k"), ReplyError))
             wait_until(lambda: all(node.status("tombstones-dropped") for node in ring.nodes))
             for node in ring.nodes:
                 node.stop()
-            moved.directory = copy_of(moved)
+            first.directory, moved.directory = copy_of(first), copy_of(moved)
             ring.start()
 
             last.stop()
@@ -81,13 +83,12 @@ class Directories(unittest.TestCase):
             last.start()
             ring.wait_ready()
 
-            # Copies of all nodes, from different times.
-            for node in ring.nodes:
+            for node, directory in zip(ring.nodes, together):
                 node.stop()
-            first.directory, moved.directory = copy_of(first), copy_of(moved)
-            last.directory = oldest
+                node.directory = directory
             ring.start()
             run_ctl("-p", first.port, "repair")
+            self.assertEqual(ask(last, "GET", "k"), b"deleted")
 
 
 class LateSeeds(unittest.TestCase):

@@ -132,7 +132,6 @@ Result<void> Driver::StartNode() {
   RefreshTime();
   NodeOptions setup =
       MakeNodeOptions(server_.options, directory_->id(), !opened->may_have_lost.empty());
-  setup.is_copy = opened->is_copy;
   // Such a ring has served clients, so it must not give way to the ring of a seed.
   const bool reloads = first_load_ != nullptr && first_load_->is_reload();
   setup.bootstrap = setup.bootstrap || reloads;

@@ -74,8 +74,7 @@ Result<OpenedEngine> OpenDurable(const Options& options, DataDirectory* director
     return tl::unexpected(std::move(done.error()));
   }
   std::string may_have_lost = (*engine)->may_have_lost();
-  const bool is_copy = may_have_lost == kDirectoryIsCopy;
-  return OpenedEngine{std::move(*engine), nullptr, std::move(may_have_lost), is_copy};
+  return OpenedEngine{std::move(*engine), nullptr, std::move(may_have_lost)};
 }
 
 }  // namespace

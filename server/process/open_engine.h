@@ -19,7 +19,6 @@ struct OpenedEngine {
   std::unique_ptr<StorageEngine> engine;
   MemoryEngine* memory = nullptr;  // the same engine, if it is a memory engine
   std::string may_have_lost;       // why acknowledged writes may be missing; empty: none are
-  bool is_copy = false;            // of the store that the last run had
 };
 
 // The engine's threads call `wake` when they have news for the loop. If the directory's control

@@ -83,7 +83,7 @@ Result<void> WriteLastRun(FileSystem* files, const std::string& directory, const
 }
 
 std::string WhatMayBeLost(const LastRun& run, std::string_view boot_now) {
-  if (run.copied) return std::string(kDirectoryIsCopy);
+  if (run.copied) return "the directory is a copy: it lacks all later writes";
   if (run.dropped) return "the last run dropped damaged records";
   if (run.closed || run.synced) return "";
   if (run.boot.empty() || boot_now.empty()) return "it is not known how the last run ended";

@@ -39,8 +39,6 @@ Result<std::optional<LastRun>> ReadLastRun(FileSystem* files, const std::string&
 // The note is on the disk when this returns.
 Result<void> WriteLastRun(FileSystem* files, const std::string& directory, const LastRun& run);
 
-inline constexpr std::string_view kDirectoryIsCopy =
-    "the directory is a copy: it lacks all later writes";
 // Why writes that the last run acknowledged may be missing now. Empty if none can be.
 std::string WhatMayBeLost(const LastRun& run, std::string_view boot_now);
 

@@ -50,7 +50,6 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
     n.control = n.copied_control;
     register_watch_.Forget(IdOf(node));
   }
-  n.options.is_copy = loss == Loss::kSinceCopy;
   n.was_restored = n.was_restored || loss == Loss::kSinceCopy;
   n.options.may_have_lost = n.engine.TakeDroppedDamaged() || loss != Loss::kNothing;
   if (loss == Loss::kLog && options_.mutant == Mutant::kLostLogUnnoticed)
