@@ -77,7 +77,7 @@ Result<int64_t> ExpiryIn(Execution& x, const StringOptions& options) {
 
 void SetWithOptions(Execution& x, size_t key, const StringOptions& options, int64_t expires_at_ms) {
   if ((options.flags & kKeepTtl) != 0) expires_at_ms = x.ExpiryOf(x.Key(key));
-  if ((options.flags & kNamesValue) != 0) {
+  if ((options.flags & kComparisons) != 0) {
     x.ReplaceShown(x.Key(key), SiblingCopy{expires_at_ms, x.KeepWord(key + 1)});
     x.Note(kNotifyString, "set", x.Key(key));
   } else {
@@ -139,7 +139,7 @@ void GetDel(Execution& x) {
 
 void DeleteKeyIf(Execution& x, bool condition, uint32_t comparison = 0) {
   if (!condition) return x.reply().Integer(0);
-  (comparison & kNamesValue) != 0 ? x.ReplaceShown(x.Key(1), std::nullopt) : x.Remove(x.Key(1));
+  comparison != 0 ? x.ReplaceShown(x.Key(1), std::nullopt) : x.Remove(x.Key(1));
   x.Note(kNotifyGeneric, "del", x.Key(1));
   x.reply().Integer(1);
 }

@@ -24,12 +24,14 @@ TEST(HiddenSiblingsTest, StayBesideTheResult) {
                                                              {"bitop or k k k", "2"},
                                                              {"incr k", "3"},
                                                              {"increx k byint 2", "4"},
+                                                             {"set k 3 ifne 1", "3"},
                                                              {"set k 3 ifeq 2", "3"}}) {
     EXPECT_EQ(Apply(SplitAt(line, " "), Siblings("hidden", "2")).written, Both(result, "hidden"))
         << line;
     EXPECT_EQ(Apply(SplitAt(line, " "), Siblings("2", "2")).written, One(result)) << line;
   }
   EXPECT_EQ(Apply({"delex", "k", "ifeq", "2"}, Siblings("hidden", "2")).written, One("hidden"));
+  EXPECT_EQ(Apply({"delex", "k", "ifne", "1"}, Siblings("1", "2")).written, One("1"));
 }
 
 TEST(HiddenSiblingsTest, AHyperLogLogTakesInOnlyItsKind) {
