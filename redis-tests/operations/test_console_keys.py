@@ -386,6 +386,11 @@ class Desktop(Keys, BrowserTest):
             text = post(self.ring.nodes[0], ["AUTH", "app", "p"], ["SELECT", db], *lists).text
             self.assertNotIn("other", text)
             self.assertGreaterEqual(text.count("app:"), len(lists))
+        self.client.call("ACL", "SETUSER", "app", "+cluster|getkeysinslot")
+        for key, count in ("other:1", 0), ("app:1", 1):
+            listing = ["CLUSTER", "GETKEYSINSLOT", self.client.call("CLUSTER", "KEYSLOT", key), 9]
+            text = post(self.ring.nodes[0], ["AUTH", "app", "p"], listing).text
+            self.assertEqual(text.count(key), count)
 
     def test_a_change_whose_reply_is_lost_is_sent_and_made_once(self):
         proxy = socketserver.ThreadingTCPServer(("127.0.0.1", free_ports(1)[0]), LosesReplies)

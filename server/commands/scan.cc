@@ -13,6 +13,7 @@
 #include "commands/scan_cursor.h"
 #include "commands/scan_options.h"
 #include "server/commands/families.h"
+#include "server/commands/readable_keys.h"
 #include "server/execution/command.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
@@ -90,21 +91,6 @@ void TakePage(Call& call, Answer& answer) {
 ScanOperation PageFrom(Call& call, uint64_t cursor, uint32_t count) {
   const bool conflicts = call.StateAs<ScanState>().conflicts;
   return {call.db(), cursor, count, call.r(), call.session().lists_ring || conflicts, conflicts};
-}
-
-// As in Redis, other clients get the names of all keys.
-bool HidesKeys(const Call& call) {
-  return call.session().is_console && !call.session().user->has_all_rights();
-}
-
-void KeepReadable(const Call& call, std::vector<std::string>* keys) {
-  const User& user = *call.session().user;
-  if (user.has_all_rights()) return;
-  std::erase_if(*keys, [&](const std::string& key) {
-    return std::ranges::none_of(user.selectors(), [&](const Selector& selector) {
-      return selector.AllowsRead(call.command(), call.db(), key);
-    });
-  });
 }
 
 void ReplyScanPage(Call& call) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "server/commands/readable_keys.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -22,7 +23,8 @@ struct SlotKeysState : CallState {
 };
 
 void ReplySlotKeys(Call& call) {
-  const std::vector<std::string>& keys = call.StateAs<SlotKeysState>().keys;
+  std::vector<std::string>& keys = call.StateAs<SlotKeysState>().keys;
+  if (HidesKeys(call)) KeepReadable(call, &keys);
   ReplyWriter reply = call.Reply();
   reply.Array(keys.size());
   for (const std::string& key : keys) reply.Bulk(key);
