@@ -79,6 +79,10 @@ class Equivalents(Configured):
         for rule in "-dyn.backup", "+sync":  # the first is not dropped as needless
             client.call("ACL", "SETUSER", "app", rule)
         self.assertNotIn("dyn.backup", self.allowed(client, "app"))
+        client.pipeline([("HSET", "h", "f", "secret"), ("SADD", "s", "f")])
+        client.call("ACL", "SETUSER", "default", "-@hash")
+        self.assertIn("NOPERM", str(client.ask("DYN.SIBLINGS", "h", "ELEMENT", "f")))
+        self.assertEqual(len(client.call("DYN.SIBLINGS", "s", "ELEMENT", "f")), 1)
         client.call("ACL", "SETUSER", "default", "-get")
         self.assertIn("ACL failure", str(client.ask("EVAL", "redis.call('DYN.GET', 'k')", 1, "k")))
 

@@ -128,17 +128,45 @@ std::vector<Sibling> VersionsOf(const Object& object, std::string_view name) {
 }
 
 struct ElementState : CallState {
+  std::string key;
   std::string name;
 };
+
+// The command of Redis that shows the elements of the type.
+std::string_view ReaderOfElements(KeyType type) {
+  switch (type) {
+    case KeyType::kHash: return "hget";
+    case KeyType::kSet: return "sismember";
+    case KeyType::kSortedSet: return "zscore";
+    case KeyType::kList: return "lindex";
+    case KeyType::kStream: return "xrange";
+    case KeyType::kJson: return "json.get";
+    case KeyType::kBloom: return "bf.exists";
+    case KeyType::kNone:
+    case KeyType::kString: break;
+  }
+  return "get";
+}
 
 // DYN.SIBLINGS key ELEMENT name
 void ReplyElement(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
   const View view = call.server().node->keys().ViewOf(call.db(), call.now());
+  const ElementState& state = call.StateAs<ElementState>();
   std::vector<Sibling> versions;
-  const auto find = [&] { versions = VersionsOf(read->object, call.StateAs<ElementState>().name); };
+  KeyType type = KeyType::kNone;
+  const auto find = [&] {
+    versions = VersionsOf(read->object, state.name);
+    type = TypeOf(read->object, view);
+  };
   if (!RunInterruptible(find)) return call.Error(kLostPageError);
+  const std::string_view words[] = {ReaderOfElements(type), state.key};
+  if (type != KeyType::kNone) {
+    const std::string denial =
+        call.server().denials.DenyCommand(call.session(), *FindCommand(words), words);
+    if (!denial.empty()) return call.Error(denial);
+  }
   ReplyWriter reply = call.Reply();
   reply.Array(versions.size());
   for (const Sibling& version : versions) WriteSibling(&reply, version, view);
@@ -281,6 +309,7 @@ void DynSiblingsCommand(Call& call) {
     return call.Error("ERR syntax error");
   }
   auto state = std::make_unique<ElementState>();
+  state->key = call.arg(1);
   state->name = call.arg(3);
   call.state = std::move(state);
   StartRead(call, call.r(), false, ReplyElement);
