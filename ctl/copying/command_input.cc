@@ -25,6 +25,22 @@ namespace {
 
 constexpr int kCommandLookMs = 20;
 
+// Runs $1. `bash -e` goes on after a line such as `upload && echo done`, whose upload has failed.
+// It does not after an `eval` of that line. So this collects lines until they are a whole command.
+constexpr char kLineByLine[] = R"bash(
+mapfile -t cartwheel_lines <<< "$1"
+set --
+cartwheel_part=
+for cartwheel_line in "${cartwheel_lines[@]}"; do
+  cartwheel_part+=$cartwheel_line$'\n'
+  if [[ $cartwheel_line != *\\ && -z $("$BASH" -n <<< "$cartwheel_part" 2>&1 || echo open) ]]; then
+    eval "$cartwheel_part"
+    cartwheel_part=
+  fi
+done
+eval "$cartwheel_part"
+)bash";
+
 tl::unexpected<Status> CannotRunCommand(int error) {
   return Error(ErrorCode::kIo, "cannot run the command: " + std::generic_category().message(error));
 }
@@ -89,9 +105,9 @@ Result<std::unique_ptr<CommandInput>> CommandInput::Start(const std::string& com
   unsetenv(kRingPassword);
   unsetenv(kSourcePassword);
   // Without these options, a shell reports only its last program. Debian 12's sh has no pipefail.
-  const int error =
-      SpawnShell({"bash", "-e", "-o", "pipefail", "-O", "inherit_errexit", "-c", "--", command},
-                 ends[0], &input->shell_);
+  const int error = SpawnShell(
+      {"bash", "-e", "-o", "pipefail", "-O", "inherit_errexit", "-c", kLineByLine, "bash", command},
+      ends[0], &input->shell_);
   if (error == ENOENT) return Error(ErrorCode::kIo, "--to-command needs bash, which PATH lacks");
   if (error != 0) return CannotRunCommand(error);
   if (auto guarded = input->StartGuard(); !guarded) {

@@ -70,6 +70,9 @@ class ToCommand(unittest.TestCase):
                                    ("cat > /dev/null; exit 4", "status 4"),
                                    ("(cat; exit 5) | cat > /dev/null", "status 5"),
                                    ("(cat > /dev/null; exit 6)\necho deleted", "status 6"),
+                                   ("(cat > /dev/null; exit 7) && echo up\ntrue", "status 7"),
+                                   ("if true\nthen cat \\\n> /dev/null <<E\nx\nE\nfi\nexit 8",
+                                    "status 8"),
                                    ("x=$(cat > /dev/null; false; true); true", "status 1"),
                                    ("cat > /dev/null; kill -KILL $$", "signal 9"),
                                    ("sleep 600 <&0 & kill -KILL $$", "signal 9")):
