@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cluster/api/hybrid_clock.h"
+#include "commands/program_call.h"
+#include "commands/programs.h"
 
 namespace cartwheel::searching {
 namespace {
@@ -52,6 +55,7 @@ IndexExpiry::IndexExpiry(const ClientSearch::Uses& uses, const KeptIndex& index)
       call_{name_, definition_->hash},
       round_{.limit = kLeastExpiryPage, .is_by_key = true} {
   if (index.use.is_ending) {
+    NoteEnd(index.use.ended_ms != 0 ? index.use.ended_ms : turn_->step.now.wall_ms);
     FindPage();
   } else {
     Search(Stage::kTries, SearchOperation::Verb::kInfo, ClientSearch::Role::kTriesExpiry);
@@ -128,11 +132,17 @@ void IndexExpiry::AwaitMembers() {
     stage_ = Stage::kEnded;
     return;
   }
+  NoteEnd(turn_->step.now.wall_ms);
   mark_ = StartOnDefinitions(
       turn_, {.db = name_.db},
       {"hsetex", std::string(kIndexesKey), "FXX", "FIELDS", "1",
        FieldOfIndex(name_.db, name_.bytes), WithForm(definition_->stored, IndexForm::kEnding)});
   stage_ = Stage::kMarks;
+}
+
+void IndexExpiry::NoteEnd(int64_t wall_ms) {
+  ended_ms_ = wall_ms;
+  if (KeptIndex* const index = uses_.catalog->Find(name_)) index->use.ended_ms = wall_ms;
 }
 
 void IndexExpiry::AwaitMark() {
@@ -165,24 +175,47 @@ void IndexExpiry::TakePage(SearchFindings* page) {
   stage_ = Stage::kDeletes;
 }
 
+Pending IndexExpiry::DeleteIfOld(const Key& key, const Object& document) {
+  if (HybridClock::ToWall(document.LatestTime()) >= ended_ms_) return nullptr;
+  ProgramCall call;
+  call.transaction = true;
+  const View view = turn_->context->ViewOf(key.db, turn_->step.now).ForClients();
+  call.watched.push_back({key, WatchedVersion(document, view)});
+  call.commands.push_back({key.db, FindProgram("del"), {"del", key.bytes}});
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  return turn_->Start({0, ProgramOperation{key, std::move(bytes)}});
+}
+
 void IndexExpiry::Delete() {
   for (; !deletions_.empty() && deletions_.front().second->has_value(); deletions_.pop_front()) {
     const auto& [key, pending] = deletions_.front();
-    const auto* const answer = std::get_if<DeleteAnswer>(&(*pending)->result);
+    const auto* const answer = std::get_if<ProgramAnswer>(&(*pending)->result);
     if (answer == nullptr) {
       stage_ = Stage::kEnded;
       return;
     }
-    if (answer->deleted) turn_->deleted.push_back(key);
+    if (answer->outcome.changed) turn_->deleted.push_back(key);
   }
-  for (; !keys_.empty() && deletions_.size() < kMostOpenDeletions && turn_->MayWork();
+  for (; !reads_.empty() && reads_.front().second->has_value(); reads_.pop_front()) {
+    const auto& [key, pending] = reads_.front();
+    const auto* const answer = std::get_if<ReadAnswer>(&(*pending)->result);
+    if (answer == nullptr) {
+      stage_ = Stage::kEnded;
+      return;
+    }
+    if (Pending deletion = DeleteIfOld(key, answer->object))
+      deletions_.emplace_back(key, std::move(deletion));
+  }
+  for (;
+       !keys_.empty() && reads_.size() + deletions_.size() < kMostOpenDeletions && turn_->MayWork();
        keys_.pop_back()) {
     Key key{name_.db, std::move(keys_.back())};
-    Pending pending = turn_->Start({0, DeleteOperation{key}});
-    deletions_.emplace_back(std::move(key), std::move(pending));
+    Pending pending = turn_->Start({0, ReadOperation{key}});
+    reads_.emplace_back(std::move(key), std::move(pending));
     turn_->Spend(8 * kWriteElementWork);
   }
-  if (!keys_.empty() || !deletions_.empty()) return;
+  if (!keys_.empty() || !reads_.empty() || !deletions_.empty()) return;
   if (!is_last_page_) return FindPage();
   Search(Stage::kDrops, SearchOperation::Verb::kDrop, ClientSearch::Role::kExpires);
 }

@@ -36,10 +36,13 @@ class IndexExpiry {
   std::shared_ptr<SearchFindings> AwaitSearch();
   void AskMembers();
   void AwaitMembers();
+  void NoteEnd(int64_t wall_ms);
   void AwaitMark();
   void FindPage();
   void TakePage(SearchFindings* page);
   void Delete();
+  // Returns nullptr if the document stays.
+  Pending DeleteIfOld(const Key& key, const Object& document);
 
   const ClientSearch::Uses uses_;
   Turn* const turn_;
@@ -52,10 +55,12 @@ class IndexExpiry {
   std::vector<std::shared_ptr<Asking>> askings_;
   int64_t asked_us_ = 0;
   Pending mark_;
+  int64_t ended_ms_ = 0;  // a document that was written since then stays
 
   SearchRound round_;
   bool is_last_page_ = false;
   std::vector<std::string> keys_;                  // of the page, whose deletions have not begun
+  std::deque<std::pair<Key, Pending>> reads_;      // under way, each before its deletion
   std::deque<std::pair<Key, Pending>> deletions_;  // under way
 };
 

@@ -35,6 +35,7 @@ class KeptIndex {
   struct Use {
     int64_t last_us = 0;     // of a command through this node, or of a write that it has indexed
     int64_t retry_us = 0;    // no attempt to end the index begins earlier
+    int64_t ended_ms = 0;    // when this node has marked it, or has first gone on from a mark
     bool is_ending = false;  // IndexForm::kEnding
   };
 

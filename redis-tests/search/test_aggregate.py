@@ -1,5 +1,6 @@
 """FT.AGGREGATE, cursors, FT.TAGVALS and aliases: their replies, errors and rights."""
 
+import time
 import unittest
 
 from cluster import Cluster, pairs, wait_until
@@ -107,7 +108,12 @@ class OnARing(unittest.TestCase):
         self.assertEqual(len(found(self.client)), 9)
         self.client.pipeline(list(map(book, range(1000, 1700))))
         self.call(*create(1).split())
+        deadline = time.monotonic() + 30
+        while self.call("EXISTS", "book:1000", "book:1499") == 2:
+            self.assertLess(time.monotonic(), deadline, "no document goes")
+        self.call(*book(1999))  # behind the first page
         wait_until(lambda: self.call("FT._LIST") == [b"books"], "the index expires")
+        self.assertEqual(self.call("DEL", "book:1999"), 1)
         self.assertEqual(found(self.client), [0, *range(2, 10)])
         self.become("+@all", "-del", "~*")
         self.assertRegex(self.refusal(create(1)), "^NOPERM TEMPORARY")
