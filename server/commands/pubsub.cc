@@ -139,7 +139,7 @@ void ReplyReceivers(Call& call) {
 
 void PublishMessage(Call& call, bool sharded) {
   auto state = std::make_unique<PublishState>();
-  state->publication = call.server().pubsub.Publish(sharded, call.arg(1), call.arg(2));
+  state->publication = call.server().pubsub.Publish(sharded, call.arg(1), call.arg(2), true);
   call.state = std::move(state);
   call.counter = call.server().pubsub.CountReceiversAtPeers(sharded, call.arg(1));
   // Ignore a failure: a node without a ring has no peers to tell.

@@ -1,6 +1,7 @@
 #include "server/pubsub/pubsub.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/memory_budgets.h"
@@ -163,10 +164,11 @@ void PubSub::Announce(Subscription kind, std::string_view name) {
 }
 
 std::shared_ptr<const Publication> PubSub::Publish(bool sharded, std::string_view channel,
-                                                   std::string_view text) {
+                                                   std::string_view text, bool is_uncounted) {
   auto message = std::make_shared<Message>();
   message->channel = channel;
   message->text = text;
+  message->skips_withdrawn = is_uncounted;
   TellChannel(sharded, message.get());
   if (!sharded) TellPatterns(message);
   return message;
@@ -190,25 +192,40 @@ int64_t PubSub::CountReceiversAtPeers(bool sharded, std::string_view channel) co
                               MatchesAtPeers(audience_, channel, &steps));
 }
 
+const std::set<Session*>& PubSub::ReceiversOf(Subscription kind, const Listeners::value_type& named,
+                                              const Message& message,
+                                              std::set<Session*>* room) const {
+  const Listeners& withdrawn = withdrawn_[static_cast<size_t>(kind)];
+  const auto leavers = message.skips_withdrawn ? withdrawn.find(named.first) : withdrawn.end();
+  if (leavers == withdrawn.end()) return named.second;
+  std::ranges::set_difference(named.second, leavers->second, std::inserter(*room, room->end()));
+  return *room;
+}
+
 void PubSub::TellChannel(bool sharded, Message* message) {
-  const Listeners& named = Of(sharded ? Subscription::kShard : Subscription::kChannel);
+  const Subscription kind = sharded ? Subscription::kShard : Subscription::kChannel;
+  const Listeners& named = Of(kind);
   const auto found = named.find(message->channel);
   if (found == named.end()) return;
   const std::string_view words[] = {sharded ? "smessage" : "message", message->channel,
                                     message->text};
-  PushToListeners(found->second, words, message->channel, false);
-  message->receivers += std::ssize(found->second);
+  std::set<Session*> room;
+  const std::set<Session*>& receivers = ReceiversOf(kind, *found, *message, &room);
+  PushToListeners(receivers, words, message->channel, false);
+  message->receivers += std::ssize(receivers);
 }
 
 void PubSub::TellPatterns(const std::shared_ptr<Message>& message) {
   int64_t steps = kMatchSteps;
   for (const auto& entry : Of(Subscription::kPattern)) {
-    const auto& [pattern, listeners] = entry;
+    const std::string& pattern = entry.first;
     steps = std::max(steps, kLeastSteps);
     const GlobMatch::Outcome outcome = GlobMatch(pattern, message->channel).Go(&steps);
     if (outcome == GlobMatch::Outcome::kDiffers) continue;
     const bool matches = outcome == GlobMatch::Outcome::kMatches;
-    if (matches) message->receivers += std::ssize(listeners);
+    std::set<Session*> room;
+    if (matches)
+      message->receivers += std::ssize(ReceiversOf(Subscription::kPattern, entry, *message, &room));
     if (matches && !waiting_.contains(pattern)) {
       TellPattern(entry, *message);
     } else {
@@ -219,7 +236,9 @@ void PubSub::TellPatterns(const std::shared_ptr<Message>& message) {
 
 void PubSub::TellPattern(const Listeners::value_type& pattern, const Message& message) {
   const std::string_view words[] = {"pmessage", pattern.first, message.channel, message.text};
-  PushToListeners(pattern.second, words, message.channel, true);
+  std::set<Session*> room;
+  PushToListeners(ReceiversOf(Subscription::kPattern, pattern, message, &room), words,
+                  message.channel, true);
 }
 
 void PubSub::Defer(const std::string& pattern, const std::shared_ptr<Message>& message,

@@ -63,8 +63,9 @@ class PubSub {
   void WithdrawAll(Session* client, Subscription kind);
 
   // Tells the subscribers of this node. Past kMostUnmatchedBytes, slow patterns miss the message.
+  // With `is_uncounted`, nobody has counted its receivers yet. So it skips those that withdraw.
   std::shared_ptr<const Publication> Publish(bool sharded, std::string_view channel,
-                                             std::string_view text);
+                                             std::string_view text, bool is_uncounted = false);
   // The receivers that Publish would find now. Patterns that are slow to match are left out.
   int64_t CountReceivers(std::string_view channel, WorkMeter* meter) const;
   // The same at the peers.
@@ -85,6 +86,7 @@ class PubSub {
   struct Message : Publication {
     std::string channel;
     std::string text;
+    bool skips_withdrawn = false;
 
     size_t bytes() const { return channel.size() + text.size(); }
   };
@@ -95,6 +97,9 @@ class PubSub {
   };
 
   void Announce(Subscription kind, std::string_view name);
+  // The listeners that get the message. `room` may hold them.
+  const std::set<Session*>& ReceiversOf(Subscription kind, const Listeners::value_type& named,
+                                        const Message& message, std::set<Session*>* room) const;
   void TellChannel(bool sharded, Message* message);
   void TellPatterns(const std::shared_ptr<Message>& message);
   void TellPattern(const Listeners::value_type& pattern, const Message& message);
