@@ -23,6 +23,7 @@
 #include "tests/simulation/pipelines/pipeline_simulation.h"
 #include "tests/simulation/program/probe_counts.h"
 #include "tests/simulation/program/probe_names.h"
+#include "tests/simulation/races/race_simulation.h"
 #include "tests/simulation/search/search_simulation.h"
 #include "tests/simulation/siblings/sibling_simulation.h"
 #include "tests/simulation/simulation.h"
@@ -37,12 +38,19 @@ struct Mode {
   std::string_view flag;
   SimulationResult (*simulate)(const SimulationOptions&);
 };
-constexpr Mode kModes[] = {{"--cache", SimulateCache},     {"--fields", SimulateFields},
-                           {"--forced", SimulateForced},   {"--pipelines", SimulatePipelines},
-                           {"--sites", SimulateSites},     {"--strict", SimulateStrict},
-                           {"--layouts", SimulateLayouts}, {"--documents", SimulateDocuments},
-                           {"--search", SimulateSearch},   {"--siblings", SimulateSiblings},
-                           {"--leases", SimulateLeases}};
+constexpr Mode kModes[] = {{"--cache", SimulateCache},
+                           {"--fields", SimulateFields},
+                           {"--forced", SimulateForced},
+                           {"--pipelines", SimulatePipelines},
+                           {"--sites", SimulateSites},
+                           {"--strict", SimulateStrict},
+                           {"--layouts", SimulateLayouts},
+                           {"--documents", SimulateDocuments},
+                           {"--search", SimulateSearch},
+                           {"--siblings", SimulateSiblings},
+                           {"--leases", SimulateLeases},
+                           {"--races", SimulateRaces},
+                           {"--strict-races", SimulateStrictRaces}};
 
 struct Arguments {
   SimulationOptions one;
@@ -62,6 +70,7 @@ constexpr std::string_view kUsage =
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
     "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
     "              [--documents] [--search] [--siblings] [--leases] [--read-lease MS]\n"
+    "              [--races] [--strict-races]\n"
     "              [--no-runs] [--cells] [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {

@@ -1,0 +1,164 @@
+#include "tests/simulation/races/race_simulation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include "tests/simulation/races/racers.h"
+#include "tests/simulation/seed_run.h"
+#include "tests/times.h"
+
+namespace cartwheel::sim {
+namespace {
+
+constexpr uint32_t kRacedStrictDb = 1;
+
+class RaceRun : public SeedRun {
+ public:
+  RaceRun(const SimulationOptions& options, bool is_strict)
+      : SeedRun(options, &world_), is_strict_(is_strict) {}
+
+ private:
+  // Its function strikes a node, and the fault lasts for `us`.
+  struct Trouble {
+    std::string_view name;
+    void (RaceRun::*strike)(int node, int64_t until_us);
+    int64_t us;
+  };
+
+  void OnAnswer(int /*node*/, const Answer& answer) override { racers_.OnAnswer(answer); }
+  void OnNodeDown(int node) override;
+  void OnPut(int /*node*/, const Position& /*position*/, std::string_view image) override {
+    racers_.OnPut(image);
+  }
+
+  WorldOptions DrawWorld();
+  void Spare(int /*node*/, int64_t /*until_us*/) {}
+  void Restart(int node, int64_t until_us);
+  void Kill(int node, int64_t until_us);
+  void Pause(int node, int64_t until_us) { world_.Pause(node, until_us); }
+  void Isolate(int node, int64_t until_us);
+  void DelayLink(int node, int64_t until_us);
+  void JoinOrLeave(int node, int64_t until_us);
+  void RaceFor(int64_t us);
+  void AwaitRacers();
+  Checker::Counts PlayPhases() override;
+
+  static constexpr Trouble kTroubles[] = {
+      {"no fault", &RaceRun::Spare, 0},
+      {"a planned restart", &RaceRun::Restart, 200 * kMs},
+      {"a join or a leave", &RaceRun::JoinOrLeave, 2 * kSecond},
+      {"a pause of 100 ms", &RaceRun::Pause, 100 * kMs},
+      {"a pause of 600 ms", &RaceRun::Pause, 600 * kMs},
+      {"a cut of 800 ms", &RaceRun::Isolate, 800 * kMs},
+      {"a kill", &RaceRun::Kill, kSecond},
+      {"a link that is 80 ms late", &RaceRun::DelayLink, kSecond}};
+
+  const bool is_strict_;
+  const Trouble& trouble_ = kTroubles[options_.seed % std::size(kTroubles)];
+  const uint64_t lap_ = options_.seed / std::size(kTroubles);
+  World world_{DrawWorld(), this};
+  races::Racers racers_{
+      &world_, random_.Next(), {is_strict_ ? kRacedStrictDb : 0, (lap_ & 2) != 0, (lap_ & 4) != 0}};
+  int64_t down_until_us_ = 0;
+};
+
+WorldOptions RaceRun::DrawWorld() {
+  WorldOptions world = WorldOptionsOf(options_);
+  world.seed = random_.Next();
+  world.nodes = options_.nodes != 0 ? options_.nodes : 3 + 2 * static_cast<int>(lap_ % 2);
+  world.spares = 1;
+  if (is_strict_) world.strict = {kRacedStrictDb, kRacedStrictDb};
+  return world;
+}
+
+void RaceRun::OnNodeDown(int node) {
+  racers_.OnNodeDown(node);
+  world_.Call(std::max(down_until_us_, world_.now_us() + 1), [node, this] {
+    if (!world_.IsUp(node) && !world_.IsGone(node)) world_.Start(node);
+  });
+}
+
+void RaceRun::Restart(int node, int64_t until_us) {
+  world_.hits().Count(FaultKind::kRestart);
+  down_until_us_ = until_us;
+  world_.End(node);
+}
+
+void RaceRun::Kill(int node, int64_t until_us) {
+  world_.hits().Count(FaultKind::kCrash);
+  down_until_us_ = until_us;
+  world_.Crash(node, Loss::kNothing);
+}
+
+void RaceRun::Isolate(int node, int64_t until_us) {
+  for (int peer = 0; peer < world_.founders(); ++peer) {
+    if (peer == node) continue;
+    world_.network().Clog(node, peer, until_us);
+    world_.network().Clog(peer, node, until_us);
+  }
+}
+
+void RaceRun::DelayLink(int node, int64_t until_us) {
+  const int peer = (node + 1) % world_.founders();
+  world_.hits().Count(FaultKind::kDelay);
+  world_.network().SetDistance(node, peer, 80 * kMs);
+  world_.Call(until_us, [node, peer, this] { world_.network().SetDistance(node, peer, 0); });
+}
+
+// The spare joins at the first call, and leaves at the second.
+void RaceRun::JoinOrLeave(int /*node*/, int64_t /*until_us*/) {
+  const int spare = world_.founders();
+  if (world_.IsGone(spare)) return;
+  world_.hits().Count(world_.IsOut(spare) ? FaultKind::kJoin : FaultKind::kLeave);
+  if (world_.IsOut(spare)) return world_.Start(spare);
+  world_.Submit(spare, {kNobody, LeaveOperation{}});
+}
+
+// `ops_per_second` races begin in a second.
+void RaceRun::RaceFor(int64_t us) {
+  ActFor(us, [this] { racers_.BeginRace(); });
+}
+
+void RaceRun::AwaitRacers() {
+  const auto obstacle = [this] {
+    return racers_.IsIdle() ? Finding() : "a request has got no answer";
+  };
+  FailIf(Await(60 * kSecond, obstacle, 100 * kMs));
+}
+
+Checker::Counts RaceRun::PlayPhases() {
+  world_.network().KeepOrder();
+  StartNodes();
+  Pass(10 * kSecond);
+  Repeat(options_.seconds * kSecond, [this] {
+    RaceFor(100 * kMs);
+    // A fault does most harm to the requests that are under way.
+    for (int race = 0; race < 200; ++race) racers_.BeginRace();
+    Pass(Within(20 * kMs));
+    const int node = static_cast<int>(random_.Below(world_.founders()));
+    (this->*trouble_.strike)(node, world_.now_us() + trouble_.us);
+    RaceFor(trouble_.us + 700 * kMs);
+    AwaitRacers();
+    Pass(5 * kSecond);  // so that the next fault is a single one again
+    if (!IsWell()) return;
+    racers_.ReadResults();
+    AwaitRacers();
+    if (const Finding wrong = IsWell() ? racers_.Judge() : std::nullopt)
+      Fail(fmt::format("after {}, {}", trouble_.name, *wrong));
+  });
+  return racers_.counts();
+}
+
+}  // namespace
+
+SimulationResult SimulateRaces(const SimulationOptions& options) {
+  return RaceRun(options, false).Play();
+}
+
+SimulationResult SimulateStrictRaces(const SimulationOptions& options) {
+  return RaceRun(options, true).Play();
+}
+
+}  // namespace cartwheel::sim
