@@ -387,6 +387,7 @@ class Desktop(Keys, BrowserTest):
             self.assertNotIn("other", text)
             self.assertGreaterEqual(text.count("app:"), len(lists))
         self.client.call("ACL", "SETUSER", "app", "+cluster|getkeysinslot")
+        self.client.call("SELECT", 0)
         for key, count in ("other:1", 0), ("app:1", 1):
             listing = ["CLUSTER", "GETKEYSINSLOT", self.client.call("CLUSTER", "KEYSLOT", key), 9]
             text = post(self.ring.nodes[0], ["AUTH", "app", "p"], listing).text
