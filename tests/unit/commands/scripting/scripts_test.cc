@@ -148,7 +148,7 @@ TEST_F(ScriptsTest, LeavesNothingWhenItIsStoppedOrTheRingFailsIt) {
   engine_.memory()->most_bytes = 20 << 20;
   keys_.settings.max_write_bytes = 32;
   for (const char* const end :
-       {"while true do end", "string.rep('x', 1e8)", "error({err = 'NOQUORUM of a listing'})",
+       {"while true do end", "string.rep('x', 1e8)", "redis.call('get', ('k'):rep(70000))",
         "redis.call('setbit', 'k', 400, 1)"}) {
     EXPECT_EQ(Eval("redis.call('set', 'k', 'new') "s + end).front(), '-') << end;
     EXPECT_EQ(keys_.WrittenTo("k"), kLeft) << end;
