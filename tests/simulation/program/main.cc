@@ -38,19 +38,12 @@ struct Mode {
   std::string_view flag;
   SimulationResult (*simulate)(const SimulationOptions&);
 };
-constexpr Mode kModes[] = {{"--cache", SimulateCache},
-                           {"--fields", SimulateFields},
-                           {"--forced", SimulateForced},
-                           {"--pipelines", SimulatePipelines},
-                           {"--sites", SimulateSites},
-                           {"--strict", SimulateStrict},
-                           {"--layouts", SimulateLayouts},
-                           {"--documents", SimulateDocuments},
-                           {"--search", SimulateSearch},
-                           {"--siblings", SimulateSiblings},
-                           {"--leases", SimulateLeases},
-                           {"--races", SimulateRaces},
-                           {"--strict-races", SimulateStrictRaces}};
+constexpr Mode kModes[] = {{"--cache", SimulateCache},     {"--fields", SimulateFields},
+                           {"--forced", SimulateForced},   {"--pipelines", SimulatePipelines},
+                           {"--sites", SimulateSites},     {"--strict", SimulateStrict},
+                           {"--layouts", SimulateLayouts}, {"--documents", SimulateDocuments},
+                           {"--search", SimulateSearch},   {"--siblings", SimulateSiblings},
+                           {"--leases", SimulateLeases},   {"--races", SimulateRaces}};
 
 struct Arguments {
   SimulationOptions one;
@@ -70,7 +63,7 @@ constexpr std::string_view kUsage =
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
     "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
     "              [--documents] [--search] [--siblings] [--leases] [--read-lease MS]\n"
-    "              [--races] [--strict-races]\n"
+    "              [--races [--no-strict]]\n"
     "              [--no-runs] [--cells] [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {
@@ -184,8 +177,8 @@ Arguments Parse(int argc, char** argv) {
       (flag == "--cold" ? arguments.one.cold : arguments.one.upgrade) = true;
       continue;
     }
-    if (flag == "--no-runs") {
-      arguments.one.runs = false;
+    if (flag == "--no-runs" || flag == "--no-strict") {
+      (flag == "--no-runs" ? arguments.one.runs : arguments.one.strict) = false;
       continue;
     }
     if (flag == "--probes") {
@@ -234,6 +227,8 @@ Arguments Parse(int argc, char** argv) {
        arguments.one.upgrade || arguments.one.cold)) {
     Refuse("the seed alone chooses the faults with", arguments.mode->flag);
   }
+  if (!arguments.one.strict && (arguments.mode == nullptr || arguments.mode->flag != "--races"))
+    Refuse("--no-strict needs", "--races");
   return arguments;
 }
 
@@ -259,6 +254,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
   if (one.cold) line += " --cold";
   if (one.upgrade) line += " --upgrade";
   if (!one.runs) line += " --no-runs";
+  if (!one.strict) line += " --no-strict";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
   return line;
 }

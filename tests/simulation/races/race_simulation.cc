@@ -16,8 +16,7 @@ constexpr uint32_t kRacedStrictDb = 1;
 
 class RaceRun : public SeedRun {
  public:
-  RaceRun(const SimulationOptions& options, bool is_strict)
-      : SeedRun(options, &world_), is_strict_(is_strict) {}
+  explicit RaceRun(const SimulationOptions& options) : SeedRun(options, &world_) {}
 
  private:
   // Its function strikes a node, and the fault lasts for `us`.
@@ -55,12 +54,12 @@ class RaceRun : public SeedRun {
       {"a kill", &RaceRun::Kill, kSecond},
       {"a link that is 80 ms late", &RaceRun::DelayLink, kSecond}};
 
-  const bool is_strict_;
   const Trouble& trouble_ = kTroubles[options_.seed % std::size(kTroubles)];
   const uint64_t lap_ = options_.seed / std::size(kTroubles);
   World world_{DrawWorld(), this};
-  races::Racers racers_{
-      &world_, random_.Next(), {is_strict_ ? kRacedStrictDb : 0, (lap_ & 2) != 0, (lap_ & 4) != 0}};
+  races::Racers racers_{&world_,
+                        random_.Next(),
+                        {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0, (lap_ & 4) != 0}};
   int64_t down_until_us_ = 0;
 };
 
@@ -69,7 +68,7 @@ WorldOptions RaceRun::DrawWorld() {
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + 2 * static_cast<int>(lap_ % 2);
   world.spares = 1;
-  if (is_strict_) world.strict = {kRacedStrictDb, kRacedStrictDb};
+  if (options_.strict) world.strict = {kRacedStrictDb, kRacedStrictDb};
   return world;
 }
 
@@ -153,12 +152,6 @@ Checker::Counts RaceRun::PlayPhases() {
 
 }  // namespace
 
-SimulationResult SimulateRaces(const SimulationOptions& options) {
-  return RaceRun(options, false).Play();
-}
-
-SimulationResult SimulateStrictRaces(const SimulationOptions& options) {
-  return RaceRun(options, true).Play();
-}
+SimulationResult SimulateRaces(const SimulationOptions& options) { return RaceRun(options).Play(); }
 
 }  // namespace cartwheel::sim

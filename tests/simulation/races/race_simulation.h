@@ -1,6 +1,7 @@
 // `cartwheel-sim --races`: clients race on keys of each type, while one fault at a time strikes a
 // ring of three or five with the default quorums. Each slot's requests must be linearizable. The
-// seeds take turns between the kinds of fault.
+// seeds take turns between the kinds of fault. The database is strict, unless `--no-strict` is
+// given.
 #pragma once
 
 #include "tests/simulation/simulation.h"
@@ -8,7 +9,5 @@
 namespace cartwheel::sim {
 
 SimulationResult SimulateRaces(const SimulationOptions& options);
-// `--strict-races`: the same in a strict database.
-SimulationResult SimulateStrictRaces(const SimulationOptions& options);
 
 }  // namespace cartwheel::sim
