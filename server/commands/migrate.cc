@@ -110,7 +110,7 @@ void AddRestore(Call& call, const Key& key, Object object) {
   if (!migration.copy && HidesValue(SettingsOf(call.server()), key, call.now().wall_ms, &workspace))
     return migration.NoteError(SiblingsStayBehind(key.bytes));
   std::string ttl_ms = ReplyOnWorkspace(call, "pttl", key, &workspace).substr(1);
-  if (ttl_ms == "0") ttl_ms = "1";  // an import holds the clock; RESTORE takes 0 for no expiry
+  if (ttl_ms == "0") ttl_ms = "1";  // RESTORE takes 0 for no expiry
   if (ttl_ms == "-1") ttl_ms = "0";
   const std::string_view payload = std::string_view(dump).substr(dump.find('\n') + 1);
   std::vector<std::string_view> words = {"RESTORE", key.bytes, ttl_ms, payload};
