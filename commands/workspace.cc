@@ -243,6 +243,10 @@ Events* Workspace::BeginEvents(Entry* entry) {
     if (entry->sibling_state) undo->as_stored = entry->sibling_state->as_stored;
   }
   if (undo->object || undo->mark) return events;
+  // Otherwise each small change of a large element would stay twice, and travel once.
+  constexpr size_t kMostRewrittenBytes = 256 << 10;
+  if (events->Journals() && events->journal->rewritten_bytes() > kMostRewrittenBytes)
+    events->EndJournal(entry->object);
   if (events->Journals()) {
     undo->mark = events->journal->SetMark(entry->object, events->next.counter);
   } else if (may_fail_ || MayInterrupt(entry->object)) {

@@ -25,6 +25,7 @@ void Journal::Reset(bool is_lent, bool is_sent) {
   has_touched_ = false;
   steps_.clear();
   bytes_.clear();
+  rewritten_bytes_ = 0;
   if (at_end_) at_end_ = {};
   if (bytes_.capacity() <= kKeptBytes) return;
   steps_.shrink_to_fit();
@@ -67,6 +68,7 @@ Journal::Mark Journal::SetMark(const Object& object, uint64_t next) const {
 void Journal::Note(ElementKind kind, const ElementKey& key, std::string_view old,
                    std::string_view next) {
   has_touched_ = true;
+  if (!next.empty()) rewritten_bytes_ += old.size();
   const size_t begin = bytes_.size();
   Writer out(&bytes_);
   WriteChange({key, next}, &out);

@@ -70,6 +70,8 @@ class Journal {
   }
   // It grows with every step.
   size_t bytes() const { return bytes_.size(); }
+  // The old data of the elements that have got new data. A delta would have none of that.
+  size_t rewritten_bytes() const { return rewritten_bytes_; }
 
   // --- for Elements::Set
   // The file whose accounts follow the changes, or nullptr.
@@ -99,6 +101,7 @@ class Journal {
   CausalContext seen_;
   std::vector<Place> steps_;
   std::string bytes_;
+  size_t rewritten_bytes_ = 0;
   std::string room_;
   Boxed<Object> at_end_;
 };

@@ -264,12 +264,7 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
   WorkSum& turn = context_->work_sum;
   *workspace_.meter() = WorkMeter(turn.Allowed(work));
   const bool has_run = cartwheel::RunCall(call, settings, wall_ms, reader, &workspace_, &outcome_);
-  if (const uint64_t spent = workspace_.meter()->spent(); spent > WorkSum::kLightWork)
-      [[unlikely]] {
-    turn.Add(spent);
-    // The journal of a key keeps each large change until the key is stored. So the group ends here.
-    if (outcome_.changed && !group_.empty()) group_.resize(1);
-  }
+  turn.Add(workspace_.meter()->spent());
   return has_run;
 }
 
