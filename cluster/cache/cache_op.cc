@@ -53,13 +53,16 @@ void CacheOp::BringBack(const KeyRef& key, const Object& version, const Now& now
 }
 
 void CacheOp::Offer(size_t key, Object&& version) {
-  Object& latest = offered_[key];
-  if (version.LatestTime() >= latest.LatestTime()) latest = std::move(version);
+  const auto [offer, is_first] = offered_.try_emplace(key, Object());
+  std::optional<Object>& latest = offer->second;
+  if (!latest) return;
+  if (version.LatestTime() >= latest->LatestTime()) std::swap(*latest, version);
+  if (!is_first && Undoes(*latest, version)) latest.reset();
 }
 
 bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
-  if (auto offer = offered_.extract(number); offer && MayReturn(number, key.db, offer.mapped())) {
-    BringBack(key, offer.mapped(), now);
+  if (const auto offer = offered_.extract(number); offer && offer.mapped()) {
+    if (MayReturn(number, key.db, *offer.mapped())) BringBack(key, *offer.mapped(), now);
   }
   // A fallback has at most a left-over, which no write reaches.
   const bool is_holder = context_->Holds(key.position.slot, context_->self());

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string_view>
 
 #include "cluster/shared/node_context.h"
@@ -38,7 +39,8 @@ class CacheOp {
   // the read has seen all writes below that floor (Floors::WasSettled).
   void BringBack(const KeyRef& key, const Object& version, const Now& now) const;
 
-  // Remembers another replica's version of a key that the home lacks. The latest one wins.
+  // Remembers another replica's version of a key that the home lacks. The latest one wins, unless
+  // it undoes another.
   void Offer(size_t key, Object&& version);
   // Stores the offered version if it passes MayReturn. Then evicts the home's copy if programs must
   // not read it. Returns true if it has evicted the copy.
@@ -58,7 +60,7 @@ class CacheOp {
   size_t needed_ = 0;
   int64_t began_ms_ = 0;
   absl::InlinedVector<absl::InlinedVector<uint64_t, 3>, 1> floors_;
-  std::map<size_t, Object> offered_;
+  std::map<size_t, std::optional<Object>> offered_;  // nothing: the offers are in conflict
   absl::InlinedVector<Position, 1> written_;
   uint64_t written_time_ = 0;
   bool overdue_ = false;

@@ -111,6 +111,8 @@ bool CacheWatch::TakeNotes(std::string_view notes, const Now& now) {
     if (node == context_->self()) {
       ++context_->counters.miss_notes_taken;
       context_->replica.floors()->NoteMissed(static_cast<uint32_t>(cell), time, now.wall_ms);
+      context_->replica.floors()->DoubtOwn(static_cast<uint32_t>(cell),
+                                           context_->clock.Tick(now.wall_ms));
     } else if (peers_.contains(node)) {
       context_->replica.miss_notes()->Add(node, static_cast<uint32_t>(cell), time, true);
     }
@@ -184,6 +186,8 @@ void CacheWatch::Renew(int64_t now_us) {
 }
 
 void CacheWatch::Ask(const NodeStep& step) {
+  // A write may take SettleMs to reach the replicas, and a round half as long to ask them.
+  context_->replica.floors()->set_race_ms(context_->timeouts.SettleMs() * 3 / 2);
   std::erase_if(peers_, [this](const auto& entry) {
     if (context_->state->Find(entry.first) != nullptr) return false;
     context_->replica.miss_notes()->Forget(entry.first);

@@ -7,6 +7,8 @@
 // - A cell's *floor* is a hybrid time: the node has evicted or missed no later version in the cell.
 // - A replica *vouches* for a version if it cannot have evicted or missed a later one.
 // - A *miss note* says that a replica has missed a write: it has the write's cell and time.
+// - A *trace* is what a node remembers of a version that it has dropped
+// (cluster/replica/undoing.h).
 // - An evictable version is *stale* if it is older than a miss note for its node and cell.
 // - A version *must stay* if no node may evict it: it has no expiry, and the policy is volatile.
 // - A *key note* names a key in which a write may have replaced a version that must stay.

@@ -1,13 +1,16 @@
 // Floors has the floor of each cell: a cache's record of the versions that it does not hold. The
 // floor is at least as late as every version that this node has evicted or missed in the cell.
+// A cell also has the traces of its latest dropped versions (cluster/replica/undoing.h).
 // cluster/cache/cache_watch.h defines the terms. Plain data of the Replica.
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <vector>
 
 #include "cluster/api/hybrid_clock.h"
+#include "cluster/replica/undoing.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -27,6 +30,16 @@ class Floors {
     cells_[cell].floor = std::max(cells_[cell].floor, time);
     cells_[cell].evicted = std::max(cells_[cell].evicted, time);
   }
+  // The same for a known version of one key.
+  void NoteDropped(const Position& position, const Object& version);
+  // These are for a key of which this node has no copy. UndoingTime compares the version with the
+  // dropped one. If one of them may undo the other, it returns the later time. Otherwise 0.
+  uint64_t UndoingTime(const Position& position, const Object& version) const;
+  // The floor, or a later time after a deletion: a version that undoes it may be on its way.
+  uint64_t VouchesFrom(const Position& position) const;
+  // A program has seen each write that is this much older than its own.
+  void set_race_ms(int64_t ms) { race_time_ = HybridClock::FromWall(ms); }
+
   // This node learns now that it may have missed versions up to that time.
   void Raise(uint32_t cell, uint64_t time, int64_t wall_ms) {
     cells_[cell].floor = std::max(cells_[cell].floor, time);
@@ -34,10 +47,7 @@ class Floors {
   }
   // Whether a read that began at `began_ms` has seen all writes below the floor at the other
   // replicas. A write may take `settle_ms` to reach them.
-  bool WasSettled(const Position& position, int64_t began_ms, int64_t settle_ms) const {
-    const Cell& cell = cells_[CellOf(position)];
-    return began_ms > std::max(cell.raised_ms, HybridClock::ToWall(cell.evicted) + settle_ms);
-  }
+  bool WasSettled(const Position& position, int64_t began_ms, int64_t settle_ms) const;
 
   // Like Raise. It also marks this node's earlier versions in the cell as stale.
   void NoteMissed(uint32_t cell, uint64_t time, int64_t wall_ms) {
@@ -53,6 +63,15 @@ class Floors {
     slot_stale_before_[slot] = std::max(slot_stale_before_[slot], time);
     ++misses_;
   }
+  // A program here may have built on a stale version before the note came. So this node's own
+  // results in the cell are stale until `now`.
+  void DoubtOwn(uint32_t cell, uint64_t now) {
+    own_stale_before_.resize(kCells);
+    own_stale_before_[cell] = std::max(own_stale_before_[cell], now);
+  }
+  uint64_t OwnStaleBefore(const Position& position) const {
+    return own_stale_before_.empty() ? 0 : own_stale_before_[CellOf(position)];
+  }
   bool has_stale() const { return !stale_before_.empty(); }
   // Only if has_stale, and not for a hint.
   uint64_t StaleBefore(const Position& position) const {
@@ -64,18 +83,29 @@ class Floors {
   // A sweep has dropped all stale versions.
   void ClearStale() {
     stale_before_.clear();
+    own_stale_before_.clear();
     slot_stale_before_ = std::vector<uint64_t>();
   }
 
  private:
   struct Cell {
     uint64_t floor = 0;
-    uint64_t evicted = 0;
+    uint64_t evicted = 0;   // from NoteEvicted
+    uint64_t untraced = 0;  // of the traces that had no room
     int64_t raised_ms = 0;
   };
+  using Traces = std::array<Trace, 4>;
+
+  const Trace* FindTrace(const Position& position) const;
+  bool MayRace(uint64_t earlier, uint64_t later) const {
+    return earlier < later && later - earlier < race_time_;
+  }
 
   std::vector<Cell> cells_;
+  std::vector<Traces> traces_;  // by cell; empty before the first one
+  uint64_t race_time_ = HybridClock::FromWall(3000);
   std::vector<uint64_t> stale_before_;
+  std::vector<uint64_t> own_stale_before_;
   std::vector<uint64_t> slot_stale_before_;
   uint64_t misses_ = 0;
 };

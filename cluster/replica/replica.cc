@@ -140,7 +140,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   }
   if (is_cache()) {
     const uint64_t latest = std::max(current.object.LatestTime(), FloorAt(key.position));
-    sibling.time = LaterThan(latest, sibling.time);
+    sibling.time = TimeAbove(latest, view.true_ms(), true);
   }
   const bool notes_removal = current.object.elements && NotesRemovals(key.db);
   if (notes_removal) sibling.time = LaterThan(current.object.LatestTime(), sibling.time);
@@ -209,8 +209,10 @@ Result<Minted> Replica::MintKept(const KeyRef& key, std::span<const NodeId> node
   return Mint(key, std::move(version), view);
 }
 
-uint64_t Replica::TimeAbove(uint64_t covered, int64_t wall_ms) {
-  const uint64_t time = LaterThan(covered, clock_->Tick(wall_ms));
+uint64_t Replica::TimeAbove(uint64_t covered, int64_t wall_ms, bool is_plain) {
+  uint64_t time = LaterThan(covered, clock_->Tick(wall_ms));
+  if (is_cache() && IsTimeOfPlainWrite(time) != is_plain)
+    time = LaterThan(time, clock_->Tick(wall_ms));
   latest_taken_ = std::max(latest_taken_, time);
   return time;
 }

@@ -227,7 +227,7 @@ class Replica {
   // birth, that birth becomes the mark.
   Dot FirstDot(const Object& object, uint64_t mark, int64_t wall_ms);
   // Returns a hybrid time for a program's writes. It is later than the versions that they replace.
-  uint64_t TimeAbove(uint64_t covered, int64_t wall_ms);
+  uint64_t TimeAbove(uint64_t covered, int64_t wall_ms, bool is_plain = false);
   // These prepare a long Merge in slices. While the caller holds the result, a Merge of that object
   // only finishes it. BeginMerge returns nullptr if the merge is quick anyway.
   std::shared_ptr<SlicedMerge> BeginMerge(const KeyRef& key, const Object& incoming,
@@ -329,6 +329,7 @@ class Replica {
   // This node has acknowledged no later version of any key. Never 0.
   uint64_t LatestTimeTaken() const;
   Floors* floors() { return &floors_; }
+  const Floors* floors() const { return &floors_; }
   MissNotes* miss_notes() { return &miss_notes_; }
   KeyNotes* key_notes() { return &key_notes_; }
   // Evicts until the engine has room.
@@ -439,8 +440,9 @@ class Replica {
 
   // The merge of a cache: the later of two versions replaces the other whole.
   VersionHead KeepLatest(const KeyRef& key, StoredVersion&& current, Object&& incoming);
-  // Accepts a write of that time without storing it. Drops the copy with the hash `replaced`.
-  void GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced);
+  bool GiveUpIfUndone(const KeyRef& key, const StoredVersion& current, const Object& incoming);
+  // Accepts a write without storing it. Drops the copy with the hash `replaced`.
+  void GiveUp(const KeyRef& key, const Object& version, uint64_t replaced);
   bool IsStale(const Position& place, ScannedRecord record) const;
   // Call this before a version of that time, which may be evicted, replaces this node's copy.
   void NoteIfStaying(const KeyRef& key, uint64_t time);

@@ -19,6 +19,13 @@ bool IsBaseOf(const Object& copy, const Object& delta) {
   return known == SeenIn(delta);
 }
 
+bool IsResultOf(NodeId node, const Object& version) {
+  if (!MayUndo(version, kLatestTime)) return false;
+  if (!HasCollection(version)) return version.siblings.front().dot.actor.node == node;
+  return std::ranges::any_of(version.context.vector(),
+                             [node](const auto& entry) { return entry.actor.node == node; });
+}
+
 }  // namespace
 
 void Replica::SetEvicts(Evicts evicts) {
@@ -47,7 +54,8 @@ bool Replica::HoldsEvictable(const Position& position) const {
     auto& [key, object, version_hash] = *record;
     // With the key, the watcher need not ask each of its indexes.
     if (watcher_ != nullptr) watcher_->OnChange({position, key.db, key.bytes});
-    floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime());
+    is_alone_ ? floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime())
+              : floors_.NoteDropped(position, object);
     const auto flushed_before = since_flush_.FlushOf(key.db);
     if (HoldsValue(object) && !AllFlushed(object, flushed_before.value_or(0))) {
       if (flushed_before) {
@@ -66,11 +74,14 @@ bool Replica::HoldsEvictable(const Position& position) const {
   if (IsHint(place) || floors_.StaleBefore(place) == 0) return false;
   const auto& head = record.Head();
   const Object* const object = head ? record.Outline() : nullptr;
-  return object != nullptr && MayEvict(head->db, *object) &&
-         object->LatestTime() < floors_.StaleBefore(place);
+  if (object == nullptr || !MayEvict(head->db, *object)) return false;
+  const uint64_t time = object->LatestTime();
+  return time < floors_.StaleBefore(place) ||
+         (time < floors_.OwnStaleBefore(place) && IsResultOf(self_, *object));
 }
 
-void Replica::GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced) {
+void Replica::GiveUp(const KeyRef& key, const Object& version, uint64_t replaced) {
+  const uint64_t time = version.LatestTime();
   // A fallback always adds a key note: it does not know whether the replica's version must stay.
   if (evicts_ == Evicts::kExpiring && key.hint_for != 0) {
     key_notes_.Add(miss_notes_.NextNumber(), {key.position, time, true});
@@ -79,7 +90,28 @@ void Replica::GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced) {
   }
   if (replaced != 0) Drop(key, replaced);
   if (key.hint_for != 0) return miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), time);
-  floors_.NoteEvicted(Floors::CellOf(key.position), time);
+  floors_.NoteDropped(key.position, version);
+}
+
+// If one of the two versions would undo the other, this node keeps neither, and vouches for
+// neither. The earlier one leaves the trace, so the successors of the later one are declined, too.
+bool Replica::GiveUpIfUndone(const KeyRef& key, const StoredVersion& current,
+                             const Object& incoming) {
+  if (key.hint_for != 0) return false;
+  uint64_t time = 0;
+  if (current.hash == 0) {
+    if (MayEvict(key.db, incoming)) time = floors_.UndoingTime(key.position, incoming);
+    if (time == 0) return false;
+  } else {
+    const bool is_later = incoming.LatestTime() > current.object.LatestTime();
+    const Object& later = is_later ? incoming : current.object;
+    const Object& earlier = is_later ? current.object : incoming;
+    if (!Undoes(later, earlier) || !MayEvict(key.db, later)) return false;
+    time = later.LatestTime();
+    GiveUp(key, earlier, current.hash);
+  }
+  floors_.NoteEvicted(Floors::CellOf(key.position), time + 1);
+  return true;
 }
 
 void Replica::NoteIfStaying(const KeyRef& key, uint64_t time) {
@@ -106,6 +138,7 @@ bool Replica::SweepStale(uint32_t budget, Position* from) {
 }
 
 VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Object&& incoming) {
+  if (GiveUpIfUndone(key, current, incoming)) return {};
   const uint64_t time = incoming.LatestTime();
   const bool is_delta = incoming.elements && !LacksNothing(incoming, incoming);
   const uint64_t hash = is_delta ? 0 : VersionHash(key.position, incoming);
@@ -121,7 +154,7 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
                          (current.hash != 0 && MayEvict(key.db, current.object));
   const bool lacks_chunks = IsChunked(incoming) && !incoming.elements;
   if (!is_latest || lacks_chunks || (is_delta && !IsBaseOf(current.object, incoming))) {
-    GiveUp(key, time, current.hash);
+    GiveUp(key, incoming, current.hash);
     return {};
   }
   if (is_delta) {
@@ -161,6 +194,7 @@ size_t Replica::DropStaying(uint64_t time) {
 void Replica::BringBack(const KeyRef& key, const Object& object) {
   const auto head = Head(key);
   if (!head || head->hash != 0 || Refuses(true)) return;
+  if (floors_.UndoingTime(key.position, object) == object.LatestTime()) return;
   ++counters_->keys_brought_back;
   Store(key, object, VersionHash(key.position, object), 0, {});
 }

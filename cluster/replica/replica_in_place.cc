@@ -158,7 +158,7 @@ inline StoredBytes Replica::MintOverTaken(const KeyRef& key, uint64_t operation,
                                           SiblingCopy* version, const View& view) {
   Touch(key);
   const uint64_t time =
-      TimeAbove(std::max(taken_.cell.hybrid_time(), FloorAt(key.position)), view.true_ms());
+      TimeAbove(std::max(taken_.cell.hybrid_time(), FloorAt(key.position)), view.true_ms(), true);
   return Overwrite(key, &taken_, {operation, time, version}, view.true_ms());
 }
 
@@ -189,7 +189,9 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Cell& incoming, cons
   };
   // As KeepLatest.
   const auto is_latest = [&] {
+    // For a program's result, only KeepLatest looks at the trace of a missing key.
     return incoming.has_value() &&
+           (taken_.head.hash != 0 || IsTimeOfPlainWrite(incoming.hybrid_time())) &&
            incoming.hybrid_time() >
                (taken_.head.hash != 0 ? taken_.cell.hybrid_time() : FloorAt(key.position)) &&
            !key_notes()->Replaces(key.position, incoming.hybrid_time());

@@ -355,7 +355,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
                         const Journal* journal) {
   if (key.hint_for != 0 && Caches(key.db)) {
     if (MayEvict(key.db, object)) {
-      GiveUp(key, object.LatestTime(), before.hash);
+      GiveUp(key, object, before.hash);
       return 0;
     }
     miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), object.LatestTime());

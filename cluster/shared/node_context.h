@@ -184,7 +184,7 @@ struct NodeContext : KnownRing, HigherParts {
   uint64_t FloorOf(const Position& position, uint64_t hash, const Now& now) const {
     if (!SharesCache()) return 0;
     if (!cache_trust.HasLeases(now.mono_us)) return UINT64_MAX;
-    return hash != 0 ? 0 : replica.FloorAt(position);
+    return hash != 0 ? 0 : replica.floors()->VouchesFrom(position);
   }
   bool MintsPlain(uint16_t slot) const {
     if (fitness.GivesWay()) return false;

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/replica/undoing.h"
+#include "storage/collection/liveness.h"
+
 namespace cartwheel {
 
 void ReadOp::Begin(const Position& position, uint8_t needed, uint8_t of_replicas, Evicts evicts) {
@@ -10,7 +13,7 @@ void ReadOp::Begin(const Position& position, uint8_t needed, uint8_t of_replicas
   needed_ = needed;
   of_replicas_ = of_replicas;
   evicts_ = evicts;
-  behind_count_ = is_spoiled_ = false;
+  behind_count_ = is_spoiled_ = is_undone_ = false;
   replied_.clear();
   ClearMerged();
 }
@@ -30,8 +33,15 @@ void ReadOp::AddUse(const KeyUse& noted) {
 void ReadOp::Add(const Replied& replied, Object&& object) {
   replied_.push_back(replied);
   const uint64_t hash = replied.hash;
-  if (hash == 0 || hash == merged_hash_) return;
+  if (hash == 0 || hash == merged_hash_ || is_undone_) return;
   const bool keeps_latest = evicts_ != Evicts::kNothing;
+  if (keeps_latest && merged_hash_ != 0) {
+    const bool is_later = object.LatestTime() > merged_.LatestTime();
+    const Object& later = is_later ? object : merged_;
+    is_undone_ = Undoes(later, is_later ? merged_ : object) &&
+                 (evicts_ == Evicts::kAll || KeyExpiryOf(later) != 0);
+    if (is_undone_) return ClearMerged();
+  }
   if (keeps_latest &&
       std::pair(object.LatestTime(), hash) < std::pair(merged_.LatestTime(), merged_hash_))
     return;

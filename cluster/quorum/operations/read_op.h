@@ -69,6 +69,7 @@ class ReadOp {
   Evicts evicts_ = Evicts::kNothing;
   bool behind_count_ = false;
   bool is_spoiled_ = false;  // a lost page has broken the merge, so the read fails
+  bool is_undone_ = false;   // in a cache one version undoes another, so the read misses
   Object merged_;
   uint64_t merged_hash_ = 0;
   absl::InlinedVector<Replied, 3> replied_;

@@ -2,48 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "cluster/replica/key_notes.h"
-#include "tests/simulation/programs.h"
-#include "tests/simulation/world/small_world.h"
+#include "tests/simulation/cache/small_cache.h"
 
 namespace cartwheel::sim {
 namespace {
-
-// Three nodes with N, R, W = 2, 1, 2, and one key.
-class SmallCache : public SmallWorld {
- public:
-  explicit SmallCache(Evicts evicts = Evicts::kAll) : SmallWorld(Shape(evicts)) {}
-
-  std::string Do(const std::vector<std::string_view>& words) {
-    const Answer answer = Ask(second, {0, MakeProgram(key, words)});
-    return TextOf(std::get<ProgramAnswer>(answer.result).outcome.reply);
-  }
-  bool Holds(int node) const { return !world.engine(node).Written(place).empty(); }
-  void Restart(int node) {
-    world.Crash(node, Loss::kAll);
-    world.Start(node);
-  }
-  void CutOff(int node, bool cut) {
-    for (const int peer : {(node + 1) % 3, (node + 2) % 3}) {
-      world.network().Swallow(node, peer, cut);
-      world.network().Swallow(peer, node, cut);
-    }
-  }
-
-  const Key key{0, "k"};
-  const Position place = world.node(0).keys().Place(key);
-  const int home = world.IndexOf(world.node(0).cluster().ring().Replicas(place.slot)[0]);
-  const int second = world.IndexOf(world.node(0).cluster().ring().Replicas(place.slot)[1]);
-
- private:
-  static WorldOptions Shape(Evicts evicts) {
-    WorldOptions options;
-    options.nodes = 3;
-    options.settings.n = options.settings.w = 2;
-    options.settings.r = 1;
-    options.evicts = evicts;
-    return options;
-  }
-};
 
 TEST(CacheRing, AReadBringsAnEvictedKeyBackAndRepairDoesNot) {
   SmallCache cache;
