@@ -14,6 +14,7 @@ void CacheOp::BeginReading(size_t keys, size_t needed, const Now& now) {
   offered_.clear();
   needed_ = needed;
   began_ms_ = now.wall_ms;
+  raises_ = context_->replica.floors()->raises();
 }
 
 void CacheOp::AddFloors(std::string_view floors) {
@@ -42,11 +43,16 @@ bool CacheOp::MayReturn(size_t key, uint32_t db, const Object& version) const {
 void CacheOp::BringBack(const KeyRef& key, const Object& version, const Now& now) const {
   Replica& replica = context_->replica;
   if (AllFlushed(version, context_->ViewOf(key.db, now).flushed_before)) return;
-  if (version.LatestTime() >= replica.FloorAt(key.position) ||
-      replica.floors()->WasSettled(key.position, began_ms_, context_->timeouts.SettleMs())) {
-    CODE_PROBE_IF(context_, "cache/evicted-version-brought-back",
-                  version.LatestTime() < replica.FloorAt(key.position));
-    replica.BringBack(key, version);
+  const uint64_t time = version.LatestTime();
+  Floors* const floors = replica.floors();
+  // A write that this node has dropped may still be on its way to the other replicas.
+  const uint64_t dropped = floors->LatestDropped(key.position);
+  const bool has_seen_all =
+      !floors->WasRaisedAfter(key.position, raises_) &&
+      (time >= dropped || began_ms_ > HybridClock::ToWall(dropped) + context_->timeouts.SettleMs());
+  if (has_seen_all || time >= floors->At(key.position)) {
+    CODE_PROBE_IF(context_, "cache/evicted-version-brought-back", time < floors->At(key.position));
+    if (replica.BringBack(key, version) && has_seen_all) floors->NoteConfirmed(key.position);
   }
   // This node may hold an earlier version.
   (void)context_->local_writes.Merge(key, Object(version), now);
@@ -58,6 +64,17 @@ void CacheOp::Offer(size_t key, Object&& version) {
   if (!latest) return;
   if (version.LatestTime() >= latest->LatestTime()) std::swap(*latest, version);
   if (!is_first && Undoes(*latest, version)) latest.reset();
+}
+
+bool CacheOp::NeedsNewAnswers(std::span<const Position> places) {
+  constexpr int kMostRepeats = 4;
+  const bool has_news = std::ranges::any_of(offered_, [&](const auto& offer) {
+    return context_->replica.floors()->WasRaisedAfter(places[offer.first], raises_);
+  });
+  if (!has_news || repeats_ == kMostRepeats) return false;
+  CODE_PROBE(context_, "cache/round-asks-again");
+  ++repeats_;
+  return true;
 }
 
 bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
@@ -79,7 +96,7 @@ bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
 }
 
 void CacheOp::NoteWritten(const Position& position, uint64_t time) {
-  written_.push_back(position);
+  written_.push_back({position, time});
   written_time_ = std::max(written_time_, time);
 }
 
@@ -93,10 +110,10 @@ bool CacheOp::IsOverdue(const Now& now) {
 
 void CacheOp::EndWriting(const std::function<bool(NodeId)>& has_stored) const {
   Replica& replica = context_->replica;
-  for (const Position& position : written_) {
+  for (const auto& [position, time] : written_) {
     const uint32_t cell = Floors::CellOf(position);
     for (const NodeId node : context_->HoldersOf(position.slot)) {
-      if (overdue_ || !has_stored(node)) replica.miss_notes()->Add(node, cell, written_time_);
+      if (overdue_ || !has_stored(node)) replica.miss_notes()->Add(node, cell, time);
     }
   }
 }

@@ -12,7 +12,9 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string_view>
+#include <utility>
 
 #include "cluster/shared/node_context.h"
 #include "storage/collection/parts.h"
@@ -36,12 +38,14 @@ class CacheOp {
   // Whether a read may return the version: it must stay, or R replicas vouch for it.
   bool MayReturn(size_t key, uint32_t db, const Object& version) const;
   // Stores a version that has passed MayReturn. A version below this node's floor is stored only if
-  // the read has seen all writes below that floor (Floors::WasSettled).
+  // the read has seen all writes of the key below that floor.
   void BringBack(const KeyRef& key, const Object& version, const Now& now) const;
 
   // Remembers another replica's version of a key that the home lacks. The latest one wins, unless
   // it undoes another.
   void Offer(size_t key, Object&& version);
+  // Whether a miss note has come since the question, so that the home could not store an offer.
+  bool NeedsNewAnswers(std::span<const Position> places);
   // Stores the offered version if it passes MayReturn. Then evicts the home's copy if programs must
   // not read it. Returns true if it has evicted the copy.
   bool Decide(size_t number, const KeyRef& key, const Now& now);
@@ -59,10 +63,12 @@ class CacheOp {
   NodeContext* context_;
   size_t needed_ = 0;
   int64_t began_ms_ = 0;
+  uint64_t raises_ = 0;  // Floors::raises then
+  int repeats_ = 0;
   absl::InlinedVector<absl::InlinedVector<uint64_t, 3>, 1> floors_;
   std::map<size_t, std::optional<Object>> offered_;  // nothing: the offers are in conflict
-  absl::InlinedVector<Position, 1> written_;
-  uint64_t written_time_ = 0;
+  absl::InlinedVector<std::pair<Position, uint64_t>, 1> written_;  // each with its time
+  uint64_t written_time_ = 0;                                      // the latest
   bool overdue_ = false;
 };
 

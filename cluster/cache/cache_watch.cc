@@ -36,7 +36,7 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
 void CacheWatch::OnPlacementChanged(const Now& now, std::span<const uint32_t> missed) {
   Floors* const floors = context_->replica.floors();
   const uint64_t time = context_->clock.Tick(now.wall_ms);
-  for (uint32_t cell = 0; cell < Floors::kCells; ++cell) floors->Raise(cell, time, now.wall_ms);
+  for (uint32_t cell = 0; cell < Floors::kCells; ++cell) floors->Raise(cell, time);
   for (const uint32_t partition : missed) {
     const uint32_t first = context_->ring->FirstSlot(partition);
     const uint32_t end = context_->ring->LastSlot(partition) + 1U;
@@ -110,7 +110,7 @@ bool CacheWatch::TakeNotes(std::string_view notes, const Now& now) {
     if (!in.ok() || cell >= Floors::kCells || time > kLatestTime) return false;
     if (node == context_->self()) {
       ++context_->counters.miss_notes_taken;
-      context_->replica.floors()->NoteMissed(static_cast<uint32_t>(cell), time, now.wall_ms);
+      context_->replica.floors()->NoteMissed(static_cast<uint32_t>(cell), time);
       context_->replica.floors()->DoubtOwn(static_cast<uint32_t>(cell),
                                            context_->clock.Tick(now.wall_ms));
     } else if (peers_.contains(node)) {
@@ -197,7 +197,7 @@ void CacheWatch::Ask(const NodeStep& step) {
   // A coordinator may have miss notes for itself, if it has not stored its own write.
   MissNotes* const notes = context_->replica.miss_notes();
   for (const auto& [cell, note] : notes->After(context_->self(), 0)) {
-    context_->replica.floors()->NoteMissed(cell, note.time, step.now.wall_ms);
+    context_->replica.floors()->NoteMissed(cell, note.time);
   }
   notes->Forget(context_->self());
   for (const Member& member : context_->state->members) {

@@ -12,6 +12,7 @@ void Floors::NoteDropped(const Position& position, const Object& version) {
   trace.key = KeyInCell(position);
   Cell& cell = cells_[CellOf(position)];
   cell.floor = std::max(cell.floor, trace.time);
+  if (!confirmed_.empty()) confirmed_.erase(position.low);
   traces_.resize(kCells);
   Traces& traces = traces_[CellOf(position)];
   if (const auto own = std::ranges::find(traces, trace.key, &Trace::key); own != traces.end()) {
@@ -48,11 +49,10 @@ uint64_t Floors::VouchesFrom(const Position& position) const {
   return std::max(At(position), was_deleted ? trace->time + race_time_ : 0);
 }
 
-bool Floors::WasSettled(const Position& position, int64_t began_ms, int64_t settle_ms) const {
+uint64_t Floors::LatestDropped(const Position& position) const {
   const Cell& cell = cells_[CellOf(position)];
   const Trace* const trace = FindTrace(position);
-  const uint64_t dropped = std::max(cell.evicted, trace != nullptr ? trace->time : cell.untraced);
-  return began_ms > std::max(cell.raised_ms, HybridClock::ToWall(dropped) + settle_ms);
+  return std::max(cell.evicted, trace != nullptr ? trace->time : cell.untraced);
 }
 
 }  // namespace cartwheel

@@ -4,6 +4,8 @@
 // cluster/cache/cache_watch.h defines the terms. Plain data of the Replica.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -41,17 +43,21 @@ class Floors {
   void set_race_ms(int64_t ms) { race_time_ = HybridClock::FromWall(ms); }
 
   // This node learns now that it may have missed versions up to that time.
-  void Raise(uint32_t cell, uint64_t time, int64_t wall_ms) {
+  void Raise(uint32_t cell, uint64_t time) {
     cells_[cell].floor = std::max(cells_[cell].floor, time);
-    cells_[cell].raised_ms = wall_ms;
+    cells_[cell].raise = ++raises_;
   }
-  // Whether a read that began at `began_ms` has seen all writes below the floor at the other
-  // replicas. A write may take `settle_ms` to reach them.
-  bool WasSettled(const Position& position, int64_t began_ms, int64_t settle_ms) const;
+  // A read notes this number when it begins. It sees the writes of all raises until then.
+  uint64_t raises() const { return raises_; }
+  bool WasRaisedAfter(const Position& position, uint64_t raises) const {
+    return cells_[CellOf(position)].raise > raises;
+  }
+  // The latest version of the key that this node may have acknowledged, and does not hold.
+  uint64_t LatestDropped(const Position& position) const;
 
   // Like Raise. It also marks this node's earlier versions in the cell as stale.
-  void NoteMissed(uint32_t cell, uint64_t time, int64_t wall_ms) {
-    Raise(cell, time, wall_ms);
+  void NoteMissed(uint32_t cell, uint64_t time) {
+    Raise(cell, time);
     stale_before_.resize(kCells);
     stale_before_[cell] = std::max(stale_before_[cell], time);
     ++misses_;
@@ -78,12 +84,21 @@ class Floors {
     const uint64_t of_slot = slot_stale_before_.empty() ? 0 : slot_stale_before_[position.slot];
     return std::max(stale_before_[CellOf(position)], of_slot);
   }
+  // A read has found the key's latest version. That copy is not stale, until the next raise.
+  void NoteConfirmed(const Position& position) {
+    if (has_stale()) confirmed_[position.low] = raises_;
+  }
+  bool IsConfirmed(const Position& position) const {
+    const auto found = confirmed_.find(position.low);
+    return found != confirmed_.end() && !WasRaisedAfter(position, found->second);
+  }
   // How often versions were marked as stale.
   uint64_t misses() const { return misses_; }
   // A sweep has dropped all stale versions.
   void ClearStale() {
     stale_before_.clear();
     own_stale_before_.clear();
+    confirmed_ = {};
     slot_stale_before_ = std::vector<uint64_t>();
   }
 
@@ -92,7 +107,7 @@ class Floors {
     uint64_t floor = 0;
     uint64_t evicted = 0;   // from NoteEvicted
     uint64_t untraced = 0;  // of the traces that had no room
-    int64_t raised_ms = 0;
+    uint64_t raise = 0;     // the number of the last one
   };
   using Traces = std::array<Trace, 4>;
 
@@ -107,7 +122,9 @@ class Floors {
   std::vector<uint64_t> stale_before_;
   std::vector<uint64_t> own_stale_before_;
   std::vector<uint64_t> slot_stale_before_;
+  absl::flat_hash_map<uint64_t, uint64_t> confirmed_;  // raises_ then, by Position::low
   uint64_t misses_ = 0;
+  uint64_t raises_ = 0;
 };
 
 }  // namespace cartwheel

@@ -335,7 +335,7 @@ class Replica {
   // Evicts until the engine has room.
   void MakeRoom(std::vector<Key>* evicted);
   // Stores the version even below the floor, unless this node has a copy or refuses new values.
-  void BringBack(const KeyRef& key, const Object& object);
+  bool BringBack(const KeyRef& key, const Object& object);
   // Evicts the stale versions among `budget` records from *from on. Returns false at the end.
   bool SweepStale(uint32_t budget, Position* from);
   // Keeps a peer's key note. Evicts this node's copy if it is older than `time`.

@@ -71,7 +71,7 @@ bool Replica::HoldsEvictable(const Position& position) const {
 }
 
 [[gnu::noinline]] bool Replica::IsStale(const Position& place, ScannedRecord record) const {
-  if (IsHint(place) || floors_.StaleBefore(place) == 0) return false;
+  if (IsHint(place) || floors_.StaleBefore(place) == 0 || floors_.IsConfirmed(place)) return false;
   const auto& head = record.Head();
   const Object* const object = head ? record.Outline() : nullptr;
   if (object == nullptr || !MayEvict(head->db, *object)) return false;
@@ -191,12 +191,13 @@ size_t Replica::DropStaying(uint64_t time) {
   return doubted.size();
 }
 
-void Replica::BringBack(const KeyRef& key, const Object& object) {
+bool Replica::BringBack(const KeyRef& key, const Object& object) {
   const auto head = Head(key);
-  if (!head || head->hash != 0 || Refuses(true)) return;
-  if (floors_.UndoingTime(key.position, object) == object.LatestTime()) return;
+  if (!head || head->hash != 0 || Refuses(true)) return false;
+  if (floors_.UndoingTime(key.position, object) == object.LatestTime()) return false;
   ++counters_->keys_brought_back;
   Store(key, object, VersionHash(key.position, object), 0, {});
+  return true;
 }
 
 }  // namespace cartwheel

@@ -44,6 +44,7 @@ bool HasFinalReply(const Round& round) {
 RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   CHECK(!round.ran);
+  if (op->cache && op->cache->NeedsNewAnswers(round.places)) return RoundVerdict::ConfirmAgain();
   op->sloppy = op->sloppy || !op->read.AllReplicas();
   for (size_t i = 0; i < round.places.size() && !context_->state->strict.empty(); ++i) {
     if (!context_->state->IsStrict(round.KeyAt(i).db)) continue;

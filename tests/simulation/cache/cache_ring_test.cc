@@ -1,6 +1,7 @@
 // Tests that a cache keeps values. The seeds check only that it shows no wrong ones.
 #include <gtest/gtest.h>
 
+#include "base/random.h"
 #include "cluster/replica/key_notes.h"
 #include "tests/simulation/cache/small_cache.h"
 
@@ -45,6 +46,33 @@ TEST(CacheRing, ABusyCounterAndABusyHashOutlastARestartOfTheirHome) {
       cache.Run(100);
     }
   }
+}
+
+// Returns counters in the slot of "k". Each two of them share a cell.
+std::vector<Key> CountersInPairs(const SmallCache& cache, size_t count) {
+  std::vector<Key> counters;
+  std::map<uint32_t, Key> singles;
+  for (int number = 0; counters.size() < count; ++number) {
+    const Key key{0, "{k}" + std::to_string(number)};
+    const uint32_t cell = Floors::CellOf(cache.world.node(0).keys().Place(key));
+    const auto [single, is_new] = singles.try_emplace(cell, key);
+    if (!is_new) counters.insert(counters.end(), {key, singles.extract(single).mapped()});
+  }
+  return counters;
+}
+
+TEST(CacheRing, BusyCountersOutlastPausesOfEachNode) {
+  SmallCache cache;
+  const std::vector<Key> counters = CountersInPairs(cache, 16);
+  for (const Key& counter : counters) cache.DoAt(0, counter, {"incrby", counter.bytes, "1000000"});
+  Random random(1);
+  for (int turn = 0; turn < 2400; ++turn) {
+    if (turn % 400 == 0) cache.Pause(turn / 400 % 3, 600);
+    const Key& counter = counters[random.Next() % counters.size()];
+    cache.Begin(turn % 3, {0, MakeProgram(counter, {"incr", counter.bytes})});
+    cache.Run(6);
+  }
+  for (const Key& counter : counters) EXPECT_EQ(cache.Get(0, counter.bytes).size(), 7U);
 }
 
 TEST(CacheRing, RepairBringsBackAKeyThatMustStay) {

@@ -16,6 +16,7 @@ inline constexpr std::string_view kProbeNames[] = {
     "cache/notes-pushed-to-mute-peer",
     "cache/refill-loses-its-peer",
     "cache/refill-waits-for-replicas",
+    "cache/round-asks-again",
     "cache/write-overdue",
     "cache/write-passed-over-leased-replica",
     "health/outage-ends",

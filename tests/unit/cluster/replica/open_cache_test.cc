@@ -43,7 +43,7 @@ class OpenCacheTest : public ReplicaTest {
 // The engine keeps an image that it has encoded until the turn ends, so the heap shows it.
 TEST_F(OpenCacheTest, NoRuleEncodesTheCollection) {
   Begin(Evicts::kExpiring);
-  replica_->floors()->NoteMissed(Floors::CellOf(position_), 1, kWall);
+  replica_->floors()->NoteMissed(Floors::CellOf(position_), 1);
   EXPECT_FALSE(replica_->HoldsEvictable(position_));
   Merge(Write(0, 0, kWall + 1000));
   EXPECT_TRUE(replica_->key_notes()->Replaces(position_, time_ - 1));
@@ -75,13 +75,13 @@ TEST_F(OpenCacheTest, ADeltaWithoutItsBaseDropsTheCopy) {
 
 TEST_F(OpenCacheTest, AStaleCopyIsNotShown) {
   Begin(Evicts::kAll);
-  replica_->floors()->NoteMissed(Floors::CellOf(position_), time_ + 1, kWall);
+  replica_->floors()->NoteMissed(Floors::CellOf(position_), time_ + 1);
   EXPECT_EQ(Get("k").hash, 0U);
 }
 
 TEST_F(OpenCacheTest, TheSweepDropsAStaleCopy) {
   Begin(Evicts::kAll);
-  replica_->floors()->NoteMissed(Floors::CellOf(position_), time_ + 1, kWall);
+  replica_->floors()->NoteMissed(Floors::CellOf(position_), time_ + 1);
   Position from;
   replica_->SweepStale(10, &from);
   EXPECT_EQ(engine_.stats().records, 0U);
