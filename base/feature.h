@@ -30,6 +30,8 @@ enum class Feature : uint32_t {
   kJsonArrayMarks = 5,    // cjson.decode_array_with_array_mt
   kToldForgetting = 5,    // polls and pings name the time up to which deletions are forgotten
   kToldRepair = 5,        // a pong says whether its sender has caught up with a higher W
+  kRelayedNotes = 5,      // a cache's node confirms miss notes for peers that have lost their link
+  kReturnedLeases = 5,    // a cache's node that stops says that it vouches no more
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

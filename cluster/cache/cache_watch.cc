@@ -63,16 +63,45 @@ void CacheWatch::OnRequest(const NodeStep& step, NodeId from, const MissesReques
   kept->After(from, taken);
   const std::string notes = NotesFor(from, taken);
   const int64_t now_us = step.now.mono_us;
-  held_.OnGranted(from, now_us);
-  if (const auto peer = peers_.find(from); peer != peers_.end()) {
-    peer->second.has_taken = taken;
-    peer->second.asked_us = now_us;
-  }
+  NoteRequest(step, from, request, taken);
   const std::string lapses = held_.Lapses(now_us);
   const std::string key_notes = KeyNotesFor(from, taken);
+  const std::string relayed =
+      context_->whole().Has(Feature::kRelayedNotes) ? relayed_.Encode(now_us) : "";
   step.Respond(
       from, MissesResponse{request.stamp, kept->last_number(), notes, now_us - informed_us_, lapses,
-                           key_notes, context_->replica.key_notes()->GivenUpAfter(taken)});
+                           key_notes, context_->replica.key_notes()->GivenUpAfter(taken),
+                           !relayed.empty(), relayed});
+  if (!peers_.contains(from)) return;
+  if (request.wants_relay) Relay(step);
+  if (request.wants_request) AskPeer(step, from, {});
+}
+
+void CacheWatch::NoteRequest(const NodeStep& step, NodeId from, const MissesRequest& request,
+                             uint64_t taken) {
+  const auto found = peers_.find(from);
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  const int64_t now_us = step.now.mono_us;
+  peer.has_taken = taken;
+  peer.asked_us = now_us;
+  peer.latest = std::max(peer.latest, request.stamp);
+  if (!request.returns_leases) {
+    held_.OnGranted(from, now_us);
+  } else if (request.stamp == peer.latest && held_.OnReturned(from, now_us)) {
+    CODE_PROBE(context_, "cache/lease-returned");
+    // The other peers have got the same message by then.
+    ask_us_ = std::min(ask_us_, now_us + HurryUs());
+  }
+  relayed_.OnRequest(from, taken, {context_->replica.miss_notes()->last_number(), informed_us_});
+  if (relayed_.Lags(from, now_us)) held_.Release(step);
+}
+
+void CacheWatch::ReturnLeases(const NodeStep& step) {
+  if (has_returned_ || !context_->whole().Has(Feature::kReturnedLeases)) return;
+  has_returned_ = true;
+  context_->cache_trust.BeginLease(0);
+  for (const auto& [id, peer] : peers_) AskPeer(step, id, {});
 }
 
 // The peer also gets the miss notes for other nodes. This node may die, or may not reach them.
@@ -162,6 +191,7 @@ bool CacheWatch::OnResponse(const NodeStep& step, NodeId from, const MissesRespo
   peer.until_us = std::max(peer.until_us, response.asked.sent_us + LeaseUs());
   peer.heard_us = step.now.mono_us;
   Renew(step.now.mono_us);
+  relayed_.OnResponse(from, response);
   held_.OnResponse(step, from, response);
   return dropped;
 }
@@ -178,11 +208,50 @@ void CacheWatch::Renew(int64_t now_us) {
   // or for the length of one lease.
   const bool has_waited = leases.back() > now_us || now_us >= half_since_us_ + LeaseUs();
   const bool has_lapsed = !context_->cache_trust.HasLeases(now_us);
-  if (has_lapsed && !has_waited) return;
+  if (has_returned_ || (has_lapsed && !has_waited)) return;
   CODE_PROBE_IF(context_, "cache/lease-regained-without-a-peer",
                 has_lapsed && half_until_us_ > now_us && leases.back() <= now_us);
   if (has_lapsed) back_us_ = now_us;
   context_->cache_trust.ExtendLease(half_until_us_);
+}
+
+// A coordinator may have miss notes for itself, if it has not stored its own write.
+void CacheWatch::TakeOwnNotes() {
+  MissNotes* const notes = context_->replica.miss_notes();
+  for (const auto& [cell, note] : notes->After(context_->self(), 0)) {
+    context_->replica.floors()->NoteMissed(cell, note.time);
+  }
+  notes->Forget(context_->self());
+}
+
+void CacheWatch::AskPeer(const NodeStep& step, NodeId peer, MissesRequest request) {
+  TakeOwnNotes();
+  request.epoch = context_->epoch();
+  request.stamp = context_->StampOf(step.now);
+  request.taken = peers_[peer].taken;
+  request.returns_leases = has_returned_;
+  step.Request(peer, request);
+}
+
+// At the usual pace, a note and its confirmation would take up to four rounds of questions.
+void CacheWatch::Hurry(const NodeStep& step) {
+  if (!context_->whole().Has(Feature::kRelayedNotes)) return;
+  if (relayed_.IsRelay(step.now.mono_us)) {
+    Relay(step);
+  } else if (relayed_.relay() != 0) {
+    AskPeer(step, relayed_.relay(), {.stamp = {}, .wants_relay = true});
+  }
+}
+
+void CacheWatch::Relay(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
+  if (now_us < relay_us_) return;
+  CODE_PROBE(context_, "cache/relay-hurries");
+  relay_us_ = now_us + HurryUs() / 2;
+  for (const auto& [id, peer] : peers_) {
+    if (context_->liveness.IsAlive(id))
+      AskPeer(step, id, {.stamp = {}, .wants_request = relayed_.Lags(id, now_us)});
+  }
 }
 
 void CacheWatch::Ask(const NodeStep& step) {
@@ -192,14 +261,10 @@ void CacheWatch::Ask(const NodeStep& step) {
     if (context_->state->Find(entry.first) != nullptr) return false;
     context_->replica.miss_notes()->Forget(entry.first);
     held_.Forget(entry.first);
+    relayed_.Forget(entry.first);
     return true;
   });
-  // A coordinator may have miss notes for itself, if it has not stored its own write.
-  MissNotes* const notes = context_->replica.miss_notes();
-  for (const auto& [cell, note] : notes->After(context_->self(), 0)) {
-    context_->replica.floors()->NoteMissed(cell, note.time);
-  }
-  notes->Forget(context_->self());
+  TakeOwnNotes();
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self()) continue;
     held_.OnAsked(member.id, step.now.mono_us);
@@ -208,8 +273,7 @@ void CacheWatch::Ask(const NodeStep& step) {
         step.now.mono_us - peer.asked_us > LeaseUs() / 2 && context_->liveness.IsAlive(member.id);
     const std::string untaken = is_mute ? NotesFor(member.id, peer.has_taken) : "";
     CODE_PROBE_IF(context_, "cache/notes-pushed-to-mute-peer", !untaken.empty());
-    step.Request(member.id, MissesRequest{context_->epoch(), context_->StampOf(step.now),
-                                          peer.taken, untaken});
+    AskPeer(step, member.id, {.stamp = {}, .notes = untaken});
   }
   Renew(step.now.mono_us);
   held_.Release(step);
@@ -249,6 +313,10 @@ void CacheWatch::Tick(const NodeStep& step) {
     ask_us_ = now_us + LeaseUs() / kQuestionsPerLease;
     Ask(step);
   }
+  if (!held_.empty() && now_us >= hurry_us_) {
+    hurry_us_ = now_us + HurryUs();
+    Hurry(step);
+  }
   if (context_->replica.floors()->has_stale() && now_us >= sweep_us_) {
     sweep_us_ = now_us + kSweepPauseUs;
     Sweep();
@@ -257,7 +325,8 @@ void CacheWatch::Tick(const NodeStep& step) {
 
 int64_t CacheWatch::NextDeadline() const {
   if (!context_->replica.is_cache()) return INT64_MAX;
-  const int64_t next_us = std::min(ask_us_, held_.NextDeadline());
+  const int64_t next_us =
+      std::min({ask_us_, held_.NextDeadline(), held_.empty() ? INT64_MAX : hurry_us_});
   return context_->replica.floors()->has_stale() ? std::min(next_us, sweep_us_) : next_us;
 }
 

@@ -25,13 +25,15 @@
 #include <vector>
 
 #include "cluster/cache/held_answers.h"
+#include "cluster/cache/relayed_notes.h"
 #include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 
 class CacheWatch {
  public:
-  explicit CacheWatch(NodeContext* context) : context_(context), held_(context) {}
+  explicit CacheWatch(NodeContext* context)
+      : context_(context), relayed_(context), held_(context, &relayed_) {}
 
   // `returns`: this node has restarted, and may have acknowledged writes before that.
   void SetEvicts(Evicts evicts, const Now& now, bool returns = false);
@@ -41,6 +43,9 @@ class CacheWatch {
   void OnRequest(const NodeStep& step, NodeId from, const MissesRequest& request);
   // Returns true if this node has dropped versions that must stay. Repair must fetch them again.
   bool OnResponse(const NodeStep& step, NodeId from, const MissesResponse& response);
+
+  // This node is about to stop. It vouches no more, so writes need not wait for its leases to end.
+  void ReturnLeases(const NodeStep& step);
 
   // Call this at the end of each step.
   void Finish(const NodeStep& step) {
@@ -59,9 +64,12 @@ class CacheWatch {
     int64_t until_us = 0;    // the lease from the peer ends then
     int64_t heard_us = 0;    // when its last MissesResponse arrived
     int64_t asked_us = 0;    // when its last MissesRequest arrived
+    Stamp latest = {};       // of its requests
   };
 
   int64_t LeaseUs() const { return context_->timeouts.LeaseUs(); }
+  // While answers wait for a relay, this node asks it so often.
+  int64_t HurryUs() const { return LeaseUs() / 100; }
   std::string NotesFor(NodeId peer, uint64_t taken) const;
   std::string KeyNotesFor(NodeId peer, uint64_t taken) const;
   // These return false if the notes are malformed.
@@ -70,15 +78,24 @@ class CacheWatch {
   // The peer's list has overflowed, and lost key notes up to the time `given_up`. Returns true if
   // this node has therefore dropped versions that must stay.
   bool DropStayingIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up);
+  void NoteRequest(const NodeStep& step, NodeId from, const MissesRequest& request, uint64_t taken);
+  void TakeOwnNotes();
+  // Fills the request's other fields.
+  void AskPeer(const NodeStep& step, NodeId peer, MissesRequest request);
   void Ask(const NodeStep& step);
+  void Hurry(const NodeStep& step);
+  void Relay(const NodeStep& step);
   void ForgetKeyNotes(const Now& now);
   void Renew(int64_t now_us);
   void Sweep();
 
   NodeContext* context_;
+  RelayedNotes relayed_;
   HeldAnswers held_;
   std::map<NodeId, Peer> peers_;
   int64_t ask_us_ = 0;
+  int64_t hurry_us_ = 0;
+  int64_t relay_us_ = 0;       // Relay does nothing before then
   int64_t informed_us_ = 0;    // this node has received all notes that its peers had then
   int64_t half_until_us_ = 0;  // this node has leases from half of the ring until then
   int64_t half_since_us_ = 0;  // it has had them without a gap since then
@@ -89,6 +106,7 @@ class CacheWatch {
   uint64_t swept_misses_ = 0;       // Floors::misses when the sweep began
   uint64_t turnover_sequence_ = 0;  // TakeTurnover waits for this sequence of the engine
   bool warned_ = false;
+  bool has_returned_ = false;
 };
 
 }  // namespace cartwheel

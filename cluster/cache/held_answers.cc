@@ -28,6 +28,14 @@ void HeldAnswers::OnGranted(NodeId peer, int64_t now_us) {
     found->second.granted_us = now_us;
 }
 
+bool HeldAnswers::OnReturned(NodeId peer, int64_t now_us) {
+  const auto found = peers_.find(peer);
+  const int64_t ended_us = now_us - context_->timeouts.LeaseUs();
+  if (found == peers_.end() || found->second.granted_us <= ended_us) return false;
+  found->second.granted_us = ended_us;
+  return true;
+}
+
 std::string HeldAnswers::Lapses(int64_t now_us) const {
   std::string lapses;
   for (const auto& [node, peer] : peers_) {
@@ -78,6 +86,7 @@ bool HeldAnswers::HasLostLeases(NodeId node, int64_t now_us) const {
 }
 
 bool HeldAnswers::IsInformed(NodeId node, int64_t since_us) const {
+  if (relayed_->InformedUs(node) > since_us) return true;
   if (node == context_->self()) return informed_us_ > since_us;
   const auto peer = peers_.find(node);
   return peer != peers_.end() && peer->second.informed_us > since_us;

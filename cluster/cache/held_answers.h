@@ -9,17 +9,21 @@
 #include <map>
 #include <string>
 
+#include "cluster/cache/relayed_notes.h"
 #include "cluster/shared/node_context.h"
 
 namespace cartwheel {
 
 class HeldAnswers {
  public:
-  explicit HeldAnswers(NodeContext* context) : context_(context) {}
+  HeldAnswers(NodeContext* context, const RelayedNotes* relayed)
+      : context_(context), relayed_(relayed) {}
 
   // This node asks the peer for a lease, or gives it one.
   void OnAsked(NodeId peer, int64_t now_us);
   void OnGranted(NodeId peer, int64_t now_us);
+  // The peer gives that lease back. Returns false if it had none.
+  bool OnReturned(NodeId peer, int64_t now_us);
   void Forget(NodeId peer) { peers_.erase(peer); }
   // Encodes MissesResponse::lapses: the peers whose last lease from this node has ended.
   std::string Lapses(int64_t now_us) const;
@@ -50,6 +54,7 @@ class HeldAnswers {
   bool MayLeave(const SloppyAnswer& held, int64_t now_us) const;
 
   NodeContext* context_;
+  const RelayedNotes* relayed_;
   std::map<NodeId, Peer> peers_;
   int64_t informed_us_ = 0;
   std::deque<SloppyAnswer> held_;  // the oldest first

@@ -18,6 +18,10 @@ struct MissesRequest {
   uint64_t taken = 0;  // the last MissesResponse::number
   // Miss notes, as in MissesResponse. They go to a live peer whose own requests do not arrive.
   std::string_view notes = {};
+  // These exist from level 5 on. The first two speed up a relay (cluster/cache/relayed_notes.h).
+  bool wants_relay = false;     // the receiver should ask its peers now
+  bool wants_request = false;   // the receiver should ask the sender now
+  bool returns_leases = false;  // the sender stops, and vouches no more
 };
 struct MissesResponse {
   static constexpr uint8_t kType = 111;
@@ -30,6 +34,10 @@ struct MissesResponse {
   std::string_view lapses = {};
   std::string_view key_notes = {};  // { position:18 time:fixed64 }
   uint64_t given_up = 0;            // KeyNotes::GivenUpAfter
+  bool is_relay = false;            // from level 5 on
+  // With is_relay. { node:fixed64 ago_us:varint }: the node has confirmed all its miss notes that
+  // the sender's peers had this long ago.
+  std::string_view relayed = {};
 };
 
 }  // namespace cartwheel

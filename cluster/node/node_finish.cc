@@ -161,6 +161,7 @@ void NodeParts::Finish(const NodeStep& step) {
   }
   if (context.replica.is_cache()) {
     cache.Finish(step);
+    if (duty.HasLeft()) cache.ReturnLeases(step);
     if (cache.TakeTurnover()) coordinator.ForgetCompared();
     context.replica.MakeRoom(&step.effects->evicted);
   }

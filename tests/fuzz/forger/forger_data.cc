@@ -305,7 +305,7 @@ void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes(), Epoch()
 void Forger::Fill(MissesRequest* m) {
   MissesResponse with_notes;
   if (Chance(1, 4)) Fill(&with_notes);
-  *m = {Epoch(), SentNow(), Number(), with_notes.notes};
+  *m = {Epoch(), SentNow(), Number(), with_notes.notes, Flag(), Flag(), Chance(1, 8)};
 }
 void Forger::Fill(MissesResponse* m) {
   std::string notes;
@@ -327,6 +327,8 @@ void Forger::Fill(MissesResponse* m) {
   PutFixed64(&key_note, RecentTime());
   if (Flag()) m->key_notes = KeepEncoded(std::move(key_note));
   m->given_up = Chance(1, 8) ? RecentTime() : 0;
+  m->is_relay = Flag();
+  if (m->is_relay) m->relayed = m->lapses;
 }
 void Forger::Fill(FollowRequest* m) { *m = {Epoch()}; }
 

@@ -143,6 +143,56 @@ TEST(CacheRing, WritesWaitOnlyOnceForAReplicaThatIsDead) {
   }
 }
 
+TEST(CacheRing, WritesBehindOneCutLinkAreQuickAndLeaveNoOldValue) {
+  SmallCache cache;
+  cache.CutLink(cache.home, cache.second, true);
+  cache.Run(6000);
+  for (int write = 0; write < 60; ++write) {
+    const std::string value = std::to_string(write);
+    const int64_t began_us = cache.world.now_us();
+    ASSERT_TRUE(cache.Set(write % 3, "k", value));
+    EXPECT_LT(cache.world.now_us() - began_us, 100'000) << write;
+    for (int node = 0; node < 3; ++node) {
+      const std::string shown = cache.Get(node, "k");
+      EXPECT_TRUE(shown.empty() || shown == value) << shown << " after " << value;
+    }
+    cache.Run(17);
+  }
+}
+
+TEST(CacheRing, WritesDoNotWaitForTheLeasesOfAReplicaThatHasStopped) {
+  SmallCache cache;
+  cache.world.End(cache.second);
+  for (int write = 0; write < 100; ++write) {
+    const int64_t began_us = cache.world.now_us();
+    ASSERT_TRUE(cache.Set(cache.home, "k", "next"));
+    EXPECT_LT(cache.world.now_us() - began_us, 50'000);
+    cache.Run(7);
+  }
+  EXPECT_FALSE(cache.world.IsUp(cache.second));
+}
+
+TEST(CacheRing, ARingOfTheLevelBeforeNeitherRelaysNorReturnsLeases) {
+  WorldOptions options = SmallCache::Recipe();
+  options.release.highest_level = kOldestLevel;
+  SmallCache cache(options);
+  cache.world.set_on_frame([](const Delivery&, std::span<const std::string_view> fields) {
+    if (MissesRequest request;
+        FrameType(fields) == MissesRequest::kType && Decode(fields, &request)) {
+      EXPECT_FALSE(request.wants_relay || request.wants_request || request.returns_leases);
+    }
+    if (MissesResponse response;
+        FrameType(fields) == MissesResponse::kType && Decode(fields, &response)) {
+      EXPECT_FALSE(response.is_relay);
+    }
+  });
+  cache.CutLink(cache.home, cache.second, true);
+  cache.Run(6000);
+  for (int node = 0; node < 3; ++node) EXPECT_TRUE(cache.Set(node, "k", "v"));
+  cache.world.End(cache.second);
+  cache.Run(3000);
+}
+
 TEST(CacheRing, RepairBringsANewerVersionWhenTheNoteIsLost) {
   SmallCache cache;
   const int fallback = 3 - cache.home - cache.second;

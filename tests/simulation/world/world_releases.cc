@@ -15,6 +15,10 @@ bool NeedsHighestLevel(const Ping& ping) { return ping.ring != 0; }
 bool NeedsHighestLevel(const Pong& pong) { return pong.forgotten_ms != 0 || pong.repaired_w != 0; }
 bool NeedsHighestLevel(const ReapRequest& request) { return request.latest_ms != 0; }
 bool NeedsHighestLevel(const ReapCommit& commit) { return commit.latest_ms != 0; }
+bool NeedsHighestLevel(const MissesRequest& request) {
+  return request.wants_relay || request.wants_request || request.returns_leases;
+}
+bool NeedsHighestLevel(const MissesResponse& response) { return response.is_relay; }
 
 }  // namespace
 

@@ -20,6 +20,13 @@ void CheckFramesOfLevel5(Frames* frames) {
   frames->Check("Pong.forgotten", Pong{1, kWallMs, kSent, false, {5, 6}, {}, {}, 300, 3});
   frames->Check("ReapRequest.latest", ReapRequest{.entries = "entries", .latest_ms = 300});
   frames->Check("ReapCommit.latest", ReapCommit{.stamp = {}, .entries = "e", .latest_ms = 300});
+  frames->Check("MissesRequest.wants_relay", MissesRequest{.stamp = kSent, .wants_relay = true});
+  frames->Check("MissesRequest.wants_request",
+                MissesRequest{.stamp = kSent, .wants_request = true});
+  frames->Check("MissesRequest.returns_leases",
+                MissesRequest{.stamp = kSent, .returns_leases = true});
+  frames->Check("MissesResponse.relayed",
+                MissesResponse{kSent, 1, "notes", 2, "lapses", "keys", 3, true, "relayed"});
 }
 
 }  // namespace cartwheel::frozen

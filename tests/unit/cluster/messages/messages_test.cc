@@ -296,6 +296,8 @@ void AddEndOfLevel5(DataMessage* message) {
   if (auto* const commit = std::get_if<ReapCommit>(message)) commit->latest_ms = 4;
   if (auto* const scripts = std::get_if<ScriptsRequest>(message)) scripts->libraries_changed = true;
   if (auto* const sync = std::get_if<SyncRequest>(message)) sync->skips_sync = true;
+  if (auto* const request = std::get_if<MissesRequest>(message)) request->wants_relay = true;
+  if (auto* const response = std::get_if<MissesResponse>(message)) response->is_relay = true;
 }
 
 TEST(MessagesTest, TrailingFieldsAndNumbersAreIgnored) {
