@@ -77,12 +77,27 @@ bool CacheOp::NeedsNewAnswers(std::span<const Position> places) {
   return true;
 }
 
+std::optional<Object> CacheOp::TakeVouched(size_t number, uint32_t db) {
+  auto offer = offered_.extract(number);
+  if (!offer || !offer.mapped() || !MayReturn(number, db, *offer.mapped())) return std::nullopt;
+  return std::move(offer.mapped());
+}
+
+void CacheOp::TakeOffer(size_t number, const KeyRef& key, StoredVersion* version) {
+  std::optional<Object> offer = TakeVouched(number, key.db);
+  if (!offer) return;
+  CODE_PROBE(context_, "cache/fallback-runs-on-offer");
+  version->object = *std::move(offer);
+  version->hash = VersionHash(key.position, version->object);
+  version->mark =
+      context_->replica.fallback_marks().MarkOver(key.position, version->object.context);
+}
+
 bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
-  if (const auto offer = offered_.extract(number); offer && offer.mapped()) {
-    if (MayReturn(number, key.db, *offer.mapped())) BringBack(key, *offer.mapped(), now);
-  }
-  // A fallback has at most a left-over, which no write reaches.
   const bool is_holder = context_->Holds(key.position.slot, context_->self());
+  if (const auto offer = is_holder ? TakeVouched(number, key.db) : std::nullopt)
+    BringBack(key, *offer, now);
+  // A fallback has at most a left-over, which no write reaches.
   if (is_holder && HasVouchers(number, 0)) return false;
   Replica& replica = context_->replica;
   StoredVersion own;

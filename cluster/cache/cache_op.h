@@ -49,6 +49,8 @@ class CacheOp {
   // Stores the offered version if it passes MayReturn. Then evicts the home's copy if programs must
   // not read it. Returns true if it has evicted the copy.
   bool Decide(size_t number, const KeyRef& key, const Now& now);
+  // A fallback stores no version. If it is the home, its programs get the offered one from here.
+  void TakeOffer(size_t number, const KeyRef& key, StoredVersion* version);
 
   // --- writing ---
   void NoteWritten(const Position& position, uint64_t time);
@@ -60,6 +62,8 @@ class CacheOp {
   void EndWriting(const std::function<bool(NodeId)>& has_stored) const;
 
  private:
+  std::optional<Object> TakeVouched(size_t number, uint32_t db);
+
   NodeContext* context_;
   size_t needed_ = 0;
   int64_t began_ms_ = 0;

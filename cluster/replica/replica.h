@@ -24,6 +24,7 @@
 #include "cluster/replica/births.h"
 #include "cluster/replica/due_walk.h"
 #include "cluster/replica/ends.h"
+#include "cluster/replica/fallback_marks.h"
 #include "cluster/replica/floors.h"
 #include "cluster/replica/hint_index.h"
 #include "cluster/replica/key_notes.h"
@@ -332,6 +333,7 @@ class Replica {
   const Floors* floors() const { return &floors_; }
   MissNotes* miss_notes() { return &miss_notes_; }
   KeyNotes* key_notes() { return &key_notes_; }
+  const FallbackMarks& fallback_marks() const { return fallback_marks_; }
   // Evicts until the engine has room.
   void MakeRoom(std::vector<Key>* evicted);
   // Stores the version even below the floor, unless this node has a copy or refuses new values.
@@ -473,6 +475,7 @@ class Replica {
   Floors floors_;
   MissNotes miss_notes_;
   KeyNotes key_notes_;
+  FallbackMarks fallback_marks_;
   ValuesSinceFlush since_flush_;
   std::map<uint32_t, StrictFindings> strict_;  // by database
   bool notes_changes_ = false;

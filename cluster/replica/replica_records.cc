@@ -354,6 +354,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
                         const VersionHead& before, std::string_view encoded,
                         const Journal* journal) {
   if (key.hint_for != 0 && Caches(key.db)) {
+    if (mark != 0) fallback_marks_.Note(key.position, {self_, mark}, object.context);
     if (MayEvict(key.db, object)) {
       GiveUp(key, object, before.hash);
       return 0;

@@ -141,8 +141,7 @@ bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, NodeId from
     const KeyRef key{RoundOf(*op).places[index], name.db, name.bytes, op->hint_for};
     RoundOf(*op).largest = std::max(RoundOf(*op).largest, bytes.size());
     operations_->AllowTransfer(op, bytes.size());
-    if (op->cache && RoundOf(*op).have[index] == 0 && op->hint_for == 0 &&
-        context_->replica.MayEvict(key.db, object)) {
+    if (op->cache && RoundOf(*op).have[index] == 0 && context_->replica.MayEvict(key.db, object)) {
       op->cache->Offer(index, std::move(object));
       continue;
     }

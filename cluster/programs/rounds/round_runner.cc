@@ -132,6 +132,7 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op, Copies* 
                         : op->hint_for == 0 ? replica.Load(key, &version, {.all = outlines})
                                             : replica.LoadKept(key, replicas, &version);
     if (!loaded) return OnUnreadable(step, op, entry.key, loaded.error());
+    if (op->cache && version.hash == 0) op->cache->TakeOffer(index, key, &version);
     // The copy that the other replicas compared with may have been dropped.
     if (version.hash == 0 && round.have[index] != 0) return RoundVerdict::ConfirmAgain();
     ++index;

@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "cluster/messages/messages.h"
+#include "cluster/replica/floors.h"
 #include "cluster/replica/key_notes.h"
 #include "tests/simulation/cache/small_cache.h"
 
@@ -73,6 +75,21 @@ TEST(CacheRing, BusyCountersOutlastPausesOfEachNode) {
     cache.Run(6);
   }
   for (const Key& counter : counters) EXPECT_EQ(cache.Get(0, counter.bytes).size(), 7U);
+}
+
+// The second replica is off duty after its start, and gets the key with the next write.
+TEST(CacheRing, AFallbackGoesOnCountingWhileNoReplicaMayBeTheHome) {
+  SmallCache cache;
+  const auto count = [&] { return cache.DoAt(cache.third, cache.key, {"incr", "k"}); };
+  ASSERT_EQ(count(), "1");
+  cache.Restart(cache.second);
+  cache.Run(300);
+  ASSERT_EQ(count(), "2");
+  cache.world.End(cache.home);
+  cache.Run(100);
+  for (int sum = 3; sum < 30; ++sum) ASSERT_EQ(count(), std::to_string(sum));
+  const Answer read = cache.Ask(cache.second, {0, ReadOperation{cache.key}});
+  EXPECT_LE(std::get<ReadAnswer>(read.result).object.context.size(), 3U);
 }
 
 TEST(CacheRing, RepairBringsBackAKeyThatMustStay) {

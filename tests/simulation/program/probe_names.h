@@ -12,6 +12,7 @@ inline constexpr std::string_view kProbeNames[] = {
     "backup/no-replica-in-reach",
     "cache/copy-without-vouchers-dropped",
     "cache/evicted-version-brought-back",
+    "cache/fallback-runs-on-offer",
     "cache/lease-regained-without-a-peer",
     "cache/lease-returned",
     "cache/notes-pushed-to-mute-peer",
