@@ -250,6 +250,7 @@ struct PutAnswer {
 };
 struct DeleteAnswer {
   bool deleted = false;
+  NodeId home = 0;  // as in ProgramAnswer
 };
 struct ProgramAnswer {
   ProgramOutcome outcome;

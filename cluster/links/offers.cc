@@ -83,11 +83,26 @@ void Offers::Keep(std::string_view offer, int64_t mono_us) {
   if (offered != offers_.end()) offered->second.used_us = mono_us;
 }
 
-bool Offers::BeginsRepair(const Position& position, NodeId peer, size_t bytes, const Now& now) {
+bool Offers::RepairIfLarge(const NodeStep& step, const KeyRef& key, NodeId peer) {
+  const Now& now = step.now;
+  const size_t bytes = context_->replica.OpenBytes(key.position);
   if (!MayTake(bytes)) return false;
+  if (key.hint_for != 0 || !context_->Replicates(key.position.slot, peer)) return true;
   std::erase_if(repairs_, [&now](const auto& entry) { return entry.second <= now.mono_us; });
   const int64_t until_us = now.mono_us + context_->timeouts.ReplicaUs() + TransferUs(bytes);
-  return repairs_.try_emplace({position, peer}, until_us).second;
+  if (!repairs_.try_emplace({key.position, peer}, until_us).second) return true;
+  std::string_view object;
+  const auto head = Encoded(key, now, &object);
+  if (!head) return true;
+  ++context_->counters.read_repairs;
+  const MergeRequest request{.epoch = context_->epoch(),
+                             .stamp = context_->StampOf(now),
+                             .db = key.db,
+                             .key = key.bytes,
+                             .object = object,
+                             .slot = key.position.slot};
+  step.Request(peer, request, head->sequence);
+  return true;
 }
 
 // If a large plain string has replaced the chunks, its own write is on its way.

@@ -44,8 +44,9 @@ class Offers {
   // Whether this node's copy still has the offered version. The offer is then as good as a new one.
   bool StillHolds(std::string_view offer) const;
 
-  // Returns true once for a key and a peer, while a repair that begins now may be under way.
-  bool BeginsRepair(const Position& position, NodeId peer, size_t bytes, const Now& now);
+  // Offers this node's copy to a replica that lacks part of it, unless such a repair may be under
+  // way. Returns false if the copy is not that large.
+  bool RepairIfLarge(const NodeStep& step, const KeyRef& key, NodeId peer);
 
   void OnRequest(const NodeStep& step, NodeId from, const PartsRequest& request);
   void Tick(const NodeStep& step);

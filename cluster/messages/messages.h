@@ -37,6 +37,7 @@
 #include "cluster/messages/transit.h"
 #include "cluster/messages/tree_coding.h"
 #include "cluster/messages/user_messages.h"
+#include "cluster/messages/vote_messages.h"
 #include "commands/reply_bound.h"
 #include "storage/object.h"
 
@@ -193,7 +194,8 @@ struct MergeResponse {
   uint64_t placement = 0;  // as the answering node knows it
   uint16_t slot = 0;
   // These answer the deltas of puts.
-  bool behind = false;            // as in ReadResponse
+  // For a plain one as in ReadResponse. For others: a round of the key has just been voided.
+  bool behind = false;
   std::string_view report = {};   // cluster/replica/unreplaced.h
   std::string_view holders = {};  // as in MintResponse
 };
@@ -449,7 +451,8 @@ using DataMessage = std::variant<
     SitesResponse, BirthRequest, BirthResponse, HomeCall, HomeAnswer, HomeRenewal, DrainReport,
     SiteFull, StopNotice, StopHeard, LongTurnNotice, LongTurnHeard, FrameSegment, SegmentHeard,
     SiteProgress, ValuesRequest, ValuesResponse, MatchesRequest, MatchesResponse, IndexesNotice,
-    LeaseRequest, LeaseResponse, LeaseReturn, RevokeRequest, RevokeResponse, UsesNotice>;
+    LeaseRequest, LeaseResponse, LeaseReturn, RevokeRequest, RevokeResponse, UsesNotice,
+    VoteRequest, VoteResponse, HandedRound>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -153,6 +153,8 @@ void NodeParts::Finish(const NodeStep& step) {
     duty.Finish(step);
     if (context.ring_clock.Jumped(step.now)) prober.AskClocks(step);
   }
+  if (context.waits.HasWork()) ResumeParked(step);
+  if (context.holds.TakeAbandoned() && membership.ready()) anti_entropy.OnPause(step);
   if (Serves()) coordinator.FinishWaits(step);
   if (!context.key_questions.empty()) {
     ranges.ServeQuestions(step, [&](uint64_t client, ReadOperation&& read) {

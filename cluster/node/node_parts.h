@@ -23,6 +23,7 @@
 #include "cluster/node/replica_log.h"
 #include "cluster/node/settings_guard.h"
 #include "cluster/programs/shared/inquiry.h"
+#include "cluster/programs/votes/voter.h"
 #include "cluster/quorum/ranges/range_answers.h"
 #include "cluster/quorum/ranges/range_coordinator.h"
 #include "cluster/quorum/replica_service.h"
@@ -222,6 +223,16 @@ struct NodeParts {
   void On(const NodeStep& step, NodeId from, const WritesRequest& m) {
     if (service.OnWrites(step, from, m)) coordinator.keeper().KeepAll(from, m.pops, step.now);
   }
+  void On(const NodeStep& step, NodeId from, const VoteRequest& m) {
+    if (voter.OnRequest(step, from, m)) coordinator.keeper().KeepAll(from, m.pops, step.now);
+  }
+  void On(const NodeStep& step, NodeId from, const VoteResponse& m) {
+    coordinator.OnVoteResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const HandedRound& m) {
+    const std::string names = voter.OnHandedRound(step, from, m);
+    if (!names.empty()) coordinator.Testify(step, m.inquirer, names);
+  }
   void On(const NodeStep& step, NodeId from, const PopsSettled& m) {
     if (!context.waits.Ready(step, from, m, {.in_sender_line = true})) return;
     coordinator.keeper().OnPopsSettled(m);
@@ -234,6 +245,7 @@ struct NodeParts {
   }
   void On(const NodeStep& step, NodeId from, const InquiryRequest& m) {
     AnswerInquiry(&context, step, from, m);
+    HandOnRounds(&context, step, from, m.names);
   }
   void On(const NodeStep& step, NodeId from, const InquiryResponse& m) {
     coordinator.OnInquiryResponse(step, from, m);
@@ -427,6 +439,7 @@ struct NodeParts {
   NodeSiblings siblings{&context};
   Membership membership;
   ReplicaService service;
+  Voter voter{&context, &service};
   Coordinator coordinator;
   HomeDuty duty;
   RangeCoordinator ranges;

@@ -122,7 +122,6 @@ void ReplicaService::OnCompare(const NodeStep& step, NodeId from, const CompareR
   SendCopy(step, request.holder, key, true);
 }
 
-// Read repair. In an exchange, a node without a copy sends an empty object.
 void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyRef& key, bool exchange) {
   std::string_view object;
   const VersionHead head = context_->offers.Encoded(key, step.now, &object).value_or(VersionHead{});
@@ -147,6 +146,7 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
   // If another node may have minted the write, it must not wait (docs/internals/versions.md).
   const bool may_wait = request.attempt == 0;
   if (may_wait && !context_->waits.Ready(step, from, request, {.places = {&place, 1}})) return;
+  if (!context_->waits.MayWrite(step, from, request, {&place, 1})) return;
   MintResponse response{.request = request.request,
                         .status = MintStatus::kFailed,
                         .object = {},
@@ -160,7 +160,7 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const int64_t margin_us = std::min(request.patience_us, context_->timeouts.ReplicaUs()) / 2;
   const bool late = waited_us > request.patience_us - margin_us;
-  if (step.waited == Waited::kForValue || (late && step.waited == Waited::kForDisk)) {
+  if (step.waited == Waited::kForValue || (late && may_wait && step.waited != Waited::kNot)) {
     // The coordinator may have given up on this node meanwhile, so it must ask again.
     response.status = MintStatus::kPrepared;
     return step.Respond(from, response);
@@ -222,6 +222,8 @@ bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeReque
   const KeyRef key{own.position, own.db, own.bytes, request.hint_for};
   const Position place = key.place();
   if (!context_->waits.Ready(step, from, request, {.places = {&place, 1}})) return false;
+  if (request.wants_report && !context_->waits.MayWrite(step, from, request, {&place, 1}))
+    return false;
   if (!HasPulled(step, from, request, key, request.object)) return false;
   if (!MayMergeNow(context_, step, from, request, key, request.object)) return false;
   Object object;
@@ -258,8 +260,11 @@ bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeReque
         .stored = merged.has_value(),
         .placement = context_->placement(),
         .slot = request.slot,
-        .behind =
-            request.is_plain && (findings.met_damage || context_->IsBehind(key.position.slot)),
+        .behind = request.is_plain
+                      ? findings.met_damage || context_->IsBehind(key.position.slot)
+                      : request.wants_report &&
+                            context_->holds.WasVoidedSince(
+                                place, step.now.mono_us - context_->timeouts.ReplicaUs()),
         .report = findings.report,
         .holders = context_->grants.HoldersOf(step.now, key.position.slot)};
     const uint64_t after = merged ? merged->sequence : 0;

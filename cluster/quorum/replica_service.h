@@ -3,6 +3,8 @@
 // memory, that step runs again later (cluster/shared/waits.h).
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <span>
 
 #include "cluster/messages/messages.h"
@@ -29,7 +31,15 @@ class ReplicaService {
     PutFindings findings = {};           // of plain SETs
     std::string_view holders = {};       // Grants::HoldersOf
   };
-  Stored Store(const NodeStep& step, NodeId from, const WritesRequest& request);
+  // A voter's say, once the writes are in memory. The places include theirs.
+  struct Judge {
+    std::span<const Position> places;
+    absl::FunctionRef<bool()> admits;
+  };
+  Stored Store(const NodeStep& step, NodeId from, const WritesRequest& request,
+               const Judge* judge = nullptr);
+  // Read repair. In an exchange, a node without a copy sends an empty object.
+  void SendCopy(const NodeStep& step, NodeId to, const KeyRef& key, bool exchange);
   void OnHolds(const NodeStep& step, NodeId from, const HoldsRequest& request);
   void OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request);
 
@@ -43,7 +53,6 @@ class ReplicaService {
   template <typename Request>
   bool HasPulled(const NodeStep& step, NodeId from, const Request& request, const KeyRef& key,
                  std::string_view object);
-  void SendCopy(const NodeStep& step, NodeId to, const KeyRef& key, bool exchange);
   void OnReadKept(const NodeStep& step, NodeId from, const ReadRequest& request);
 
   bool Decode(const NodeStep& step, Write* write, std::vector<Stretch>* cold_pages);

@@ -201,6 +201,7 @@ std::optional<uint64_t> ReplicaService::Merge(const NodeStep& step, std::span<Wr
 bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request) {
   const Stored stored = Store(step, from, request);
   if (stored.waits) return false;
+  if (!request.is_plain) context_->holds.EndReservation(from, request.slot);
   if (stored.after) context_->witness.Keep(request.receipts, step.now.mono_us);
   const MergeResponse response{.request = request.request,
                                .stored = stored.after.has_value(),
@@ -216,7 +217,7 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
 }
 
 ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
-                                             const WritesRequest& request) {
+                                             const WritesRequest& request, const Judge* judge) {
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const bool late = waited_us > context_->timeouts.OldestDataUs();
   // Store all writes or none, so that programs see another program's writes as a whole.
@@ -245,13 +246,16 @@ ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
   }
   if (late) ++context_->counters.merges_too_late;
   // PopsSettled stands in the sender's line, too. It must not overtake the pops that it names.
-  const Needs needs{.places = places,
+  const Needs needs{.places = judge != nullptr ? judge->places : places,
                     .stretches = cold_pages,
                     .in_slot_lines = !request.is_plain,
                     .in_sender_line = !request.pops.empty()};
-  context_->replica.LookAhead(places);
+  context_->replica.LookAhead(needs.places);
   if (stored && !context_->waits.Ready(step, from, request, needs)) return {.waits = true};
+  if (stored && request.is_plain && !context_->waits.MayWrite(step, from, request, places))
+    return {.waits = true};
   stored = stored && !context_->replica.RefusesCopy(std::ranges::any_of(writes, &Write::has_value));
+  stored = stored && (judge == nullptr || judge->admits());
   // The parent of a patch may have waited in the same line.
   for (Write& write : writes) {
     const bool may_end_many =

@@ -23,13 +23,17 @@ class Births {
   // random, below kMaxLeap. The new bound() must be durable before Next is called.
   Births(uint64_t durable_bound, int64_t wall_ms, uint64_t leap = 0)
       : era_(std::max(durable_bound, HybridClock::FromWall(wall_ms)) + 1 + leap),
+        least_mark_(era_),
         last_(era_),
         bound_(era_ + HybridClock::FromWall(kReserveMs)) {
     CHECK(era_ > durable_bound && bound_ > era_);
   }
 
-  // The node does not continue counting under marks from before this start.
   uint64_t era() const { return era_; }
+  // The node does not continue counting under marks from before this start, or before Renew.
+  bool MayCountUnder(uint64_t mark) const { return mark >= least_mark_; }
+  // Peers may have dots of this node that its own copies lack.
+  void Renew() { least_mark_ = last_ + 1; }
   uint64_t last() const { return last_; }
   uint64_t bound() const { return bound_; }
 
@@ -55,6 +59,7 @@ class Births {
 
  private:
   uint64_t era_;
+  uint64_t least_mark_;
   uint64_t last_;
   uint64_t bound_;
 };

@@ -58,7 +58,7 @@ tl::unexpected<Status> Replica::Full() {
 // `*mark` comes in as the mark of `current`, and goes out as the mark of the new version.
 Dot Replica::NextDot(const Object& current, const CausalContext& given, int64_t wall_ms,
                      uint64_t* mark) {
-  if (*mark >= births_.era()) {
+  if (births_.MayCountUnder(*mark)) {
     const Actor actor{self_, *mark};
     const uint64_t known = current.context.HighestCounter(actor);
     if (given.HighestCounter(actor) <= known) return {actor, known + 1};
@@ -234,25 +234,31 @@ VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
                before);
 }
 
+Object Replica::Succeed(const KeyRef& key, StoredVersion* current, Overwriting&& by,
+                        int64_t wall_ms) {
+  Object& old = current->object;
+  Succession write{NextDot(old, old.context, wall_ms, &current->mark), by.time, by.operation,
+                   KeepsOrigins()};
+  const bool deletes = by.versions.empty();
+  Object next = SuccessorOf(&old, std::move(by.versions), &write);
+  if (deletes && old.elements && NotesRemovals(key.db))
+    ElementTombstones(old, self_, by.time).MoveInto(&next, &write.dot);
+  return next;
+}
+
 [[gnu::noinline]] Minted Replica::Overwrite(const KeyRef& key, StoredVersion&& current,
                                             Overwriting&& by, const View& view) {
   const VersionHead before = Before(key, &current);
-  uint64_t mark = current.mark;
-  Succession write{NextDot(current.object, current.object.context, view.true_ms(), &mark), by.time,
-                   by.operation, KeepsOrigins()};
-  const bool deletes = by.versions.empty();
   Minted minted;
   minted.fresh = !IsAlive(current.object, view);
-  Object& next = minted.delta;
-  next = SuccessorOf(&current.object, std::move(by.versions), &write);
-  if (deletes && current.object.elements && NotesRemovals(key.db))
-    ElementTombstones(current.object, self_, by.time).MoveInto(&next, &write.dot);
+  const Object& next = minted.delta = Succeed(key, &current, std::move(by), view.true_ms());
   if (!NeedsPieces(next)) {
     delta_.clear();
     EncodeObject(next, &delta_);
     minted.encoded = delta_;
   }
-  minted.sequence = Store(key, next, VersionHash(key.position, next), mark, before, minted.encoded);
+  minted.sequence =
+      Store(key, next, VersionHash(key.position, next), current.mark, before, minted.encoded);
   return minted;
 }
 

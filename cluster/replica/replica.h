@@ -222,10 +222,11 @@ class Replica {
   // Writes a program's result over `current`, which the program has just loaded. The delta is one
   // object with all new versions. The caller must first check that there is room.
   Minted Overwrite(const KeyRef& key, StoredVersion&& current, Overwriting&& by, const View& view);
+  // The same object, without storing it. Takes the object of `current` away, and sets its mark.
+  Object Succeed(const KeyRef& key, StoredVersion* current, Overwriting&& by, int64_t wall_ms);
   // Writes `current` after a program has changed its elements.
   uint64_t Rewrite(const KeyRef& key, StoredVersion&& current, const View& view);
-  // Returns the dot of a program's first event on an object with that mark. If the dot has a new
-  // birth, that birth becomes the mark.
+  // Returns the dot of a program's first event on an object with that mark. Its birth is the mark.
   Dot FirstDot(const Object& object, uint64_t mark, int64_t wall_ms);
   // Returns a hybrid time for a program's writes. It is later than the versions that they replace.
   uint64_t TimeAbove(uint64_t covered, int64_t wall_ms, bool is_plain = false);
@@ -280,6 +281,12 @@ class Replica {
   bool WritesInPlace(const KeyRef& key) const;
   StoredBytes Overwrite(const KeyRef& key, TakenKey* taken, const CellWrite& write,
                         int64_t wall_ms);
+  // Appends the same cell to `encoded`, and stores nothing. Returns its hash.
+  uint64_t Succeed(const KeyRef& key, TakenKey* taken, const CellWrite& write, int64_t wall_ms,
+                   std::string* encoded);
+  // `encoded` is the write's cell or edit, if it has no object. Returns the storage sequence.
+  Result<uint64_t> StoreOwn(const KeyRef& key, std::string_view encoded, OwnWrite* write,
+                            const View& view);
   // Mint, for the first attempt of a plain write of a value. Returns nothing, and writes nothing,
   // unless both versions are cells. With `announces_expiry`, it also leaves an expired value to
   // Mint. The result is the whole delta.
@@ -389,6 +396,8 @@ class Replica {
   bool TakeCell(const KeyRef& key);
   StoredBytes MintOverTaken(const KeyRef& key, uint64_t operation, SiblingCopy* version,
                             const View& view);
+  const Counter* ReplaceCell(TakenKey* taken, const CellWrite& write, int64_t wall_ms,
+                             Boxed<Counter>* of_tombstone);
   // Between these two, the caller appends the cell's bytes to `image_`.
   void BeginCell(const KeyRef& key, const Cell& cell, uint64_t hash, uint64_t mark);
   uint64_t PutCell(const KeyRef& key, const Cell& cell, uint64_t hash);

@@ -52,10 +52,10 @@ bool Replica::MayLend(const KeyRef& key, const Object& object) const {
   if (!taken->is_lent()) return;
   Journal& journal = taken->journal;
   Object& own = taken->loan.record->object;
-  if (!journal.has_touched() && !keeps) {
-    // An event may have minted a dot, and changed no element.
-    CHECK(!journal.is_open() || !object->context.Contains(journal.first()));
+  if (!keeps && (journal.is_open() || !journal.has_touched())) {
+    if (journal.is_open()) journal.Undo(object);
     own = std::move(*object);
+    if (journal.has_touched()) engine_->TakeBack(key.position, taken->loan);
   } else if (!journal.has_touched() && !journal.is_open()) {
     own = *object;
   } else {
@@ -102,11 +102,10 @@ void Replica::BeginCell(const KeyRef& key, const Cell& cell, uint64_t hash, uint
   BeginRecord({hash, mark, cell.has_value(), key.db, key.bytes, {}, {}, {}}, 0, &image_);
 }
 
-[[gnu::flatten, gnu::noinline]] StoredBytes Replica::Overwrite(const KeyRef& key, TakenKey* taken,
-                                                               const CellWrite& write,
-                                                               int64_t wall_ms) {
+inline const Counter* Replica::ReplaceCell(TakenKey* taken, const CellWrite& write, int64_t wall_ms,
+                                           Boxed<Counter>* of_tombstone) {
   Cell& cell = taken->cell;
-  while (taken->mark < births_.era()) {
+  while (!births_.MayCountUnder(taken->mark)) {
     // A damaged context may name future births.
     const uint64_t birth = births_.Next(wall_ms);
     if (cell.HighestCounter({self_, birth}) == 0) taken->mark = birth;
@@ -114,15 +113,32 @@ void Replica::BeginCell(const KeyRef& key, const Cell& cell, uint64_t hash, uint
   const Actor actor{self_, taken->mark};
   const Dot dot{actor, cell.HighestCounter(actor) + 1};
   SiblingCopy* const version = write.version;
-  Boxed<Counter> of_tombstone;
   if (version != nullptr && version->GoesOnCounting()) {
     version->counter->Add(dot, version->added);
   } else if (cell.has_counter() || (version != nullptr && !version->IsPlain())) {
-    of_tombstone = CompleteOver(cell, {dot, write.time, write.operation, KeepsOrigins()}, version);
+    *of_tombstone = CompleteOver(cell, {dot, write.time, write.operation, KeepsOrigins()}, version);
   }
-  const Boxed<Counter>& kept = version != nullptr ? version->counter : of_tombstone;
-  const Counter* const counter = kept ? &*kept : nullptr;
+  const Boxed<Counter>& kept = version != nullptr ? version->counter : *of_tombstone;
   cell.Replace(dot, write.time, write.operation, version);
+  return kept ? &*kept : nullptr;
+}
+
+[[gnu::flatten, gnu::noinline]] uint64_t Replica::Succeed(const KeyRef& key, TakenKey* taken,
+                                                          const CellWrite& write, int64_t wall_ms,
+                                                          std::string* encoded) {
+  Boxed<Counter> of_tombstone;
+  const Counter* const counter = ReplaceCell(taken, write, wall_ms, &of_tombstone);
+  Writer out(encoded);
+  taken->cell.Encode(counter, &out);
+  return taken->cell.VersionHash(key.position);
+}
+
+[[gnu::flatten, gnu::noinline]] StoredBytes Replica::Overwrite(const KeyRef& key, TakenKey* taken,
+                                                               const CellWrite& write,
+                                                               int64_t wall_ms) {
+  const Cell& cell = taken->cell;
+  Boxed<Counter> of_tombstone;
+  const Counter* const counter = ReplaceCell(taken, write, wall_ms, &of_tombstone);
   const uint64_t hash = cell.VersionHash(key.position);
   BeginCell(key, cell, hash, taken->mark);
   const size_t head_bytes = image_.size();
@@ -260,6 +276,50 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Edit& edit, const Vi
   TakeFor(one, &editing);
   Apply(one, &editing);
   return StoreOrMerge(one, &editing);
+}
+
+// Another write may have come since the round has run. This version then merges with it.
+[[gnu::flatten, gnu::noinline]] Result<uint64_t> Replica::StoreOwn(const KeyRef& key,
+                                                                   std::string_view encoded,
+                                                                   OwnWrite* write,
+                                                                   const View& view) {
+  Object& object = write->object;
+  if (IsEdit(encoded)) {
+    Edit edit;
+    CHECK(edit.Decode(encoded));
+    const EditOfKey own{key, &edit, view};
+    Editing editing;
+    editing.is_taken = Take(key, false, &editing.taken, &editing.object);
+    editing.taken.mark = write->mark;
+    Apply(own, &editing);
+    const uint64_t amnesia = counters_->clock_amnesia;
+    const Result<VersionHead> stored = StoreOrMerge(own, &editing);
+    counters_->clock_amnesia = amnesia;
+    return stored.map([](const VersionHead& head) { return head.sequence; });
+  }
+  const Result<VersionHead> head = Head(key);
+  const bool is_same = head && head->hash == write->before;
+  if (!encoded.empty()) {
+    if (Cell& cell = taken_.cell; is_same && WritesInPlace(key) && cell.Skim(encoded)) {
+      BeginCell(key, cell, write->after, write->mark);
+      image_.append(encoded);
+      return PutCell(key, cell, write->after);
+    }
+    CHECK(DecodeIntactObject(encoded, &object));
+  }
+  if (!is_same) {
+    const uint64_t amnesia = counters_->clock_amnesia;
+    const Result<VersionHead> merged = Merge(key, std::move(object), view);
+    counters_->clock_amnesia = amnesia;
+    return merged.map([](const VersionHead& stored) { return stored.sequence; });
+  }
+  const bool has_journal = write->journal.is_open() && head->record_bytes != 0;
+  if (write->after == 0) {
+    if (object.elements) EmptyDead(&object, view);
+    write->after = VersionHash(key.position, object);
+  }
+  return Store(key, object, write->after, write->mark, *head, {},
+               has_journal ? &write->journal : nullptr);
 }
 
 Result<uint64_t> Replica::Merge(std::span<const EditOfKey> edits) {

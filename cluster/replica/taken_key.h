@@ -41,6 +41,15 @@ struct CellWrite {
   SiblingCopy* version = nullptr;  // nullptr: a tombstone. The write changes its counter.
 };
 
+// A version that this node has minted, and stores only after a vote.
+struct OwnWrite {
+  uint64_t before = 0;  // the hash of the version that it was made from
+  uint64_t after = 0;   // its own hash; 0: not known yet
+  uint64_t mark = 0;
+  Object object = {};    // unless it is kept as a cell or an edit
+  Journal journal = {};  // if it is open, it has all changes since `before`
+};
+
 struct EditOfKey {
   KeyRef key;
   const Edit* edit = nullptr;

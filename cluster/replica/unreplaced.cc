@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/api/hybrid_clock.h"
 #include "storage/collection/roots.h"
 
 namespace cartwheel {
@@ -45,6 +46,20 @@ bool HasUnseenWrite(const Object& copy, const Object& delta) {
   CausalContext seen = delta.context;
   seen.AddRun({minter, 1, std::max<uint64_t>(1, copy.context.HighestCounter(minter))});
   return !seen.Covers(copy.context);
+}
+
+bool AwaitsSecondVersion(const Object& object, int64_t since_ms) {
+  if (object.siblings.size() + (HasCollection(object) ? 1 : 0) < 2) return false;
+  return std::ranges::any_of(object.siblings, [&](const Sibling& put) {
+    const bool is_plain = put.kind == Kind::kValue && !put.stands_apart && !put.origin;
+    if (!is_plain || HybridClock::ToWall(put.time) < since_ms) return false;
+    // Twins are one write, and so are the versions of one program.
+    const auto is_rival = [&put](const Sibling& other) {
+      return !other.stands_apart && other.operation != put.operation && other.time != put.time;
+    };
+    return std::ranges::any_of(object.siblings, is_rival) ||
+           (HasCollection(object) && object.elements->HasValue());
+  });
 }
 
 std::vector<Replaced> UnnamedRetries(const Object& copy, const Object& delta) {

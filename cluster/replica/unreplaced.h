@@ -29,6 +29,10 @@ struct Unreplaced {
   void AddTo(NewVersion* version) const;
 };
 
+// Whether a plain SET since that time stands beside a write that it has not seen. Its second
+// version may be on its way. Until then the merge may show what no order of the two writes gives.
+bool AwaitsSecondVersion(const Object& object, int64_t since_ms);
+
 // The operation id of a put's second version. With the first id it would be a retry, which a minter
 // does not mint again.
 inline constexpr uint64_t kToSecondOperation = uint64_t{1} << 62;

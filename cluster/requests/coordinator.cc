@@ -11,12 +11,6 @@
 #include "cluster/quorum/writes/holder_waits.h"
 
 namespace cartwheel {
-namespace {
-
-// If a tick is later than this, it suspects no peer of a stall: answers may wait in the sockets.
-constexpr int64_t kLateForDoubtUs = 5'000;
-
-}  // namespace
 
 void Coordinator::DeleteEnded(const NodeStep& step, const EndedKey& ended) {
   auto deletion = DeletionOf(*context_, ended, step.now);
@@ -52,7 +46,43 @@ void Coordinator::OnReadResponse(const NodeStep& step, NodeId from, const ReadRe
 void Coordinator::OnConfirmResponse(const NodeStep& step, NodeId from,
                                     const ConfirmResponse& response) {
   Operation* op = operations_.Find(response.request);
-  if (op != nullptr) AfterRead(step, op, confirmation_.OnResponse(step, op, from, response));
+  if (op == nullptr) return;
+  if (op->stage == Stage::kVoting)
+    return driver_.AfterVote(step, op, votes_.OnResponse(step, op, from, response));
+  AfterRead(step, op, confirmation_.OnResponse(step, op, from, response));
+}
+
+void Coordinator::OnVoteResponse(const NodeStep& step, NodeId from, const VoteResponse& response) {
+  Operation* op = operations_.Find(response.request);
+  if (op == nullptr || !op->is_round()) return;
+  if (op->stage == Stage::kVoting)
+    return driver_.AfterVote(step, op, votes_.OnResponse(step, op, from, response));
+  if (op->stage != Stage::kStoring) return;
+  votes_.OnLateResponse(step, op, from, response);
+  CheckWrite(step, op);
+}
+
+void Coordinator::Testify(const NodeStep& step, NodeId inquirer, std::string_view names) {
+  if (inquirer == context_->self()) {
+    cartwheel::Testify(context_, names, step.now, [&](const InquiryResponse& response) {
+      inquiries_.OnResponse(step, inquirer, response);
+    });
+  } else if (context_->state->Find(inquirer) != nullptr) {
+    AnswerInquiry(context_, step, inquirer, {.names = names});
+  }
+}
+
+// A plain write or a read of this node has waited for a vote.
+void Coordinator::OnKeysFreed(const NodeStep& step, uint64_t id) {
+  Operation* const op = operations_.Find(id);
+  if (op == nullptr) return;
+  if (context_->holds.Delays(op->position)) return context_->holds.AddWaiter(id);
+  if (op->stage == Stage::kSliced) return minting_.TryFirstMinter(step, op);
+  if (op->stage == Stage::kWritingBack)
+    return reads_.AfterWriteBack(step, op, reads_.write_back().OnKeyFreed(step, op));
+  if (op->stage != Stage::kStoring) return;
+  storing_.OnKeyFreed(step, op);
+  CheckWrite(step, op);
 }
 
 void Coordinator::OnMintResponse(const NodeStep& step, NodeId from, const MintResponse& response) {
@@ -64,6 +94,8 @@ void Coordinator::OnMergeResponse(const NodeStep& step, NodeId from,
                                   const MergeResponse& response) {
   Operation* op = operations_.Find(response.request);
   if (op == nullptr) return puts_.OnResponse(step, from, response);
+  if (op->stage == Stage::kWritingBack)
+    return reads_.AfterWriteBack(step, op, reads_.write_back().OnResponse(op, from, response));
   if (storing_.OnResponse(step, op, from, response)) CheckWrite(step, op);
 }
 
@@ -90,9 +122,10 @@ void Coordinator::OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAn
     return AfterRead(step, op, ReadQuorum::OnRefusal(op, from, answer.bytes));
   if (op == nullptr || !op->WasAsked(from)) return;
   const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
-  if (op->stage != Stage::kReading && (!writes || op->is_round())) return;
+  const bool asks = op->stage == Stage::kReading || op->stage == Stage::kVoting;
+  if (!asks && (!writes || op->is_round())) return;
   if (TransferUs(answer.bytes) <= op->transfer_us) return;
-  if (!op->write.has_debts()) op->hedge_us = kNoDeadline;
+  if (!op->write.has_debts() && op->stage != Stage::kVoting) op->hedge_us = kNoDeadline;
   operations_.AllowTransfer(op, answer.bytes);
   if (op->is_round()) answers_.SayUnderWay(step, RoundOf(*op), answer.bytes);
 }
@@ -108,7 +141,7 @@ void Coordinator::OnMemoryReady(const NodeStep& step, uint64_t id) {
 
 void Coordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
   clients_.RenewSoon();
-  inquiries_.Inquire(step, peer, true);
+  inquiries_.Inquire(step, peer, Inquiries::Cause::kLinkLost);
   tickets_.LoseTickets(step, peer);
   reads_.batches().EndAll(step);
   puts_.OnPeerLost(step);
@@ -118,6 +151,8 @@ void Coordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
       AfterRead(step, op, quorum_.OnPeerLost(step, op, peer));
     } else if (op->stage == Stage::kMinting) {
       minting_.OnPeerLost(step, op, peer);
+    } else if (op->stage == Stage::kVoting) {
+      driver_.AfterVote(step, op, votes_.OnPeerLost(step, op, peer));
     } else if (op->stage == Stage::kStoring) {
       storing_.OnPeerLost(step, op, peer);
       CheckWrite(step, op);
@@ -236,7 +271,12 @@ void Coordinator::FinishWaits(const NodeStep& step) {
   }
   LocalWrites& local = context_->local_writes;
   while (true) {
-    if (local.has_changed()) {
+    if (context_->holds.has_waiters()) {
+      for (const uint64_t id : context_->holds.TakeWaiters()) OnKeysFreed(step, id);
+    }
+    if (driver_.has_freed_slots()) {
+      driver_.AskFreedSlots(step);
+    } else if (local.has_changed()) {
       for (const Key& key : local.TakeChanged()) waker_.Look(step, key, true, 0);
     } else if (!tasks_.served.empty()) {
       for (const uint64_t round : std::exchange(tasks_.served, {})) answers_.OnServed(step, round);
@@ -268,6 +308,7 @@ void Coordinator::SendWake(const NodeStep& step, const TicketId& ticket) {
 }
 
 void Coordinator::Tick(const NodeStep& step) {
+  context_->holds.Tick(step.now.mono_us);
   hearsay_.Tick(step);
   tickets_.Tick(step);
   waker_.Tick(step);
@@ -291,7 +332,7 @@ int64_t Coordinator::NextDeadline() const {
   return Earliest(timetable_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
                   inquiries_.NextDeadline(), gates_.NextDeadline(), reads_.NextDeadline(),
                   batches_.NextDeadline(), puts_.NextDeadline(), hearsay_.NextDeadline(),
-                  waker_.NextDeadline());
+                  waker_.NextDeadline(), context_->holds.NextDeadline());
 }
 
 void Coordinator::Forgive(int64_t us) {
@@ -315,19 +356,32 @@ void Coordinator::OnDue(const NodeStep& step, ForwardedProgram* program) {
   };
   if (program->final_us <= step.now.mono_us) return forwarder_.OnFinal(step, program);
   if (has_passed(&program->inquire_us)) return inquiries_.Suspect(step, program->home);
-  if (has_passed(&program->doubt_us)) return OnDoubt(step, *program);
+  const int64_t late_us = step.now.mono_us - program->doubt_us;
+  if (has_passed(&program->doubt_us)) return OnDoubt(step, program, late_us);
   if (has_passed(&program->resume_us)) forwarder_.OnPauseOver(step, *program);
 }
 
 // The program's home has not answered yet.
-void Coordinator::OnDoubt(const NodeStep& step, const ForwardedProgram& program) {
+void Coordinator::OnDoubt(const NodeStep& step, ForwardedProgram* program, int64_t late_us) {
   const int64_t now_us = step.now.mono_us;
-  if (!program.is_own) {
-    if (peer_programs_.HasSilentHome(program, now_us)) inquiries_.Suspect(step, program.home);
-  } else if (now_us - context_->liveness.HeardUs(program.home) >=
-             context_->timeouts.ReplicaUs() / 4) {
-    hearsay_.AskAbout(step, program.home);
+  const NodeId home = program->home;
+  if (!program->is_own) {
+    if (peer_programs_.HasSilentHome(*program, now_us)) inquiries_.Suspect(step, home);
+    return;
   }
+  const int64_t last_us = program->inquire_us - context_->timeouts.ReplicaUs() / 2;
+  if (program->inquire_us == kNoDeadline || now_us >= last_us) {
+    if (now_us - context_->liveness.HeardUs(home) >= context_->timeouts.ReplicaUs() / 4)
+      hearsay_.AskAbout(step, home);
+    return;
+  }
+  const bool may_leave = forwarder_.MayFailOver(*program);
+  program->doubt_us =
+      may_leave ? std::min(last_us, now_us + context_->PatienceUs(home) / 2) : last_us;
+  programs_.Schedule(*program);
+  if (may_leave && late_us <= kLateForDoubtUs) Doubt(context_, step, home);
+  if (may_leave && !context_->liveness.IsPrompt(home))
+    inquiries_.Inquire(step, home, Inquiries::Cause::kStalls);
 }
 
 // One of the operation's deadlines has passed.
@@ -351,6 +405,14 @@ void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
   } else if (op->is_round() && op->stage == Stage::kCollecting) {
     operations_.Schedule(*op);
     driver_.OnWaited(step, op);
+  } else if (op->stage == Stage::kWritingBack) {
+    operations_.Schedule(*op);
+    reads_.AfterWriteBack(step, op, reads_.write_back().OnDelay(step, op));
+  } else if (op->stage == Stage::kPaused) {
+    driver_.ConfirmAgain(step, op);
+  } else if (op->stage == Stage::kVoting) {
+    if (late_us <= kLateForDoubtUs) votes_.DoubtSilent(step, *op);
+    driver_.AfterVote(step, op, votes_.OnHedge(step, op));
   } else if (op->stage == Stage::kStoring) {
     // It has waited long enough for the holders of leases, or for the reports beyond W.
     operations_.Schedule(*op);
@@ -365,8 +427,12 @@ void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
 void Coordinator::OnTimeout(const NodeStep& step, Operation* op) {
   if (op->stage == Stage::kReading) {
     AfterRead(step, op, quorum_.OnTimeout(step, op));
+  } else if (op->stage == Stage::kWritingBack) {
+    reads_.AfterWriteBack(step, op, WriteBack::Next::kAnswer);
   } else if (op->stage == Stage::kMinting) {
     minting_.OnTimeout(step, op);
+  } else if (op->stage == Stage::kVoting) {
+    driver_.AfterVote(step, op, votes_.OnTimeout(step, op));
   } else if (op->stage == Stage::kStoring) {
     storing_.OnTimeout(step, op);
     CheckWrite(step, op);
@@ -375,6 +441,7 @@ void Coordinator::OnTimeout(const NodeStep& step, Operation* op) {
 
 void Coordinator::OnFinal(const NodeStep& step, Operation* op) {
   if (op->type == OperationType::kRead) return reads_.AfterRead(step, op, ReadProgress::kTooFew);
+  if (op->stage == Stage::kVoting) return driver_.AfterVote(step, op, votes_.GiveUp(step, op));
   if (op->is_round() && RoundOf(*op).stored && answers_.GiveUpWoken(step, op)) return;
   const char which = op->HasNotRun() && op->type != OperationType::kPut ? 'R' : 'W';
   if (op->is_round()) return driver_.EndWithoutQuorum(step, op, which);

@@ -9,6 +9,7 @@
 //   programs/    the way of a program to its home, and of its answer back
 //   home/        which programs run here, and when this node is a home
 //   rounds/      how programs run here
+//   votes/       a peer's vote on a round, and voids
 //   in_place/    commands that run without an operation of their own; runs.h hands them out
 //   waiting/      clients that wait for keys
 #pragma once
@@ -52,7 +53,10 @@ class Coordinator {
   }
   void Start(const NodeStep& step, uint64_t client, DeleteOperation&& operation) {
     reads_.batches().SendBefore(step, operation.key);
-    writes_.Start(step, client, std::move(operation));
+    if (!context_->WantsMajority(context_->SlotOf(operation.key), context_->WOf(operation.w)))
+      return writes_.Start(step, client, std::move(operation));
+    batches_.SendAll(step);
+    forwarder_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
     if (runs_.Place() == RunPlace::kHere && runs_.TryRunHere(step, client, operation)) return;
@@ -81,6 +85,7 @@ class Coordinator {
   void OnMergeResponse(const NodeStep& step, NodeId from, const MergeResponse& response);
   void OnRevokeResponse(const NodeStep& step, NodeId from, const RevokeResponse& response);
   void OnConfirmResponse(const NodeStep& step, NodeId from, const ConfirmResponse& response);
+  void OnVoteResponse(const NodeStep& step, NodeId from, const VoteResponse& response);
   void OnProgramRequest(const NodeStep& step, NodeId from, const ProgramRequest& request) {
     peer_programs_.OnRequest(step, from, request);
   }
@@ -96,6 +101,8 @@ class Coordinator {
   void OnInquiryResponse(const NodeStep& step, NodeId from, const InquiryResponse& response) {
     inquiries_.OnResponse(step, from, response);
   }
+  // Tells an inquirer, which may be this node, what this node now knows of these programs.
+  void Testify(const NodeStep& step, NodeId inquirer, std::string_view names);
   void OnMemoryReady(const NodeStep& step, uint64_t id);
 
   // The peer will not answer its open requests.
@@ -157,10 +164,11 @@ class Coordinator {
   void FollowPlacement(const NodeStep& step, Operation* op);
   void OnDue(const NodeStep& step, Operation* op);
   void OnDue(const NodeStep& step, ForwardedProgram* program);
-  void OnDoubt(const NodeStep& step, const ForwardedProgram& program);
+  void OnDoubt(const NodeStep& step, ForwardedProgram* program, int64_t late_us);
   void OnHedge(const NodeStep& step, Operation* op);
   void OnTimeout(const NodeStep& step, Operation* op);
   void OnFinal(const NodeStep& step, Operation* op);
+  void OnKeysFreed(const NodeStep& step, uint64_t id);
   void SendWake(const NodeStep& step, const TicketId& ticket);
 
   // Each of these calls only those before it. The one exception is the ProgramBatches of
@@ -197,8 +205,9 @@ class Coordinator {
   Runner in_place_{context_};
   RoundRunner runner_{context_, &operations_, &lines_,  &answers_,
                       &slices_, &waker_,      &writer_, &in_place_};
-  RoundDriver driver_{context_, &operations_, &lines_,   &gates_,  &confirmation_,
-                      &runner_, &slices_,     &storing_, &answers_};
+  Votes votes_{context_, &operations_, &writer_, &storing_, &answers_, &keeper_};
+  RoundDriver driver_{context_, &operations_, &lines_, &gates_,   &confirmation_, &runner_,
+                      &slices_, &writer_,     &votes_, &storing_, &answers_};
   Home home_{context_, &operations_, &lines_, &gates_, &answers_, &driver_};
   BatchHome batch_home_{context_, &operations_, &lines_, &waker_, &home_};
   TicketService tickets_{context_, &room_, &gates_, &tasks_, &waker_, &home_};

@@ -166,14 +166,16 @@ void Runs::Start(const NodeStep& step, const SentRun& sent) {
       continue;
     }
     ReadBatches& reads = parts_.reads->batches();
-    if (command.way == Way::kDelete &&
+    const bool is_plain_deletion = command.way == Way::kDelete &&
+                                   !context_->WantsMajority(command.at.slot, context_->WOf(run.w));
+    if (is_plain_deletion &&
         reads.TryAddDeletion(step, client, {command.at, command.db, run.KeyOf(command)}, run.r,
                              run.w))
       continue;
     reads.SendBefore(step, command.at.slot);
     if (command.way == Way::kPut) {
       StartPut(step, client, run, command);
-    } else if (command.way == Way::kDelete) {
+    } else if (is_plain_deletion) {
       parts_.writes->Start(step, client, DeleteOperation{KeyOfCommand(run, command), run.r, run.w});
     } else {
       StartProgram(step, client, run, command);

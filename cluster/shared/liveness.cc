@@ -22,7 +22,10 @@ void Liveness::SetMembers(const std::vector<Member>& members, int64_t mono_us, u
 void Liveness::Heard(NodeId peer, int64_t mono_us) {
   Peer* known = Find(peer);
   if (known == nullptr) return;
-  known->heard_us = mono_us;
+  constexpr int64_t kGeneralSilenceUs = 250'000;
+  if (std::exchange(gave_up_unheard_, false) && mono_us - heard_any_us_ >= kGeneralSilenceUs)
+    back_us_ = mono_us;
+  known->heard_us = heard_any_us_ = mono_us;
   changed_ |= std::exchange(known->silent, false);
 }
 
@@ -38,7 +41,7 @@ void Liveness::Answered(NodeId peer, int64_t mono_us) {
 
 void Liveness::Suspect(NodeId peer) {
   Peer* known = Find(peer);
-  if (known != nullptr) changed_ |= !std::exchange(known->suspect, true);
+  if (known != nullptr && !std::exchange(known->suspect, true)) changed_ = gave_up_unheard_ = true;
 }
 
 void Liveness::NoteLink(NodeId peer, int64_t mono_us) {
@@ -121,7 +124,8 @@ int64_t Liveness::HeardUs(NodeId peer) const {
 
 void Liveness::Expire(int64_t mono_us) {
   for (Peer& peer : peers_) {
-    if (mono_us - peer.heard_us > node_timeout_us_) changed_ |= !std::exchange(peer.silent, true);
+    if (mono_us - peer.heard_us > node_timeout_us_ && !std::exchange(peer.silent, true))
+      changed_ = gave_up_unheard_ = true;
   }
 }
 

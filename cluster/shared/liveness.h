@@ -48,6 +48,9 @@ class Liveness {
     };
     return has_near_peers_ && std::ranges::all_of(peers_, is_gone);
   }
+  // When this node last heard a peer after a general silence, in which it had given one up. The
+  // fault may have been its own, so the others may be alive, too.
+  int64_t back_us() const { return back_us_; }
   // When the peer's last message arrived.
   int64_t HeardUs(NodeId peer) const;
   // It is alive and does not stall.
@@ -106,6 +109,9 @@ class Liveness {
   NodeId self_;
   int64_t node_timeout_us_;
   std::vector<Peer> peers_;  // by id
+  int64_t heard_any_us_ = 0;
+  int64_t back_us_ = INT64_MIN;
+  bool gave_up_unheard_ = false;  // a peer went down after `heard_any_us_`
   bool has_near_peers_ = false;
   bool changed_ = false;
 };

@@ -83,6 +83,13 @@ class LocalWrites {
     return replica_->Rewrite(key, std::move(current), known_->ViewOf(key.db, now));
   }
 
+  Result<uint64_t> StoreOwn(KeyRef key, std::string_view encoded, OwnWrite* write, const Now& now) {
+    if (replica_->IsStrict(key.db)) return OnlyByBatch();
+    if (known_->IsSealed(key.db)) return Sealed();
+    IsKept(&key);
+    return replica_->StoreOwn(key, encoded, write, known_->ViewOf(key.db, now));
+  }
+
   // Returns whether a write has made a left-over since the last call.
   bool TakeWroteLeftOver() { return std::exchange(wrote_left_over_, false); }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/feature.h"
 #include "base/random.h"
 #include "cluster/api/effects.h"
 #include "cluster/api/hybrid_clock.h"
@@ -23,6 +24,7 @@
 #include "cluster/shared/forgetting.h"
 #include "cluster/shared/full_disks.h"
 #include "cluster/shared/homes.h"
+#include "cluster/shared/key_holds.h"
 #include "cluster/shared/key_questions.h"
 #include "cluster/shared/known_ring.h"
 #include "cluster/shared/liveness.h"
@@ -92,7 +94,8 @@ struct NodeContext : KnownRing, HigherParts {
   Liveness liveness;
   CatchUp catch_up;
   Replica replica;
-  Waits waits{&options, &replica, &counters};
+  KeyHolds holds;
+  Waits waits{&options, &replica, &holds, &counters};
   Transit transit;
   RingClock ring_clock;
   LoadGauge load;
@@ -189,6 +192,40 @@ struct NodeContext : KnownRing, HigherParts {
   bool MintsPlain(uint16_t slot) const {
     if (fitness.GivesWay()) return false;
     return catch_up.MintsPlain(ring->Replicas(slot), WWithoutRemoved(slot), liveness);
+  }
+  // Whether rounds that need `w` copies decide only with most of the slot's replicas.
+  bool WantsMajority(uint16_t slot, uint8_t w) const {
+    const size_t replicas = ring->Replicas(slot).size();
+    return replicas > 1 && size_t{2} * w > replicas && Has(state->level, Feature::kVotes) &&
+           !replica.is_cache();
+  }
+  bool HasLiveMajority(uint16_t slot) const {
+    const auto replicas = ring->Replicas(slot);
+    const auto is_alive = [this](NodeId node) { return liveness.IsAlive(node); };
+    return 2 * std::ranges::count_if(replicas, is_alive) > std::ssize(replicas);
+  }
+  // Whether peers vote on such rounds now. The home and one peer must be a majority.
+  bool HasVoters(uint16_t slot, uint8_t w) const {
+    return WantsMajority(slot, w) && ring->Replicas(slot).size() <= 3 && HasLiveMajority(slot);
+  }
+  // Whether a SET's second version may be on its way. A write from another site gets none.
+  bool AwaitsSecondVersion(const Object& object, const Now& now) const {
+    return other_sites == nullptr &&
+           cartwheel::AwaitsSecondVersion(object, now.wall_ms - 2 * options.replica_timeout_ms);
+  }
+  // Two homes cannot both win a vote. So if this one stalls, the first of the other two replicas
+  // may run its programs at once. Returns 0 if they must wait.
+  NodeId StandInFor(NodeId home, uint16_t slot, uint8_t w) const {
+    const auto replicas = ring->Replicas(slot);
+    if (replicas.size() != 3 || ring->in_motion() || !WantsMajority(slot, w) ||
+        !Contains(replicas, home))
+      return 0;
+    NodeId first = 0;
+    for (const NodeId node : replicas) {
+      if (node != home && !liveness.IsPrompt(node)) return 0;
+      if (node != home && first == 0 && !homes.IsOffDuty(node)) first = node;
+    }
+    return first;
   }
   bool IsFirstLiveReplica(uint16_t slot) const {
     return Replicates(slot, self()) && homes.FirstLive(slot) == self();

@@ -14,7 +14,7 @@
 namespace cartwheel {
 
 // What a parked message has waited for (cluster/shared/waits.h). Each includes those before it.
-enum class Waited : uint8_t { kNot, kForDisk, kForValue };
+enum class Waited : uint8_t { kNot, kForVote, kForDisk, kForValue };
 
 struct NodeStep {
   Now now;

@@ -15,6 +15,8 @@ inline constexpr size_t kSlowBytes = 1 << 20;  // a value of this size needs ext
 // From about this size, the bus carries a frame on a link of its own (Bus::kLargeFrame). So it may
 // overtake other frames, and they may overtake it.
 inline constexpr size_t kLargeMessageBytes = (4 << 20) - 128;
+// How often a round or a read looks whether a second version has come.
+inline constexpr int64_t kLookAgainUs = 2'000;
 inline constexpr int64_t kQuestionsPerLease = 5;
 // A receiver keeps what it has of a broken transfer for this long.
 inline constexpr int64_t kBrokenTransferUs = 300'000'000;

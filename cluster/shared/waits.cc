@@ -73,14 +73,39 @@ Waits::Parked* Waits::Park(const NodeStep& step, NodeId from, const Needs& needs
   return &parked;
 }
 
+// Past the bounds the message is dropped, as a link may do.
+Waits::Parked* Waits::ParkForVote(const NodeStep& step, NodeId from, const Position& place) {
+  if (for_votes_.size() >= kMostParked || vote_bytes_ > options_->budgets.ParkedMessages())
+    return &dropped_;
+  Parked& parked = for_votes_.emplace_back();
+  parked.from = from;
+  parked.waited = std::max(step.waited, Waited::kForVote);
+  parked.is_for_vote = true;
+  parked.lines = {place};
+  return &parked;
+}
+
 void Waits::Keep(Fields fields, const Bytes& source, Parked* parked) {
   if (parked == &dropped_) return;
   parked->source = source;
   for (const std::string_view field : fields) {
     parked->fields.push_back(source.Keep(field));
-    if (parked->waited == Waited::kForDisk) parked->bytes += field.size();
+    if (parked->waited != Waited::kForValue) parked->bytes += field.size();
   }
-  bytes_ += parked->bytes;
+  (parked->is_for_vote ? vote_bytes_ : bytes_) += parked->bytes;
+}
+
+std::optional<Waits::Parked> Waits::TakeFreed() {
+  if (MayBeFreed()) {
+    seen_releases_ = holds_->releases();
+    for (Parked& parked : std::exchange(for_votes_, {}))
+      (holds_->Delays(parked.lines[0]) ? for_votes_ : freed_).push_back(std::move(parked));
+  }
+  if (freed_.empty()) return std::nullopt;
+  Parked parked = std::move(freed_.front());
+  freed_.pop_front();
+  vote_bytes_ -= parked.bytes;
+  return parked;
 }
 
 void Waits::KeepEncoded(std::string_view frame, Parked* parked) {
@@ -106,7 +131,7 @@ void Waits::OnMemoryReady(uint64_t id) {
 }
 
 std::optional<Waits::Parked> Waits::TakeNext() {
-  if (ready_.empty() && !IsCrowded()) return std::nullopt;
+  if (ready_.empty() && !IsCrowded()) return TakeFreed();
   // The oldest message is the first in all its lines.
   const uint64_t id = ready_.empty() ? for_disk_.begin()->first : ready_.front();
   if (!ready_.empty()) ready_.pop_front();

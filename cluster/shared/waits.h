@@ -5,6 +5,8 @@
 // An operation of this node waits in its own stage. A peer's message is *parked* here, as if its
 // link had delayed it. Parked messages stand in *lines*, so that those of one key keep their order.
 // Only a wait for a large value stands in no line, because it may take seconds.
+//
+// A plain write is also parked while a vote delays one of its keys (key_holds.h).
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -23,6 +25,7 @@
 #include "cluster/api/status_counters.h"
 #include "cluster/replica/replica.h"
 #include "cluster/ring/node_options.h"
+#include "cluster/shared/key_holds.h"
 #include "cluster/shared/node_step.h"
 
 namespace cartwheel {
@@ -44,8 +47,9 @@ struct Needs {
 
 class Waits {
  public:
-  Waits(const NodeOptions* options, const Replica* replica, StatusCounters* counters)
-      : options_(options), replica_(replica), counters_(counters) {}
+  Waits(const NodeOptions* options, const Replica* replica, const KeyHolds* holds,
+        StatusCounters* counters)
+      : options_(options), replica_(replica), holds_(holds), counters_(counters) {}
 
   bool IsLarge(size_t value_bytes) const { return value_bytes > options_->large_value_bytes; }
   // Whether a message about the record would be parked.
@@ -66,15 +70,17 @@ class Waits {
     const Waited enough = needs.value_bytes != 0 ? Waited::kForValue : Waited::kForDisk;
     if (step.waited >= enough || (!MayWait(needs) && last_in_line_.empty())) return true;
     Parked* const parked = Park(step, from, needs);
-    if (parked == nullptr) return true;
-    if (step.fields.empty()) {
-      std::string frame;
-      Encode(message, &frame);
-      KeepEncoded(frame, parked);
-    } else {
-      Keep(step.fields, step.source, parked);
-    }
-    return false;
+    if (parked != nullptr) KeepMessage(step, message, parked);
+    return parked == nullptr;
+  }
+  // The same for a plain write of these places.
+  template <typename Message>
+  [[nodiscard]] bool MayWrite(const NodeStep& step, NodeId from, const Message& message,
+                              std::span<const Position> places) {
+    const auto delayed =
+        std::ranges::find_if(places, [this](const Position& one) { return holds_->Delays(one); });
+    if (delayed != places.end()) KeepMessage(step, message, ParkForVote(step, from, *delayed));
+    return delayed == places.end();
   }
 
   void OnMemoryReady(uint64_t id);
@@ -88,7 +94,7 @@ class Waits {
   }
   bool HasParked() const { return !last_in_line_.empty(); }
   // Whether Resume has something to do.
-  bool HasWork() const { return !ready_.empty() || IsCrowded(); }
+  bool HasWork() const { return !ready_.empty() || IsCrowded() || MayBeFreed(); }
 
   // Past these bounds, the oldest messages run without their records. The loop then waits for the
   // disk, and so takes no new messages.
@@ -105,6 +111,7 @@ class Waits {
     size_t bytes = 0;
     std::vector<Position> lines;
     bool is_fetched = false;
+    bool is_for_vote = false;
     size_t ahead = 0;              // the messages just before it in its lines
     std::vector<uint64_t> behind;  // and those just behind it
   };
@@ -119,17 +126,32 @@ class Waits {
   bool Ask(const NodeStep& step, uint64_t id, const Needs& needs);
   // Returns nullptr if the message need not wait.
   Parked* Park(const NodeStep& step, NodeId from, const Needs& needs);
+  Parked* ParkForVote(const NodeStep& step, NodeId from, const Position& place);
+  bool MayBeFreed() const { return !for_votes_.empty() && holds_->releases() != seen_releases_; }
+  std::optional<Parked> TakeFreed();
+  template <typename Message>
+  void KeepMessage(const NodeStep& step, const Message& message, Parked* parked) {
+    if (!step.fields.empty()) return Keep(step.fields, step.source, parked);
+    std::string frame;
+    Encode(message, &frame);
+    KeepEncoded(frame, parked);
+  }
   void Keep(Fields fields, const Bytes& source, Parked* parked);
   void KeepEncoded(std::string_view frame, Parked* parked);
   std::optional<Parked> TakeNext();
 
   const NodeOptions* options_;
   const Replica* replica_;
+  const KeyHolds* holds_;
   StatusCounters* counters_;
   uint64_t last_id_ = uint64_t{1} << 63;  // above the ids of operations
   std::map<uint64_t, Parked> for_disk_;
   std::map<uint64_t, Parked> for_values_;
+  std::deque<Parked> for_votes_;  // its only line is the place that it waits for
+  std::deque<Parked> freed_;
+  uint64_t seen_releases_ = 0;
   size_t bytes_ = 0;  // of for_disk_
+  size_t vote_bytes_ = 0;
   std::map<Position, uint64_t> last_in_line_;
   std::deque<uint64_t> ready_;
   Parked dropped_;

@@ -26,6 +26,42 @@ void Witness::Keep(std::string_view receipts, int64_t now_us) {
   receipts_.WithRoom(kMostReceiptBytes - receipts.size(), now_us).append(receipts);
 }
 
+std::string Witness::DeniedOf(std::string_view names) const {
+  std::string denied;
+  if (denied_.newer.empty() && denied_.older.empty()) return denied;
+  ForEachName(names, [&](uint64_t name) {
+    if (HasDenied(name)) PutFixed64(&denied, name);
+  });
+  return denied;
+}
+
+void Witness::Keep(const Batch& batch, int64_t now_us) {
+  Keep(batch.receipts, now_us);
+  const size_t bytes = batch.receipts.size() + batch.writes.size();
+  if (batch.receipts.empty() || bytes > kMostReceiptBytes / 2) return;
+  Writer out(&batches_.WithRoom(kMostReceiptBytes - bytes, now_us));
+  out.Fixed64(batch.home);
+  out.Varint(batch.slot);
+  out.Bytes(batch.receipts);
+  out.Bytes(batch.writes);
+}
+
+std::vector<Witness::Batch> Witness::BatchesOf(std::string_view names) const {
+  const auto wanted = SetOfNames(names);
+  std::vector<Batch> found;
+  for (const std::string* half : {&batches_.older, &batches_.newer}) {
+    for (Reader in(*half); in.ok() && !in.done();) {
+      const Batch batch{in.Fixed64(), static_cast<uint16_t>(in.Varint()), in.Bytes(), in.Bytes()};
+      bool is_wanted = false;
+      ForEachReceipt(batch.receipts, [&](uint64_t name, std::string_view) {
+        is_wanted = is_wanted || wanted.contains(name);
+      });
+      if (is_wanted) found.push_back(batch);
+    }
+  }
+  return found;
+}
+
 std::string Witness::Deny(std::string_view names, int64_t now_us) {
   auto unseen = SetOfNames(names);
   for (const std::string* half : {&noted_.older, &noted_.newer}) {

@@ -5,10 +5,12 @@
 // - A *witness* is any node of the slot's preference list that remembers the slot's programs.
 // - A *name* is a random number that the coordinator gives a program each time that it sends it.
 // - A *receipt* is a program's name and outcome, which the home sends with the program's writes.
+//   One without an outcome says that the program's round was voided.
 // - A witness *denies* a name if a coordinator asks about it before the witness has recorded it.
 //
-// A program runs only after R nodes have recorded its name. A witness never records a name that it
-// has denied. A witness keeps all this in memory only, and tells how far back it remembers.
+// A program takes effect only after R nodes, or a voter, have recorded its name. A witness never
+// records a name that it has denied. A witness keeps all this in memory only, and tells how far
+// back it remembers.
 //
 //   names    := { name:fixed64 }
 //   receipts := { name:fixed64 length:fixed32 outcome }
@@ -20,8 +22,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/coding.h"
+#include "cluster/api/types.h"
 
 namespace cartwheel {
 
@@ -48,13 +52,28 @@ class Witness {
   static constexpr size_t kMostNames = 128 << 10;
   static constexpr size_t kMostReceiptBytes = 2 << 20;
 
-  explicit Witness(int64_t now_us = 0) : noted_(now_us), denied_(now_us), receipts_(now_us) {}
+  explicit Witness(int64_t now_us = 0)
+      : noted_(now_us), denied_(now_us), receipts_(now_us), batches_(now_us) {}
 
   // Records the names of programs that are about to run. Returns the denied ones: they must not
   // run.
   std::string Note(std::string_view names, int64_t now_us);
+  // The same without recording any.
+  std::string DeniedOf(std::string_view names) const;
   // Keeps the receipts of programs whose writes this node has stored.
   void Keep(std::string_view receipts, int64_t now_us);
+
+  // A round on which this node has voted yes.
+  struct Batch {
+    NodeId home = 0;
+    uint16_t slot = 0;
+    std::string_view receipts;
+    std::string_view writes;
+  };
+  // Keeps its receipts, and its writes unless they are large.
+  void Keep(const Batch& batch, int64_t now_us);
+  // The kept batches with a receipt for one of the names. They last until the next Keep.
+  std::vector<Batch> BatchesOf(std::string_view names) const;
 
   // Denies the names that this node has not recorded, and returns them.
   std::string Deny(std::string_view names, int64_t now_us);
@@ -91,6 +110,7 @@ class Witness {
   Memory<std::string> noted_;
   Memory<absl::flat_hash_set<uint64_t>> denied_;
   Memory<std::string> receipts_;
+  Memory<std::string> batches_;  // { home:fixed64 slot:varint receipts:bytes writes:bytes }
 };
 
 }  // namespace cartwheel

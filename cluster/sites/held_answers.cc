@@ -183,7 +183,9 @@ NodeId HeldAnswers::SpreaderOf(const Held& held) const {
     return database->election().home().node;
   }
   const auto* const ran = std::get_if<ProgramAnswer>(&held.answer.result);
-  return ran != nullptr ? ran->home : context_->self();
+  if (ran != nullptr) return ran->home;
+  const auto* const removal = std::get_if<DeleteAnswer>(&held.answer.result);
+  return removal != nullptr && removal->home != 0 ? removal->home : context_->self();
 }
 
 void HeldAnswers::Await(const NodeStep& step, Spread spread) {

@@ -11,6 +11,7 @@ from scale_mutants import SCALE_MUTANTS
 from site_mutants import SITE_MUTANTS
 from storage_mutants import STORAGE_MUTANTS
 from strict_mutants import STRICT_MUTANTS
+from vote_mutants import VOTE_MUTANTS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -100,7 +101,7 @@ MUTANTS = [
     ("the highest counter ignores single dots", "storage/causal_context.cc",
      "if (after != cloud_.begin() && std::prev(after)->actor == actor)", "if (false)", STORAGE),
     ("a node continues under an old run's mark", "cluster/replica/replica.cc",
-     "if (*mark >= births_.era()) {", "if (*mark != 0) {", CLUSTER),
+     "if (births_.MayCountUnder(*mark)) {", "if (*mark != 0) {", CLUSTER),
     ("a mark survives amnesia", "cluster/replica/replica_merge.cc",
      "      ++counters_->clock_amnesia;\n      mark = 0;", "      ++counters_->clock_amnesia;", CLUSTER),
     ("a client that knows more of us is not heard", "cluster/replica/replica.cc",
@@ -354,7 +355,7 @@ MUTANTS = [
     ("a replica with another placement counts when a leaf goes", "cluster/repair/left_overs.cc",
      "response.placement == context_->placement() && ", "", CLUSTER),
     ("simulated: dots come of a counter per key", "cluster/replica/replica.cc",
-     "  if (*mark >= births_.era()) {\n    const Actor actor{self_, *mark};",
+     "  if (births_.MayCountUnder(*mark)) {\n    const Actor actor{self_, *mark};",
      "  if (true) {\n    const Actor actor{self_, 1};", SIMULATION),
     ("simulated: contexts claim unseen dots", "storage/causal_context.cc",
      "  if (run.first - 1 > below) {\n", "  if (false) {\n", SIMULATION),
@@ -495,5 +496,5 @@ MUTANTS = [
     ("a batch of SETs needs no W copies", "cluster/quorum/writes/write_batches.cc",
      " && batch.write.Enough(batch.replicas))", ")", SIMULATION),
     *STRICT_MUTANTS, *INPUT_MUTANTS, *ORIGIN_MUTANTS, *RUN_MUTANTS, *SITE_MUTANTS, *STORAGE_MUTANTS,
-    *SCALE_MUTANTS, *DOCUMENT_MUTANTS, *LEASE_MUTANTS,
+    *SCALE_MUTANTS, *DOCUMENT_MUTANTS, *LEASE_MUTANTS, *VOTE_MUTANTS,
 ]

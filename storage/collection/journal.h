@@ -57,6 +57,8 @@ class Journal {
   Mark SetMark(const Object& object, uint64_t next) const;
   // Also opens an ended journal again.
   void Rollback(const Mark& mark, Object* object);
+  // Takes back all changes since Begin.
+  void Undo(Object* object) { Rollback(begin_, object); }
   // Returns the object as it was at Begin. The journal must have ended.
   Object TakeOriginal();
 

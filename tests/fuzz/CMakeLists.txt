@@ -30,7 +30,7 @@ foreach(source ${fuzz_sources})
   elseif(name STREQUAL "bus")
     list(APPEND parts forger/forger.cc forger/forger_data.cc forger/forger_control.cc
       forger/forger_batches.cc forger/forger_programs.cc forger/forger_strict.cc
-      forger/forger_leases.cc forger/forger_search.cc forger/forger_sites.cc
+      forger/forger_leases.cc forger/forger_search.cc forger/forger_sites.cc forger/forger_votes.cc
       forger/sample_commands.cc)
   endif()
   add_executable(${target} ${parts})

@@ -12,6 +12,7 @@
 #include "storage/context_token.h"
 #include "storage/record.h"
 #include "storage/sibling_copy.h"
+#include "tests/releases.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world/world.h"
 #include "tests/times.h"
@@ -156,6 +157,7 @@ class Stage : public WorldObserver {
     setting("n", &options.settings.n);
     setting("r", &options.settings.r);
     setting("w", &options.settings.w);
+    if (line.options.contains("last-release")) options.release = kLastRelease;
     const auto age = line.options.find("tombstone-age");
     if (age != line.options.end()) options.tombstone_min_age_ms = ParseTime(age->second) / kMs;
     options.min_latency_us = options.max_latency_us = kMs;

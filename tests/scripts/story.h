@@ -5,6 +5,7 @@
 //   nodes COUNT [n=N] [r=R] [w=W]       Starts a ring of COUNT nodes, numbered from 1.
 //                                       With anti-entropy=on, they compare their data.
 //                                       With tombstone-age=10s, they drop dead versions that early.
+//                                       With last-release=yes, they run the release before.
 //   set NODE KEY VALUE                  Sends a plain SET through that node. Likewise:
 //                                       get, del NODE KEY; incr NODE KEY [AMOUNT];
 //                                       append, setnx NODE KEY VALUE; expire NODE KEY TIME

@@ -87,8 +87,7 @@ seed_range(pipelines 1 20 ${double} --pipelines --seconds 20
 seed_range(sites 1 10 ${half} --sites --seconds 20)
 seed_range(leases 1 16 ${double} --leases --seconds 10)
 seed_range(races 0 8 64 --races --seconds 10)
-# This seed has no fault, and no plain DEL.
-simulation_test(simulation_calm_races "" --races --no-strict --seed 0 --seconds 20)
+seed_range(voted_races 0 16 128 --races --no-strict --seconds 10)
 # The other checks hold with read leases, too.
 seed_range(leased 600000 3 ${quarter} --read-lease 100 --seconds 20)
 seed_range(leased_cache 600000 3 ${quarter} --read-lease 100 --cache --seconds 60)

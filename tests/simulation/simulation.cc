@@ -165,6 +165,9 @@ class Run : public SeedRun {
     nemesis_.OnNodeDown(node);
   }
   void OnStep(int, const CausalContext* given) override { given_ = given; }
+  void OnVote(int node, int home, const KeyName& key) override {
+    checker_.OnVote(World::IdOf(node), World::IdOf(home), key.bytes);
+  }
   void OnPut(int node, const Position& position, std::string_view image) override {
     if (options_.trace) TraceStored(node, position, image);
     if (HasOwnChecks(image)) return;

@@ -9,6 +9,7 @@
 #include "cluster/links/long_turns.h"
 #include "cluster/quorum/operations/client_answers.h"
 #include "commands/collections/put_back.h"
+#include "commands/programs.h"
 #include "commands/reading_calls.h"
 
 namespace cartwheel {
@@ -43,6 +44,21 @@ void Forwarder::Start(const NodeStep& step, uint64_t client, ProgramOperation&& 
   if (MayWait(operation.call))
     return TryNext(step, clients_->Add(step, client, std::move(operation)));
   PassOn(step, AddOwn(step, client, std::move(operation)));
+}
+
+void Forwarder::Start(const NodeStep& step, uint64_t client, DeleteOperation&& operation) {
+  ++context_->counters.writes;
+  ProgramCall call;
+  call.commands.push_back({operation.key.db, FindProgram("del"), {"del", operation.key.bytes}});
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  ForwardedProgram* const program = AddOwn(step, client,
+                                           {.key = std::move(operation.key),
+                                            .call = std::move(bytes),
+                                            .r = operation.r,
+                                            .w = operation.w});
+  program->is_deletion = true;
+  PassOn(step, program);
 }
 
 void Forwarder::TryNext(const NodeStep& step, uint64_t number) {
@@ -108,7 +124,12 @@ void Forwarder::PassOn(const NodeStep& step, ForwardedProgram* program) {
   const NodeId first = homes.Of(slot);
   NodeId home = able != list.end() ? *able : first;
   if (first == context_->self() && home != first) ++context_->counters.disk_full_refusals;
-  program->head.passed = home != first;  // the slot's usual home has no room
+  const bool stalls =
+      !context_->liveness.IsPrompt(home) && (homes.WayTo(home) == home || homes.IsInDoubt(home));
+  if (const NodeId next = stalls ? context_->StandInFor(home, slot, program->head.w) : 0;
+      next != 0 && may_act(next))
+    home = next;
+  program->head.passed = home != first;  // the slot's usual home stalls, or has no room
   if (home == context_->self() && !program->cleared) {
     // While reads switch, the old home may still be at work, so ask it first. It runs the program,
     // or says that it has stopped.
@@ -201,7 +222,16 @@ void Forwarder::AwaitHome(const NodeStep& step, ForwardedProgram* program, NodeI
   program->inquire_us = step.now.mono_us + programs_->StageUs(*program);
   // If the home stays silent, the peers' verdict on it should be there before the inquiry.
   if (program->is_own) program->doubt_us = program->inquire_us - context_->timeouts.ReplicaUs() / 2;
+  if (MayFailOver(*program))
+    program->doubt_us =
+        std::min(program->doubt_us, step.now.mono_us + context_->PatienceUs(node) / 2);
   programs_->Schedule(*program);
+}
+
+// A program that stops its home for long would stop the next one, too.
+bool Forwarder::MayFailOver(const ForwardedProgram& program) const {
+  return program.is_own && !program.has_failed_over && program.transfer_us == 0 &&
+         context_->StandInFor(program.home, program.head.slot, program.head.w) != 0;
 }
 
 uint64_t Forwarder::Adopt(const NodeStep& step, uint64_t client, ProgramOperation&& operation,
@@ -354,6 +384,11 @@ void Forwarder::ActOn(const NodeStep& step, ForwardedProgram* program, ProgramRe
     case ProgramStatus::kDone:
       NoteRun(*program);
       if (PutsBackIfGone(step, *program, text)) return Finish(step, program, after, Unknown{});
+      if (program->is_deletion && text.starts_with(':'))
+        return Finish(step, program, after, DeleteAnswer{text == ":1\r\n", response.home});
+      if (program->is_deletion)
+        return Finish(step, program, after,
+                      Status{ErrorCode::kFull, "no room on the nodes that store this key"});
       return Finish(step, program, after,
                     ProgramAnswer{std::move(response.outcome), response.home});
     case ProgramStatus::kWaits:

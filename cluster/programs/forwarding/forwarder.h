@@ -38,6 +38,10 @@ class Forwarder {
         keeper_(keeper) {}
 
   void Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
+  // Whether the sent program may leave its home as soon as that stalls.
+  bool MayFailOver(const ForwardedProgram& program) const;
+  // Runs a DEL as a program. Its client gets a DeleteAnswer all the same.
+  void Start(const NodeStep& step, uint64_t client, DeleteOperation&& operation);
   // Sends the next program of the client with that WaitingClient::number, if it has one.
   void TryNext(const NodeStep& step, uint64_t number);
   // Sends the program that puts back the elements of the lost pop with this name.

@@ -11,30 +11,33 @@
 
 namespace cartwheel {
 
-void Inquiries::Inquire(const NodeStep& step, NodeId home, bool is_lost) {
+void Inquiries::Inquire(const NodeStep& step, NodeId home, Cause cause) {
   batches_->UnfoldAll(step);
+  const bool is_early = cause == Cause::kStalls;
   std::vector<ForwardedProgram*> sent;
   programs_->ForEach([&](ForwardedProgram* program) {
-    if (program->home == home && !program->is_lost) sent.push_back(program);
+    if (program->home == home && !program->is_lost && (program->is_own || !is_early))
+      sent.push_back(program);
   });
   if (sent.empty()) return;
   Sort(&sent, {}, &ForwardedProgram::serial);
   std::vector<Inquiry::Program> programs;
   for (ForwardedProgram* const program : sent) {
-    program->is_lost = is_lost;
-    program->inquire_us = kNoDeadline;
+    program->is_lost = cause == Cause::kLinkLost;
+    program->has_failed_over = program->has_failed_over || is_early;
+    if (!is_early) program->inquire_us = kNoDeadline;
     programs_->Schedule(*program);
     if (program->is_own) forwarder_->CloseLane(*program);
     programs.push_back(
         {program->head, program->id, OnlyReads(program->call, context_->options.programs)});
   }
-  inquiries_.emplace_back(context_, home, std::move(programs)).Tick(step);
+  inquiries_.emplace_back(context_, home, std::move(programs), is_early).Tick(step);
 }
 
 void Inquiries::Suspect(const NodeStep& step, NodeId home) {
   context_->liveness.Suspect(home);
   clients_->RenewSoon();
-  Inquire(step, home, false);
+  Inquire(step, home, Cause::kTimeout);
 }
 
 void Inquiries::OnResponse(const NodeStep& step, NodeId from, const InquiryResponse& response) {
@@ -98,11 +101,17 @@ void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
   for (const Inquiry::Program& asked : inquiry.programs()) {
     ForwardedProgram* const program = programs_->Find(asked.id);
     if (program == nullptr) continue;
-    if (inquiry.VerdictOn(asked) == Verdict::kOpen && !GivesUp(inquiry, *program)) continue;
-    if (asked.only_reads && held_slots.contains(asked.slot)) forwarder_->StepAside(step, program);
+    const Verdict verdict = inquiry.VerdictOn(asked);
+    if (verdict == Verdict::kOpen && !GivesUp(inquiry, *program)) continue;
     const Inquiry::Program* const last = last_run[asked.slot];
-    const bool keeps_order = !asked.may_wait() && !asked.only_reads;
-    Settle(step, inquiry, asked, program, keeps_order && last != nullptr && last > &asked);
+    const bool is_overtaken =
+        !asked.may_wait() && !asked.only_reads && last != nullptr && last > &asked;
+    // It may have run without writes, and so without a receipt. Its home may still answer.
+    if (is_overtaken && verdict == Verdict::kNeverRuns && inquiry.is_early()) continue;
+    if (asked.only_reads && held_slots.contains(asked.slot)) forwarder_->StepAside(step, program);
+    CODE_PROBE_IF(context_, "programs/vote-program-leaves-stalled-home",
+                  inquiry.is_early() && verdict == Verdict::kNeverRuns);
+    Settle(step, inquiry, asked, program, is_overtaken);
   }
 }
 

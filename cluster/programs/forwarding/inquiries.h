@@ -27,9 +27,10 @@ class Inquiries {
         forwarder_(forwarder),
         batches_(batches) {}
 
-  // Asks the witnesses about all programs that this node has sent to the home. `is_lost`: the link
-  // is gone, so the home's own answers will not come.
-  void Inquire(const NodeStep& step, NodeId home, bool is_lost);
+  // After kLinkLost, the home's own answers will not come.
+  enum class Cause : uint8_t { kStalls, kTimeout, kLinkLost };
+  // Asks the witnesses about all programs that are at that node.
+  void Inquire(const NodeStep& step, NodeId home, Cause cause);
   // The home has not answered in time.
   void Suspect(const NodeStep& step, NodeId home);
   void OnResponse(const NodeStep& step, NodeId from, const InquiryResponse& response);

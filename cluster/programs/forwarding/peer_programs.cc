@@ -128,7 +128,8 @@ void PeerPrograms::Take(const NodeStep& step, NodeId from, const ProgramRequest&
   const int most_passed = context_->homes.IsOffDuty(context_->self()) ? kMostPassed : 1;
   const bool reaches = context_->liveness.IsAlive(home);
   const bool is_home = hands_over || home == context_->self() ||
-                       (before == 0 && reaches && request.passed >= most_passed);
+                       (before == 0 && request.passed >= most_passed &&
+                        (reaches || context_->StandInFor(home, slot, head.w) == context_->self()));
   const bool may_go = is_home ? hands_over || !hand_over_->holds() : reaches;
   if (is_home && may_go && last_kept_.empty())
     return home_->Run(step, head, step.source.Keep(request.call));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/programs/in_place/batch_coding.h"
+#include "cluster/quorum/operations/candidates.h"
 
 namespace cartwheel {
 
@@ -52,7 +53,7 @@ ProgramBatches::Batch* ProgramBatches::BatchFor(const NodeStep& step, uint16_t s
   const NodeId home = context_->homes.Of(slot);
   const bool is_ready = home == context_->self()
                             ? !hand_over_->holds() && !context_->replica.disk().Full()
-                            : context_->liveness.IsAlive(home);
+                            : context_->liveness.IsPrompt(home);
   if (!is_ready || !context_->homes.MayBeHome(home) || !context_->Replicates(slot, home))
     return nullptr;
   Batch& batch = unsent_[list];
@@ -82,6 +83,8 @@ void ProgramBatches::Send(const NodeStep& step, uint64_t list) {
   batch.open = batch.items.size();
   // That is ForwardedProgram::doubt_us, its first deadline.
   batch.due_us = step.now.mono_us + context_->timeouts.ReplicaUs() / 2;
+  if (MayFailOver(batch))
+    batch.due_us = std::min(batch.due_us, step.now.mono_us + context_->PatienceUs(batch.home) / 2);
   due_us_ = std::min(due_us_, batch.due_us);
   CHECK(sent_.insert(std::move(node)).inserted);
   if (batch.home == context_->self()) return RunHere(step, &batch);
@@ -210,6 +213,21 @@ void ProgramBatches::UnfoldAll(const NodeStep& step) {
   for (auto& [request, batch] : sent_) Unfold(step, &batch);
 }
 
+bool ProgramBatches::MayFailOver(const Batch& batch) const {
+  return batch.home != context_->self() &&
+         context_->StandInFor(batch.home, batch.head.slot, batch.head.w) != 0;
+}
+
+// A home that is only busy answers a ping, and its batch need not unfold yet.
+bool ProgramBatches::WaitsOn(const NodeStep& step, Batch* batch) {
+  const int64_t now_us = step.now.mono_us;
+  const int64_t last_us = batch->started_us + context_->timeouts.ReplicaUs() / 2;
+  if (batch->has_unfolded || now_us >= last_us) return false;
+  if (now_us - batch->due_us <= kLateForDoubtUs) Doubt(context_, step, batch->home);
+  batch->due_us = std::min(last_us, now_us + context_->PatienceUs(batch->home) / 2);
+  return context_->liveness.IsPrompt(batch->home);
+}
+
 void ProgramBatches::Tick(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
   if (due_us_ > now_us) return;
@@ -219,7 +237,7 @@ void ProgramBatches::Tick(const NodeStep& step) {
   };
   for (auto at = sent_.begin(); at != sent_.end();) {
     Batch& batch = at->second;
-    if (batch.due_us <= now_us) {
+    if (batch.due_us <= now_us && !WaitsOn(step, &batch)) {
       Unfold(step, &batch);
       batch.due_us = now_us + context_->timeouts.ReplicaUs() / 2;
     }

@@ -76,6 +76,8 @@ class ProgramBatches final : public OwnAnswers {
   Batch* BatchFor(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
   void Send(const NodeStep& step, uint64_t list);
   void RunHere(const NodeStep& step, Batch* batch);
+  bool MayFailOver(const Batch& batch) const;
+  bool WaitsOn(const NodeStep& step, Batch* batch);
   void Unfold(const NodeStep& step, Batch* batch);
   void AnswerUnfolded(const NodeStep& step, const Batch& batch, const BatchResponse& response,
                       uint64_t after);

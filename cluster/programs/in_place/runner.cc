@@ -4,18 +4,17 @@
 #include <array>
 #include <utility>
 
-#include "cluster/messages/written.h"
 #include "cluster/programs/in_place/batch_coding.h"
 #include "cluster/pubsub/expired_events.h"
 #include "commands/programs.h"
-#include "storage/collection/edit.h"
 #include "storage/collection/liveness.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
 namespace {
 
-constexpr size_t kMostGroupKeys = 16;
+// A run whose keys stay unstored ends at this size.
+constexpr size_t kMostUnstoredBytes = 2 << 20;
 
 // Such commands can share a group: none uses another key, or shows a key's uses or stored form.
 [[gnu::always_inline]] inline bool IsSimple(const CommandRun& run,
@@ -42,22 +41,6 @@ uint64_t WorkOf(const ProgramCall& call, const ProgramSettings& settings) {
   return may_be_long ? settings.inline_work / kShareOfScripts : settings.inline_work;
 }
 
-Events NewEvents(NodeContext* context, const Workspace::Entry& entry, uint64_t mark,
-                 int64_t wall_ms, uint64_t time) {
-  return {.next = context->replica.FirstDot(entry.object, mark, wall_ms),
-          .time = time,
-          .operation = context->NewOperation(),
-          .notes_removals = context->replica.NotesRemovals(entry.key.db)};
-}
-
-bool HasEvents(const Workspace::Entry& entry) { return entry.events && !entry.events->empty(); }
-
-// Deleting a key that has never been there leaves nothing.
-bool NeedsStoring(const Workspace::Entry& entry, const VersionHead& head) {
-  return HasEvents(entry) ||
-         (entry.changed && (!entry.versions.empty() || entry.had_value || head.hash != 0));
-}
-
 }  // namespace
 
 Runner::Runner(NodeContext* context, bool is_strict) : context_(context), is_strict_(is_strict) {
@@ -70,6 +53,9 @@ void Runner::BeginWrites(const NodeStep& step, WriteHost* host) {
   step_ = &step;
   write_host_ = host;
   writes_ = host != nullptr ? host->writes() : nullptr;
+  unstored_ = host != nullptr ? host->unstored() : nullptr;
+  unstored_bytes_ = 0;
+  if (unstored_ != nullptr) taken_lows_.reset();
   burial_ = host != nullptr ? host->burial() : Burial::kNone;
 }
 
@@ -87,6 +73,7 @@ Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
   for (bool goes_on = true;
        goes_on && ran < run.commands.size() && !context_->replica.Refuses(true);) {
     goes_on = IsSimple(run, run.commands[ran]) ? RunGroup(run, &ran) : RunOther(run, &ran);
+    goes_on = goes_on && unstored_bytes_ < kMostUnstoredBytes;
   }
   StoreAll();
   return {ran, after_};
@@ -113,14 +100,32 @@ Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
     } else {
       return;
     }
-    group_.push_back(static_cast<uint8_t>(number));
+    group_.push_back(static_cast<uint32_t>(number));
+  }
+}
+
+// The same while the earlier keys stay.
+[[gnu::noinline]] void Runner::TakeMore(const CommandRun& run, size_t first) {
+  LookAhead(std::span(run.commands).subspan(first));
+  peeks_ = false;
+  group_.clear();
+  const size_t end = std::min(run.commands.size(), first + kMostGroupKeys);
+  for (size_t index = first; index < end && IsSimple(run, run.commands[index]); ++index) {
+    const CommandRun::Command& command = run.commands[index];
+    const KeyRef key{command.at, command.db, run.KeyOf(command)};
+    const Workspace::Entry* const kept =
+        MayBeTaken(key.position) ? workspace_.FindAdded({key.db, key.bytes}) : nullptr;
+    if (kept != nullptr) UseAgain(key, kept->number);
+    if (kept == nullptr && !Take(key, index)) return;
+    group_.push_back(
+        static_cast<uint32_t>((kept != nullptr ? *kept : workspace_.entries().back()).number));
   }
 }
 
 // These two count the commands that they run, and return whether more may follow.
 [[gnu::flatten, gnu::noinline]] bool Runner::RunGroup(const CommandRun& run, size_t* ran) {
-  StoreAll();
-  TakeGroup(run, *ran);
+  if (unstored_ == nullptr) StoreAll();
+  unstored_ == nullptr ? TakeGroup(run, *ran) : TakeMore(run, *ran);
   const uint64_t work = context_->options.programs.inline_work;
   for (size_t i = 0; i < group_.size(); ++i) {
     if (i % BlockList::kMostLookedAhead == 0) LookAtElements(run, *ran, i);
@@ -168,7 +173,9 @@ bool Runner::RunOther(const CommandRun& run, size_t* ran) {
   if (command.keys.count > 1 && !MayUseAll(call_)) return false;
   // The scripts of a job queue use the same keys again and again.
   const bool is_script = (command.row->flags & kRunsScript) != 0;
-  if (!is_script || kept_slot_ != slot_ || workspace_.entries().size() > kMostGroupKeys) StoreAll();
+  const bool keeps =
+      is_script && kept_slot_ == slot_ && workspace_.entries().size() <= kMostGroupKeys;
+  if (!keeps && unstored_ == nullptr) StoreAll();
   if (is_script) kept_slot_ = slot_;
   const KeyRef key{command.at, command.db, run.KeyOf(command)};
   const Workspace::Entry* const kept = workspace_.FindAdded({key.db, key.bytes});
@@ -212,6 +219,7 @@ Ran Runner::RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot,
     return &outcome_;
   }
   host_ = nullptr;
+  unstored_ = nullptr;
   FillCall(run, command, &call_);
   Workspace::Entry& entry = workspace_.Add({command.db, run.KeyOf(command)}, view);
   workspace_.Expect(&entry, {command.db, run.KeyOf(command)});
@@ -265,6 +273,7 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
   *workspace_.meter() = WorkMeter(turn.Allowed(work));
   const bool has_run = cartwheel::RunCall(call, settings, wall_ms, reader, &workspace_, &outcome_);
   turn.Add(workspace_.meter()->spent());
+  if (unstored_ != nullptr && outcome_.changed) unstored_bytes_ += workspace_.WrittenBytes();
   return has_run;
 }
 
@@ -284,7 +293,9 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
   // All writes of the taken keys have one time. It must be later than the versions that they
   // replace.
   const bool is_late = time_ != 0 && time_ <= latest;
-  if (is_taken && (is_late || context_->waits.IsLarge(taken.head.record_bytes) ||
+  const bool is_unsettled = unstored_ != nullptr && !taken.is_cell &&
+                            context_->AwaitsSecondVersion(entry.object, step_->now);
+  if (is_taken && (is_late || is_unsettled || context_->waits.IsLarge(taken.head.record_bytes) ||
                    !host_->Trusts(key, command, taken.head))) {
     replica.GiveBack(key, &taken, &entry.object, false);
     is_taken = false;
@@ -297,6 +308,12 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
   latest_ = std::max(latest_, latest);
   after_ = std::max(after_, taken.head.sequence);
   if (taken.is_cell) entry.cell = &taken.cell;
+  if (unstored_ != nullptr) {
+    taken.is_cell ? unstored_->NoteBase(key, taken.head.hash, taken.cell)
+                  : unstored_->NoteBase(key, taken.head.hash, entry.object.context);
+    taken_lows_.set(key.position.low % kLowBits);
+    unstored_bytes_ += taken.head.record_bytes;
+  }
   if (is_strict_) host_->OnTaken(taken.is_cell ? DueOf(taken.cell) : DueOf(entry.object));
   if (context_->expired_events.AreWanted()) AnnounceIfExpired(&entry);
   entry.use = replica.Use(key, peeks_);
@@ -331,140 +348,6 @@ void Runner::UseAgain(const KeyRef& key, size_t number) {
 uint64_t Runner::Time() {
   if (time_ == 0) time_ = context_->replica.TimeAbove(latest_, step_->now.wall_ms);
   return time_;
-}
-
-Events Runner::FirstEvents(const Workspace::Entry& entry) {
-  // Read drops whatever a command writes.
-  if (host_ == nullptr)
-    return {.next = {Workspace::kNobody, 1}, .time = entry.object.LatestTime() + 1};
-  Taken& taken = taken_[entry.number];
-  Events events = NewEvents(context_, entry, taken.mark, step_->now.wall_ms, Time());
-  // If only keys with an expiry may be evicted, the replicas may need the whole collection.
-  const bool may_edit = writes_ == nullptr || context_->replica.evicts() != Evicts::kExpiring;
-  if (may_edit && taken.journal.Begin(entry.object, events.next)) events.journal = &taken.journal;
-  return events;
-}
-
-[[gnu::flatten, gnu::noinline]] void Runner::StoreAll() {
-  if (workspace_.entries().empty() && !workspace_.misses()) return kept_slot_.reset();
-  for (Workspace::Entry& entry : workspace_.entries()) {
-    Taken& taken = taken_[entry.number];
-    const KeyRef key{taken.position, entry.key.db, entry.key.bytes};
-    if (burial_ != Burial::kNone) BuryIfAbsent(taken.head, &entry);
-    const std::optional<uint64_t> sequence = Store(key, &entry, &taken);
-    after_ = std::max(after_, sequence.value_or(0));
-    if (sequence && context_->replica.is_cache() && write_host_ != nullptr)
-      write_host_->OnWrite(key, time_);
-    for (; taken.later_uses > 0; --taken.later_uses) context_->replica.Touch(key);
-    taken.journal.Reset(false, false);
-  }
-  workspace_.Clear();
-  if (taken_.size() > kMostGroupKeys) taken_.resize(kMostGroupKeys);
-  latest_ = time_ = 0;
-  kept_slot_.reset();
-}
-
-[[gnu::noinline]] void Runner::BuryIfAbsent(const VersionHead& head,
-                                            Workspace::Entry* entry) const {
-  const bool is_absent =
-      burial_ == Burial::kDead ? entry->type() == KeyType::kNone : head.hash == 0;
-  if (is_absent && !HasEvents(*entry) && context_->replica.Caches(entry->key.db))
-    entry->changed = entry->had_value = true;
-}
-
-// Returns the sequence of the write, if there is one.
-std::optional<uint64_t> Runner::Store(const KeyRef& key, Workspace::Entry* entry, Taken* taken) {
-  if (!NeedsStoring(*entry, taken->head)) {
-    if (taken->is_lent()) context_->replica.GiveBack(key, taken, &entry->object, false);
-    return std::nullopt;
-  }
-  if (entry->events) taken->mark = entry->events->next.actor.birth;
-  if (!entry->changed && entry->events->Journals()) return StoreJournal(key, entry, taken);
-  Replica& replica = context_->replica;
-  Versions& versions = entry->versions;
-  const bool is_small = versions.empty() ||
-                        (versions.size() == 1 && versions[0].bytes.size() <= Cell::kMostValueBytes);
-  if (taken->is_cell && !HasEvents(*entry) && is_small && replica.WritesInPlace(key)) {
-    const CellWrite write{context_->NewOperation(), Time(),
-                          versions.empty() ? nullptr : versions.data()};
-    const StoredBytes stored = replica.Overwrite(key, taken, write, step_->now.wall_ms);
-    if (writes_ != nullptr) AppendWritten({key.db, key.bytes}, stored.object, writes_->tail());
-    return stored.sequence;
-  }
-  entry->Inflate();
-  replica.GiveBack(key, taken, &entry->object, true);
-  return StoreObject(key, taken->head, taken->mark, Time(), entry);
-}
-
-// Takes the entry's object away.
-[[gnu::noinline]] uint64_t Runner::StoreObject(const KeyRef& key, const VersionHead& head,
-                                               uint64_t mark, uint64_t time,
-                                               Workspace::Entry* entry) {
-  LocalWrites& local = context_->local_writes;
-  if (!entry->changed) {
-    if (entry->ShowsDots()) entry->Disunite();
-    if (writes_ != nullptr) {
-      const std::string stand_in = write_host_->StandIn(key, &*entry->events, entry->object);
-      AppendWritten(entry->key, entry->events->delta, stand_in, writes_);
-    }
-    return local.Rewrite(key, {head, std::move(entry->object), mark}, step_->now);
-  }
-  if (is_strict_ && entry->versions.size() > 1) entry->versions.resize(1);
-  const Minted minted =
-      local.Overwrite(key, {head, std::move(entry->object), mark},
-                      {context_->NewOperation(), time, std::move(entry->versions)}, step_->now);
-  if (writes_ != nullptr) AppendWritten(entry->key, minted.delta, minted.encoded, writes_);
-  return minted.sequence;
-}
-
-[[gnu::noinline]] uint64_t Runner::StoreJournal(const KeyRef& key, Workspace::Entry* entry,
-                                                Taken* taken) {
-  const uint64_t hash = VersionHash(key.position, entry->object);
-  if (writes_ != nullptr) {
-    const Events& events = *entry->events;
-    const DotRun dots{events.next.actor, taken->journal.first().counter, events.next.counter - 1};
-    AppendWrittenBy({key.db, key.bytes}, writes_->tail(), [&](std::string* out) {
-      Edit::Encode({taken->head.hash, hash, events.time, dots}, taken->journal, out);
-    });
-  }
-  return context_->replica.StoreEdited(key, taken, &entry->object, hash);
-}
-
-// --- on copies ---
-
-void Runner::Equip(NodeContext* context, std::shared_ptr<const Copies> copies,
-                   Workspace::Loader load_late, Workspace* workspace) {
-  workspace->set_loader(std::move(load_late));
-  workspace->set_minter([context, all = std::move(copies)](const Workspace::Entry& entry) {
-    return NewEvents(context, entry, all->sources[entry.number].mark, all->wall_ms,
-                     all->time_of(entry));
-  });
-}
-
-void Runner::Unequip(Workspace* workspace) {
-  workspace->set_minter(nullptr);
-  workspace->set_loader(nullptr);
-  workspace->set_key_source(nullptr);
-}
-
-uint64_t Runner::StoreCopies(const NodeStep& step, const Copies& copies, Workspace* workspace,
-                             WriteHost* host) {
-  CHECK(workspace->entries().size() <= copies.sources.size());
-  BeginWrites(step, host);
-  workspace->Detach();
-  uint64_t after = 0;
-  for (Workspace::Entry& entry : workspace->entries()) {
-    const Copies::Source& source = copies.sources[entry.number];
-    if (burial_ != Burial::kNone) BuryIfAbsent(source.head, &entry);
-    if (!NeedsStoring(entry, source.head)) continue;
-    const KeyRef key{source.position, entry.key.db, entry.key.bytes, copies.hint_for};
-    const uint64_t time = entry.changed ? copies.time_of(entry) : entry.events->time;
-    // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): the condition rules that out
-    const uint64_t mark = entry.events ? entry.events->next.actor.birth : source.mark;
-    host->OnWrite(key, time);
-    after = std::max(after, StoreObject(key, source.head, mark, time, &entry));
-  }
-  return after;
 }
 
 }  // namespace cartwheel

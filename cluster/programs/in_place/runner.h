@@ -6,8 +6,12 @@
 // It stops before a command that it cannot finish at once: one that is long, or needs a key that is
 // cold, large, damaged or not allowed. That command has left no trace. Its host may then run it on
 // Copies. Either way, only this class gives programs their dots and stores their writes.
+//
+// If peers vote on the writes, it stores nothing. It then keeps all keys until the run ends, and
+// leaves the writes to the host's Unstored.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -17,11 +21,13 @@
 
 #include "cluster/api/run.h"
 #include "cluster/programs/in_place/copies.h"
+#include "cluster/programs/in_place/unstored.h"
 #include "cluster/replica/taken_key.h"
 #include "cluster/shared/node_context.h"
 #include "cluster/shared/node_step.h"
 #include "commands/program_call.h"
 #include "commands/workspace.h"
+#include "storage/collection/edit.h"
 
 namespace cartwheel {
 
@@ -34,6 +40,8 @@ class WriteHost {
  public:
   // Where the writes for the other replicas go (WritesRequest::writes).
   virtual Rope* writes() = 0;
+  // nullptr unless peers vote on them.
+  virtual Unstored* unstored() { return nullptr; }
   virtual Burial burial() const { return Burial::kNone; }
   // The key gets a write with that hybrid time. In place, only a cache is told so.
   virtual void OnWrite(const KeyRef& key, uint64_t time) = 0;
@@ -98,6 +106,8 @@ class Runner {
   bool WroteSeveralKeys() { return workspace_.WroteSeveralKeys(); }
 
  private:
+  static constexpr size_t kMostGroupKeys = 16;
+  static constexpr size_t kLowBits = 2048;
   struct Taken : TakenKey {
     Position position;
     uint32_t later_uses = 0;  // while it has no record that could count them
@@ -107,6 +117,8 @@ class Runner {
   void LookAhead(std::span<const CommandRun::Command> commands) const;
   void LookAtElements(const CommandRun& run, size_t first, size_t in_group) const;
   void TakeGroup(const CommandRun& run, size_t first);
+  void TakeMore(const CommandRun& run, size_t first);
+  bool MayBeTaken(const Position& position) const { return taken_lows_[position.low % kLowBits]; }
   bool RunGroup(const CommandRun& run, size_t* ran);
   bool RunOther(const CommandRun& run, size_t* ran);
   bool MayUseAll(const ProgramCall& call);
@@ -124,12 +136,13 @@ class Runner {
   void BuryIfAbsent(const VersionHead& head, Workspace::Entry* entry) const;
   std::optional<uint64_t> Store(const KeyRef& key, Workspace::Entry* entry, Taken* taken);
   uint64_t StoreJournal(const KeyRef& key, Workspace::Entry* entry, Taken* taken);
+  void KeepJournal(const KeyRef& key, const Edit::Head& head, Object* object, Taken* taken);
 
   NodeContext* context_;
   const bool is_strict_;
   Workspace workspace_;
-  std::deque<Taken> taken_;     // by the number of the entry, and some spare ones
-  std::vector<uint8_t> group_;  // for each command of the present group: the number of its key
+  std::deque<Taken> taken_;      // by the number of the entry, and some spare ones
+  std::vector<uint32_t> group_;  // for each command of the present group: the number of its key
   ProgramCall call_;
   ProgramOutcome outcome_;
   // Of the present run:
@@ -137,6 +150,9 @@ class Runner {
   RunHost* host_ = nullptr;
   WriteHost* write_host_ = nullptr;
   Rope* writes_ = nullptr;
+  Unstored* unstored_ = nullptr;
+  std::bitset<kLowBits> taken_lows_;  // only with `unstored_`; it spares most searches by name
+  size_t unstored_bytes_ = 0;         // that it has taken and written
   Burial burial_ = Burial::kNone;
   uint64_t after_ = 0;
   // Of the present command:

@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "cluster/programs/in_place/batch_coding.h"
-#include "cluster/programs/in_place/script_output.h"
 
 namespace cartwheel {
 
@@ -23,14 +22,14 @@ bool BatchRunner::Trusts(const KeyRef& key, std::optional<size_t> command,
   const Batched& batched = round_->batched;
   // The copy that the other replicas compared with may have been dropped.
   const auto is_there = [&](size_t index) { return head.hash != 0 || round_->have[index] == 0; };
-  if (command) return is_there(batched.origins[*command].key);
+  if (command) return round_->is_voted || is_there(batched.origins[*command].key);
   if (!batched.has_more_keys) return false;
   const auto asked = batched.known.find({key.position.high, key.position.low});
   if (asked != batched.known.end()) return is_there(asked->second);
   const uint16_t slot = key.position.slot;
-  const bool is_confirmed = (batched.same_slots & ConfirmResponse::BitOf(slot)) != 0 &&
-                            batched.run.commands[ran_].RunsScript() &&
-                            !parts_.context->IsBehind(slot);
+  const bool is_confirmed =
+      (round_->is_voted || (batched.same_slots & ConfirmResponse::BitOf(slot)) != 0) &&
+      batched.run.commands[ran_].RunsScript() && !parts_.context->IsBehind(slot);
   CODE_PROBE_IF(parts_.context, "programs/batched-script-names-unconfirmed-key", !is_confirmed);
   return is_confirmed && !parts_.waker->HasStakeIn(slot, {key.db, key.bytes});
 }
@@ -50,7 +49,7 @@ bool BatchRunner::OnRan(ProgramOutcome* outcome) {
   const CommandRun::Command& command = batched.run.commands[ran_];
   if (batched.has_more_keys) {
     round_->binds = round_->binds || parts_.runner->WroteSeveralKeys();
-    if (!outcome->logged.empty()) LogScripts(step_, outcome);
+    if (!outcome->logged.empty()) round_->Log(step_, outcome);
     std::ranges::move(outcome->messages, std::back_inserter(batched.messages));
   }
   AppendReply(origin.index, *outcome, !HasShortForm(command), &batched.replies);

@@ -20,9 +20,10 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
   round.stored_bytes = 0;
   round.has_copies = round.knows_all = true;
   round.slot_sum.reset();
+  round.ballot.has_versions = false;
   // In a cache equal sums do not show what a replica has evicted.
-  const bool sums_confirm =
-      !op->cache && op->hint_for == 0 && context_->Replicates(op->slot(), context_->self());
+  const bool sums_confirm = round.ballot.is_confirmed && !op->cache && op->hint_for == 0 &&
+                            context_->Replicates(op->slot(), context_->self());
   if (sums_confirm && round.slots.size() == 1) round.slot_sum = context_->SumOfSlot(round.slots[0]);
   round.batched.same_slots = sums_confirm && round.batched.has_scripts ? UINT64_MAX : 0;
   round.NoteBatchedKeys(*context_);
@@ -37,9 +38,11 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
 
 void Confirmation::NoteVersions(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
+  round.ballot.has_versions = true;
   context_->replica.LookAhead(round.places);
-  const bool has_sums = round.batched.same_slots != 0 ||
-                        (context_->AsksBySums() && !op->cache && op->hint_for == 0 && op->r > 1);
+  const bool has_sums =
+      round.batched.same_slots != 0 || (round.ballot.is_confirmed && context_->AsksBySums() &&
+                                        !op->cache && op->hint_for == 0 && op->r > 1);
   for (size_t index = 0; index < round.places.size(); ++index) {
     const KeyName key = round.KeyAt(index);
     const auto head = HeadHere({round.places[index], key.db, key.bytes}, *op);
@@ -77,8 +80,9 @@ ReadProgress Confirmation::OnResponse(const NodeStep& step, Operation* op, NodeI
   if (round.slot_sum != response.slot_sum || !is_replica) round.slot_sum.reset();
   round.batched.same_slots &= is_replica ? response.same_slots : 0;
   round.Deny(response.denied);
-  if (response.failed || round.HasNamesBefore(step.now.mono_us - response.denied_for_us) ||
-      !MergeObjects(step, op, from, response.objects)) {
+  const bool may_have_denied =
+      !round.is_voted && round.HasNamesBefore(step.now.mono_us - response.denied_for_us);
+  if (response.failed || may_have_denied || !MergeObjects(step, op, from, response.objects)) {
     op->MarkFailed(from);
     return Check(step, op);
   }
@@ -105,24 +109,6 @@ bool Confirmation::HasPulled(const NodeStep& step, Operation* op, NodeId from,
   return true;
 }
 
-// A small collection goes whole with the round's next write instead (Round::SendsAll).
-void Confirmation::RepairIfLarge(const NodeStep& step, const KeyRef& key, NodeId peer) {
-  const size_t bytes = context_->replica.OpenBytes(key.position);
-  if (key.hint_for != 0 || !context_->Replicates(key.position.slot, peer)) return;
-  if (!context_->offers.BeginsRepair(key.position, peer, bytes, step.now)) return;
-  std::string_view object;
-  const auto head = context_->offers.Encoded(key, step.now, &object);
-  if (!head) return;
-  ++context_->counters.read_repairs;
-  const MergeRequest request{.epoch = context_->epoch(),
-                             .stamp = context_->StampOf(step.now),
-                             .db = key.db,
-                             .key = key.bytes,
-                             .object = object,
-                             .slot = key.position.slot};
-  step.Request(peer, request, head->sequence);
-}
-
 // Merges the newer versions of another replica into this node's copy. The programs run on the
 // result. Returns false if one of them is malformed, or cannot be stored.
 bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, NodeId from,
@@ -145,6 +131,7 @@ bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, NodeId from
       op->cache->Offer(index, std::move(object));
       continue;
     }
+    RoundOf(*op).ballot.unstored.NoteSeen(key.position, object.context);
     const uint64_t theirs = Pulls::HashOf(key.position, bytes, object);
     const uint64_t applied = context_->replica.disk().sequences().applied;
     const auto mine = context_->local_writes.Merge(key, std::move(object), step.now);
@@ -159,7 +146,8 @@ bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, NodeId from
                   op->r > 1 && is_late_news());
     if (mine->hash == theirs) continue;
     RoundOf(*op).lacked[index] = true;
-    RepairIfLarge(step, key, from);
+    // A small collection goes whole with the round's next write instead (Round::SendsAll).
+    context_->offers.RepairIfLarge(step, key, from);
   }
   return true;
 }

@@ -1,6 +1,6 @@
-// Confirmation is the read of a round. It lists the round's keys with this node's versions, and
-// merges the newer versions of other replicas into this node's copies. ReadQuorum chooses the
-// replicas and counts their answers.
+// Confirmation is the read of a round that no peer votes on, or that needs to catch up first. It
+// lists the round's keys with this node's versions, and merges the newer versions of other replicas
+// into this node's copies. ReadQuorum chooses the replicas and counts their answers.
 #pragma once
 
 #include "cluster/programs/rounds/round_answers.h"
@@ -42,7 +42,6 @@ class Confirmation {
   Result<VersionHead> HeadHere(const KeyRef& key, const Operation& op);
   // Pulls::Ready for all objects.
   bool HasPulled(const NodeStep& step, Operation* op, NodeId from, std::string_view objects);
-  void RepairIfLarge(const NodeStep& step, const KeyRef& key, NodeId peer);
   bool MergeObjects(const NodeStep& step, Operation* op, NodeId from, std::string_view objects);
 
   NodeContext* context_;

@@ -7,6 +7,7 @@
 #include "cluster/links/long_turns.h"
 #include "cluster/programs/rounds/excerpts.h"
 #include "cluster/programs/shared/round.h"
+#include "commands/deciding_calls.h"
 
 namespace cartwheel {
 namespace {
@@ -40,6 +41,7 @@ RoundVerdict RoundChecks::Admit(const NodeStep& step, Operation* op) {
   if (round.is_bound) return RoundVerdict::Wait();
   if (round.is_batched() && MayRunBatched(step, *op)) return RoundVerdict::GoOn();
   round.Unfold();
+  if (!round.ballot.has_versions) return RoundVerdict::ConfirmAgain();
   // Confirming very many keys is itself a long turn, and would be one each time.
   if (round.IsLong() && op->forgiven_us <= TurnWork{round.places.size()}.AllowanceUs())
     op->started_us += std::exchange(op->forgiven_us, 0);
@@ -54,6 +56,7 @@ RoundVerdict RoundChecks::Admit(const NodeStep& step, Operation* op) {
     for (const Round::Entry& entry : round.entries) CountAsLate(entry, &context_->counters);
     return RoundVerdict::Refuse(ProgramStatus::kLate);
   }
+  if (RoundVerdict verdict = RefuseDeciding(step, op); !verdict.goes_on()) return verdict;
   if (RoundVerdict verdict = RefuseDenied(step, op); !verdict.goes_on()) return verdict;
   if (RoundVerdict verdict = RefuseFollowers(step, op); !verdict.goes_on()) return verdict;
   if (RoundVerdict verdict = CheckRoom(step, op); !verdict.goes_on()) return verdict;
@@ -71,7 +74,8 @@ bool RoundChecks::MayRunInPlace(const Operation& op) const {
 bool RoundChecks::MayRunBatched(const NodeStep& step, const Operation& op) {
   const Round& round = RoundOf(op);
   if (op.forgiven_us > 0 || round.largest >= kLargeObjectBytes || !MayRunInPlace(op)) return false;
-  if (operations_->IsOverdue(op, step.now) || operations_->IsHeld(op)) return false;
+  if (operations_->IsOverdue(op, step.now) || operations_->IsHeld(op) || LacksMajority(op))
+    return false;
   const int64_t now_us = step.now.mono_us;
   if (HasBatchedFollower(answers_->sent_back(), round.batched, now_us)) return false;
   if (round.HasNamesBefore(now_us - context_->witness.DeniedForUs(now_us))) return false;
@@ -95,6 +99,27 @@ RoundVerdict RoundChecks::AfterPause(const NodeStep& step, Operation* op) {
   CODE_PROBE(context_, "programs/round-confirms-after-pause");
   op->started_us += std::exchange(op->forgiven_us, 0);
   return RoundVerdict::ConfirmAgain();
+}
+
+bool RoundChecks::LacksMajority(const Operation& op) const {
+  return !RoundOf(op).is_voted && context_->WantsMajority(op.slot(), op.w) &&
+         !context_->HasLiveMajority(op.slot());
+}
+
+// The other side of a network partition may have most replicas. Only one side may grant a lock.
+RoundVerdict RoundChecks::RefuseDeciding(const NodeStep& step, Operation* op) {
+  const auto decides = [this](const Round::Entry& entry) {
+    return Decides(entry.call, context_->options.programs.scripts);
+  };
+  if (!LacksMajority(*op) || std::ranges::none_of(RoundOf(*op).entries, decides))
+    return RoundVerdict::GoOn();
+  CODE_PROBE(context_, "programs/deciding-program-lacks-majority");
+  const auto replicas = context_->ring->Replicas(op->slot());
+  RoundVerdict refusal = RoundVerdict::Refuse(ProgramStatus::kNoQuorum);
+  refusal.needed = static_cast<uint8_t>(replicas.size() / 2 + 1);
+  refusal.answered = static_cast<uint8_t>(std::ranges::count_if(
+      replicas, [this](NodeId node) { return context_->liveness.IsAlive(node); }));
+  return answers_->RefuseSome(step, op, std::move(refusal), decides);
 }
 
 // Refuses the programs that a witness has denied. The home is a witness, too. The round waits if a

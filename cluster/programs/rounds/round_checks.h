@@ -1,6 +1,6 @@
-// RoundChecks decides whether a round with confirmed keys may run now. It refuses the programs that
-// are too late, that a witness has denied, that follow one that went back, or that find no room. It
-// makes the round wait for earlier writes and for memory.
+// RoundChecks decides whether a round may run now. It refuses the programs that are too late, that
+// lack a majority, that a witness has denied, that follow one that went back, or that find no room.
+// It makes the round wait for earlier writes and for memory.
 #pragma once
 
 #include "cluster/programs/rounds/round_answers.h"
@@ -26,6 +26,8 @@ class RoundChecks {
  private:
   bool MayRunBatched(const NodeStep& step, const Operation& op);
   RoundVerdict AfterPause(const NodeStep& step, Operation* op);
+  bool LacksMajority(const Operation& op) const;
+  RoundVerdict RefuseDeciding(const NodeStep& step, Operation* op);
   RoundVerdict RefuseDenied(const NodeStep& step, Operation* op);
   RoundVerdict RefuseFollowers(const NodeStep& step, Operation* op);
   RoundVerdict CheckRoom(const NodeStep& step, Operation* op);

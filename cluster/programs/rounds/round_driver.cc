@@ -1,8 +1,10 @@
 #include "cluster/programs/rounds/round_driver.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "cluster/programs/in_place/script_output.h"
 #include "cluster/programs/shared/round.h"
 #include "cluster/quorum/operations/client_answers.h"
 
@@ -39,7 +41,9 @@ void RoundDriver::AskNext(const NodeStep& step, uint16_t slot) {
     if (!RoundOf(*op).gathers && MayAsk(*op)) Ask(step, op);
   } else if (RoundOf(*op).is_bound && !lines_->FollowsUnstored(*op, &Round::binds)) {
     RoundOf(*op).is_bound = false;
-    if (op->stage == Stage::kReading) AfterRead(step, op, confirmation_->Check(step, op));
+    if (op->stage != Stage::kReading) return;
+    RoundOf(*op).ballot.is_confirmed ? AfterRead(step, op, confirmation_->Check(step, op))
+                                     : Run(step, op);
   }
 }
 
@@ -52,7 +56,7 @@ bool RoundDriver::MayAsk(const Operation& op) const {
 }
 
 // The round asks the other replicas. Programs that arrive meanwhile join the round behind it. So
-// one question serves many programs of a hot key.
+// one question or vote serves many programs of a hot key.
 void RoundDriver::Ask(const NodeStep& step, Operation* op) {
   lines_->BeginAsking(op);
   Round& round = RoundOf(*op);
@@ -63,8 +67,10 @@ void RoundDriver::Ask(const NodeStep& step, Operation* op) {
 }
 
 void RoundDriver::Confirm(const NodeStep& step, Operation* op) {
+  Round& round = RoundOf(*op);
+  round.is_voted = votes_->Apply(*op);
+  round.ballot.is_confirmed = !round.is_voted || votes_->NeedConfirmation(*op, step.now);
   confirmation_->NoteKeys(step, op);
-  const Round& round = RoundOf(*op);
   if (context_->replica.MayBeCold()) {
     context_->replica.LookAhead(round.places);
     const Reach reach =
@@ -88,9 +94,20 @@ void RoundDriver::OnFetched(const NodeStep& step, Operation* op) {
 }
 
 void RoundDriver::AskReplicas(const NodeStep& step, Operation* op) {
-  confirmation_->NoteVersions(step, op);
-  if (RoundOf(*op).IsUneven()) return SplitAndAsk(step, op);
-  AfterRead(step, op, confirmation_->Ask(step, op));
+  Round& round = RoundOf(*op);
+  // The runner of a batch stops at a key that is large or damaged.
+  if (round.ballot.is_confirmed || !round.is_batched()) {
+    confirmation_->NoteVersions(step, op);
+  } else {
+    round.have.assign(round.places.size(), 0);
+    round.lacked.clear();
+  }
+  if (round.IsUneven()) return SplitAndAsk(step, op);
+  round.ballot.is_confirmed = round.ballot.is_confirmed || !round.has_copies;
+  if (round.ballot.is_confirmed) return AfterRead(step, op, confirmation_->Ask(step, op));
+  op->timeout_us = kNoDeadline;
+  operations_->Schedule(*op);
+  Run(step, op);
 }
 
 void RoundDriver::ConfirmAgain(const NodeStep& step, Operation* op) {
@@ -118,11 +135,48 @@ void RoundDriver::AfterRead(const NodeStep& step, Operation* op, ReadProgress pr
 }
 
 void RoundDriver::Run(const NodeStep& step, Operation* op) {
+  Round& round = RoundOf(*op);
+  // Without voters, witnesses must have noted the programs' names.
+  if (const bool is_voted = votes_->Apply(*op);
+      std::exchange(round.is_voted, is_voted) && !is_voted)
+    return ConfirmAgain(step, op);
+  const bool is_long = round.IsLong();
   const RoundVerdict verdict = runner_->Run(step, op);
   if (!verdict.goes_on()) return Follow(step, op, verdict);
-  const auto slots = RoundOf(*op).slots;  // a copy: the answer may free the round
+  writer_->Prepare(op);
+  // A long read has taken effect when it copied its confirmed keys.
+  const bool has_run = round.is_batched() || !round.entries.empty();
+  if (round.is_voted && has_run && !round.ballot.unstored.places().empty() &&
+      !(is_long && round.writes.empty()))
+    return votes_->Begin(step, op);
+  LogScripts(step, &round.ballot.said);
+  round.ran = true;
+  lines_->EndAsking(*op);
+  round.writes.empty() ? operations_->EnterStage(step, op, Stage::kAnswering)
+                       : writer_->Spread(step, op);
+  const auto slots = round.slots;  // a copy: the answer may free the round
   op->stage == Stage::kAnswering ? answers_->Settle(step, op) : CheckWrite(step, op);
   for (const uint16_t slot : slots) AskNext(step, slot);
+}
+
+void RoundDriver::AfterVote(const NodeStep& step, Operation* op, Tally tally) {
+  if (tally == Tally::kOpen || tally == Tally::kLost) return;
+  Round& round = RoundOf(*op);
+  freed_slots_.insert(freed_slots_.end(), round.slots.begin(), round.slots.end());
+  if (tally == Tally::kUndone)
+    return answers_->RefuseAll(step, op, {.status = ProgramStatus::kLate, .outcome = {}});
+  if (tally == Tally::kUnknown) {
+    return answers_->RefuseAll(
+        step, op,
+        {.status = ProgramStatus::kNoQuorum, .which = 'W', .needed = op->w, .outcome = {}});
+  }
+  round.ran = true;
+  lines_->EndAsking(*op);
+  op->stage == Stage::kAnswering ? answers_->Settle(step, op) : CheckWrite(step, op);
+}
+
+void RoundDriver::AskFreedSlots(const NodeStep& step) {
+  for (const uint16_t slot : std::exchange(freed_slots_, {})) AskNext(step, slot);
 }
 
 void RoundDriver::Follow(const NodeStep& step, Operation* op, const RoundVerdict& verdict) {
@@ -130,6 +184,9 @@ void RoundDriver::Follow(const NodeStep& step, Operation* op, const RoundVerdict
     case RoundVerdict::Next::kGoOn:
     case RoundVerdict::Next::kWait: break;
     case RoundVerdict::Next::kConfirmAgain: ConfirmAgain(step, op); break;
+    case RoundVerdict::Next::kPause:
+      if (RoundOf(*op).slots.size() > 1) return SplitAndAsk(step, op);
+      return operations_->Pause(step, op, kLookAgainUs);
     case RoundVerdict::Next::kRefuse: Refuse(step, op, verdict.Refusal()); break;
   }
 }
@@ -160,6 +217,7 @@ void RoundDriver::CheckWrite(const NodeStep& step, Operation* op) {
   if (operations_->IsHeld(*op)) return;
   if (!storing_->ReachesQuorum(step, op)) return operations_->FreeIfDone(op);
   if (storing_->HasQuorum(*op, context_->self())) op->after = 0;  // the quorum needs no local disk
+  if (RoundOf(*op).writes.empty()) op->asked.clear();             // the others lack nothing
   if (!RoundOf(*op).binds) return answers_->Settle(step, op);
   const auto slots = RoundOf(*op).slots;
   answers_->Settle(step, op);

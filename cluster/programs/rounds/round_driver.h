@@ -1,18 +1,21 @@
 // RoundDriver moves the rounds of this home through their stages (docs/internals/programs.md):
 //
-//   collect -> confirm      -> run         -> store   -> answer
-//              Confirmation    RoundRunner    Storing    RoundAnswers
+//   collect -> confirm      -> run         -> vote  -> store   -> answer
+//              Confirmation    RoundRunner    Votes    Storing    RoundAnswers
 //
-// It decides when a round begins, and what follows each stage. The named classes do the work.
+// Most rounds leave out either the confirmation or the vote. It decides when a round begins, and
+// what follows each stage. The named classes do the work.
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "cluster/programs/rounds/confirmation.h"
 #include "cluster/programs/rounds/round_answers.h"
 #include "cluster/programs/rounds/round_runner.h"
 #include "cluster/programs/rounds/round_verdict.h"
 #include "cluster/programs/rounds/slices.h"
+#include "cluster/programs/rounds/votes.h"
 #include "cluster/programs/shared/round_lines.h"
 #include "cluster/programs/waiting/gates.h"
 #include "cluster/quorum/operations/operation_table.h"
@@ -25,7 +28,7 @@ class RoundDriver {
  public:
   RoundDriver(NodeContext* context, OperationTable* operations, RoundLines* lines,
               const Gates* gates, Confirmation* confirmation, RoundRunner* runner, Slices* slices,
-              Storing* storing, RoundAnswers* answers)
+              RoundWriter* writer, Votes* votes, Storing* storing, RoundAnswers* answers)
       : context_(context),
         operations_(operations),
         lines_(lines),
@@ -33,6 +36,8 @@ class RoundDriver {
         confirmation_(confirmation),
         runner_(runner),
         slices_(slices),
+        writer_(writer),
+        votes_(votes),
         storing_(storing),
         answers_(answers) {}
 
@@ -48,10 +53,16 @@ class RoundDriver {
   void OnFetched(const NodeStep& step, Operation* op);
   // Runs or refuses the round, unless its confirmation still waits.
   void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
-  // The round's keys are confirmed.
+  // The round's keys are confirmed, or need not be.
   void Run(const NodeStep& step, Operation* op);
   // The round is in Stage::kSliced, and its time has come.
   void OnSlicesDue(const NodeStep& step, Operation* op);
+  // The round is in Stage::kVoting, or was until now.
+  void AfterVote(const NodeStep& step, Operation* op, Tally tally);
+  // Begins the next rounds of the slots whose votes have ended. Call it after the plain writes that
+  // have waited for those votes: a hot key is otherwise never free.
+  void AskFreedSlots(const NodeStep& step);
+  bool has_freed_slots() const { return !freed_slots_.empty(); }
   // A replica has stored the round's writes, or has failed to.
   void CheckWrite(const NodeStep& step, Operation* op);
 
@@ -76,8 +87,11 @@ class RoundDriver {
   Confirmation* confirmation_;
   RoundRunner* runner_;
   Slices* slices_;
+  RoundWriter* writer_;
+  Votes* votes_;
   Storing* storing_;
   RoundAnswers* answers_;
+  std::vector<uint16_t> freed_slots_;
 };
 
 }  // namespace cartwheel

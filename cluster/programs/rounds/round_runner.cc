@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/programs/in_place/script_output.h"
 #include "cluster/programs/rounds/batch_runner.h"
 #include "cluster/programs/rounds/lone_runner.h"
 #include "cluster/programs/shared/round.h"
@@ -45,7 +44,7 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   CHECK(!round.ran);
   if (op->cache && op->cache->NeedsNewAnswers(round.places)) return RoundVerdict::ConfirmAgain();
-  op->sloppy = op->sloppy || !op->read.AllReplicas();
+  op->sloppy = op->sloppy || (!round.is_voted && !op->read.AllReplicas());
   for (size_t i = 0; i < round.places.size() && !context_->state->strict.empty(); ++i) {
     if (!context_->state->IsStrict(round.KeyAt(i).db)) continue;
     const Key key = round.KeyAt(i).Copy();
@@ -69,11 +68,8 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   }
   const size_t ran = RunPrograms(step, op, copies);
   if (ran < round.entries.size()) RunLater(step, op, ran);
-  round.ran = true;
-  lines_->EndAsking(*op);
   RoundWriter::Host host(writer_, step, op);
   op->after = std::max(op->after, runner_->StoreCopies(step, *copies, &round.workspace, &host));
-  writer_->Spread(step, op);
   return RoundVerdict::GoOn();
 }
 
@@ -94,9 +90,6 @@ void RoundRunner::RunBatched(const NodeStep& step, Operation* op) {
     round.UnfoldFrom(ran);
     RunLater(step, op, 0);
   }
-  round.ran = true;
-  lines_->EndAsking(*op);
-  writer_->Spread(step, op);
 }
 
 bool RoundRunner::TryRunLone(const NodeStep& step, Operation* op) {
@@ -104,11 +97,9 @@ bool RoundRunner::TryRunLone(const NodeStep& step, Operation* op) {
   if (!LoneRunner::Suits(*context_, round) || !checks_.MayRunInPlace(*op) || MayWakeClients(round))
     return false;
   RoundWriter::Host host(writer_, step, op);
-  if (!LoneRunner(context_, runner_, &host, op).TryRun(step)) return false;
-  round.ran = true;
-  lines_->EndAsking(*op);
-  writer_->Spread(step, op);
-  return true;
+  if (LoneRunner(context_, runner_, &host, op).TryRun(step)) return true;
+  round.ballot.unstored.Discard();
+  return false;
 }
 
 // Loads the keys into the workspace.
@@ -120,6 +111,7 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op, Copies* 
   copies->sources.reserve(round.places.size());
   const bool peeks = round.AnyPeeks();
   const bool outlines = round.IsOversized() || HasFinalReply(round);
+  round.ballot.unstored.Discard();
   size_t index = 0;
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion version;
@@ -136,6 +128,11 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op, Copies* 
     // The copy that the other replicas compared with may have been dropped.
     if (version.hash == 0 && round.have[index] != 0) return RoundVerdict::ConfirmAgain();
     ++index;
+    if (round.is_voted && operations_->AwaitsSecondVersion(op, version.object, step.now)) {
+      CODE_PROBE(context_, "programs/vote-round-awaits-second-version");
+      return RoundVerdict::Pause();
+    }
+    if (round.is_voted) round.ballot.unstored.NoteBase(key, version.hash, version.object.context);
     op->after = std::max(op->after, version.sequence);
     NoteIfExpired(context_, step, round, key, version.object);
     entry.use = context_->replica.Use(key, peeks);
@@ -177,20 +174,23 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
                            Copies* copies) {
   constexpr size_t kMostKeys = 4096;
   Round& round = RoundOf(*op);
-  if (!round.slot_sum || round.places.size() >= kMostKeys || !MayName(name.db, name.bytes))
-    return false;
+  if (!round.slot_sum && !round.is_voted) return false;
+  if (round.places.size() >= kMostKeys || !MayName(name.db, name.bytes)) return false;
   const KeyRef key = context_->Locate(name.db, name.bytes);
   if (key.position.slot != round.slots[0] || context_->IsBehind(key.position.slot)) return false;
   if (context_->state->IsStrict(key.db) || context_->IsSealed(key.db)) return false;
   StoredVersion version;
   if (context_->replica.IsCold(key.position, Reach::kAll)) return false;
   if (!context_->replica.LoadSmall(key, &version)) return false;
+  if (round.is_voted && operations_->AwaitsSecondVersion(op, version.object, step.now))
+    return false;
   // All writes of the round have one time. It must be later than the versions that they replace.
   if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
   if (context_->options.programs.in_memory && !round.AnyPeeks()) context_->replica.Touch(key);
   const View view = context_->ViewOf(name.db, step.now);
   NoteIfExpired(context_, step, round, key, version.object);
   round.places.push_back(key.position);
+  if (round.is_voted) round.ballot.unstored.NoteBase(key, version.hash, version.object.context);
   op->after = std::max(op->after, version.sequence);
   copies->Fill(key.position, std::move(version), &round.workspace.Add(name, view));
   return true;
@@ -211,7 +211,7 @@ size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
     if (!entry.is_long && !RunInline(step, *op, &entry)) break;
     written += round.workspace.WrittenBytes();
     round.binds = round.binds || round.workspace.WroteSeveralKeys();
-    if (!entry.outcome.logged.empty()) LogScripts(step, &entry.outcome);
+    if (!entry.outcome.logged.empty()) round.Log(step, &entry.outcome);
     ++ran;
     waker_->NoteRun(step, op, &entry);
   }

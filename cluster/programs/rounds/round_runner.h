@@ -1,4 +1,4 @@
-// RoundRunner runs a round whose keys are confirmed. It loads the keys, and runs the programs one
+// RoundRunner runs a round that is voted or confirmed. It loads the keys, and runs the programs one
 // after the other. The Runner stores their changes. All of this happens within one step, so
 // nothing runs in between. Programs that cannot run now move to the next round.
 #pragma once
@@ -24,6 +24,7 @@ class RoundRunner {
               RoundAnswers* answers, Slices* slices, ClientWaker* waker, RoundWriter* writer,
               Runner* runner)
       : context_(context),
+        operations_(operations),
         lines_(lines),
         answers_(answers),
         slices_(slices),
@@ -32,7 +33,7 @@ class RoundRunner {
         runner_(runner),
         checks_(context, operations, lines, answers) {}
 
-  // Returns GoOn if the round has run, and its writes are on their way.
+  // Returns GoOn if the round has run. Its writes have not left yet.
   RoundVerdict Run(const NodeStep& step, Operation* op);
   // Moves the programs from `first` on to a new round, which runs next. This happens if that
   // program is long, or has named an unconfirmed key. It also happens if the earlier programs have
@@ -51,6 +52,7 @@ class RoundRunner {
   bool RunInline(const NodeStep& step, const Operation& op, Round::Entry* entry);
 
   NodeContext* context_;
+  OperationTable* operations_;
   RoundLines* lines_;
   RoundAnswers* answers_;
   Slices* slices_;

@@ -10,20 +10,36 @@
 
 namespace cartwheel {
 
-void RoundWriter::Spread(const NodeStep& step, Operation* op) {
+void RoundWriter::Prepare(Operation* op) {
   Round& round = RoundOf(*op);
-  if (round.writes.empty()) return operations_->EnterStage(step, op, Stage::kAnswering);
-  operations_->EnterStage(step, op, Stage::kStoring);
-  operations_->AllowTransfer(op, round.writes.size());
+  if (round.writes.empty()) return round.receipts.clear();
   if (!round.is_batched())
     round.WriteReceipts(round.waits > 0 && lines_->FollowsUnstored(*op, &Round::ran));
+  keeper_->ListOwnPops(&round);
+}
+
+void RoundWriter::Spread(const NodeStep& step, Operation* op, std::span<const Asked> voters,
+                         bool is_here) {
+  Round& round = RoundOf(*op);
+  operations_->EnterStage(step, op, Stage::kStoring);
+  operations_->AllowTransfer(op, round.writes.size());
+  op->asked.assign(voters.begin(), voters.end());
   context_->witness.Keep(round.receipts, step.now.mono_us);
-  keeper_->KeepRound(&round, step.now);
-  op->write.Begin(op->w);
+  keeper_->KeepRound(round, step.now);
+  // A round without writes only makes sure that a majority has what it has read.
+  op->write.Begin(round.writes.empty() ? 2 : op->w);
   const auto holders = context_->grants.HoldersOf(step.now, round.slots, std::identity());
-  AddCopy(*context_, step.now, {context_->self(), op->hint_for, holders}, op->transfer_us,
-          &op->write);
-  storing_->Spread(step, op, {.node = context_->self(), .hint_for = op->hint_for}, Object());
+  if (is_here) {
+    AddCopy(*context_, step.now, {context_->self(), op->hint_for, holders}, op->transfer_us,
+            &op->write);
+  } else {
+    op->MarkFailed(context_->self());
+  }
+  if (!round.writes.empty()) {
+    storing_->Spread(step, op, {.node = context_->self(), .hint_for = op->hint_for}, Object());
+  } else if (context_->ring->Moves(op->slot())) {
+    storing_->StoreOnOthers(step, op);
+  }
 }
 
 // Returns an offer of the collection, or makes the collection the delta.
@@ -32,6 +48,7 @@ std::string RoundWriter::SendWhole(const NodeStep& step, Operation* op, const Ke
   // Later messages overtake an offer, but PopsSettled must not overtake its pops.
   if (context_->offers.Takes(collection) && !RoundOf(*op).HasTickets()) {
     operations_->AllowTransfer(op, ByteSize(collection));
+    RoundOf(*op).ballot.has_offer = true;
     return std::string(context_->offers.Add(key, collection, step.now));
   }
   Object whole = collection;
@@ -55,7 +72,9 @@ std::string RoundWriter::StandIn(const NodeStep& step, Operation* op, const KeyR
   // A cache drops its copy if a collection's delta does not fit that copy.
   const bool must_stay = op->cache && context_->replica.Caches(key.db) && !IsChunked(object) &&
                          !context_->replica.MayEvict(key.db, object);
-  if ((has_receivers && (must_stay || NeedsWholeString(events))) ||
+  // A voter cannot fetch the result of a patch: this node has not stored it yet.
+  const bool lacks_parent = is_lacked && RoundOf(*op).is_voted && IsChunked(object);
+  if ((has_receivers && (must_stay || lacks_parent || NeedsWholeString(events))) ||
       Round::SendsAll(is_lacked, events.delta, object)) {
     std::string offer = SendWhole(step, op, key, object, &events.delta);
     if (!offer.empty()) return offer;

@@ -2,6 +2,7 @@
 // with receipts for the witnesses.
 #pragma once
 
+#include <span>
 #include <string>
 
 #include "cluster/programs/in_place/runner.h"
@@ -32,6 +33,9 @@ class RoundWriter {
 
    private:
     Rope* writes() override { return &RoundOf(*op_).writes; }
+    Unstored* unstored() override {
+      return RoundOf(*op_).is_voted ? &RoundOf(*op_).ballot.unstored : nullptr;
+    }
     Burial burial() const override;
     void OnWrite(const KeyRef& key, uint64_t time) override {
       if (op_->cache) op_->cache->NoteWritten(key.position, time);
@@ -45,8 +49,12 @@ class RoundWriter {
     Operation* const op_;
   };
 
-  // Leaves the round in Stage::kStoring, or in Stage::kAnswering if it has changed nothing.
-  void Spread(const NodeStep& step, Operation* op);
+  // The round has run. Writes what travels with its writes.
+  void Prepare(Operation* op);
+  // The round's writes are stored here, unless `is_here` is false. `voters` have got them, too.
+  // Leaves the round in Stage::kStoring.
+  void Spread(const NodeStep& step, Operation* op, std::span<const Asked> voters = {},
+              bool is_here = true);
 
  private:
   std::string StandIn(const NodeStep& step, Operation* op, const KeyRef& key, Events* changes,

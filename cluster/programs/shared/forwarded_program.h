@@ -34,12 +34,14 @@ struct ForwardedProgram {
   bool widened = false;              // a late tick has moved inquire_us
 
   // Only a program of this node has these.
-  bool sloppy = false;       // fallbacks made up its quorums
-  bool cleared = false;      // the old home has refused it, so this node must run it
-  bool tried_here = false;   // this node has been its home before
-  bool is_repeated = false;  // it goes again, although it may have run
-  bool is_aside = false;     // Forwarder::StepAside
-  uint32_t connection = 0;   // ProgramOperation::connection
+  bool sloppy = false;           // fallbacks made up its quorums
+  bool cleared = false;          // the old home has refused it, so this node must run it
+  bool tried_here = false;       // this node has been its home before
+  bool is_repeated = false;      // it goes again, although it may have run
+  bool is_deletion = false;      // it stands for a DeleteOperation
+  bool has_failed_over = false;  // it has left a home that stalls
+  bool is_aside = false;         // Forwarder::StepAside
+  uint32_t connection = 0;       // ProgramOperation::connection
   uint64_t client = 0;
   uint64_t puts_back = 0;  // the name of a lost pop
   Key key;

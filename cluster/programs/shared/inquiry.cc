@@ -12,8 +12,19 @@ void AnswerInquiry(NodeContext* context, const NodeStep& step, NodeId from,
   });
 }
 
-Inquiry::Inquiry(NodeContext* context, NodeId home, std::vector<Program> programs)
-    : context_(context), home_(home), programs_(std::move(programs)) {
+void HandOnRounds(NodeContext* context, const NodeStep& step, NodeId inquirer,
+                  std::string_view names) {
+  for (const Witness::Batch& batch : context->witness.BatchesOf(names)) {
+    for (const NodeId node : context->ring->Replicas(batch.slot)) {
+      if (node == context->self() || node == batch.home) continue;
+      step.Request(node, HandedRound{context->epoch(), context->StampOf(step.now), batch.slot,
+                                     inquirer, batch.receipts, batch.writes});
+    }
+  }
+}
+
+Inquiry::Inquiry(NodeContext* context, NodeId home, std::vector<Program> programs, bool is_early)
+    : context_(context), home_(home), programs_(std::move(programs)), is_early_(is_early) {
   for (size_t i = 0; i < programs_.size(); ++i) by_name_[programs_[i].name] = i;
 }
 
@@ -26,10 +37,15 @@ Inquiry::Verdict Inquiry::VerdictOn(const Program& program) const {
 }
 
 Inquiry::Verdict Inquiry::Testimony(const Program& program) const {
+  if (program.is_voided) return Verdict::kNeverRuns;
   // One stored copy of a pop will remove the element from all replicas. So its client must get it.
   // A second run of any other program would see the first, and so give a wrong answer.
   const bool would_repeat = program.may_wait() || context_->options.at_least_once;
-  if (would_repeat && !program.holders.empty()) return Verdict::kStored;
+  // But a round with one receipt may still be voided, so the other witness gets its time first.
+  const bool may_be_voided =
+      (is_early_ || asked_ <= kMostAsked) && context_->WantsMajority(program.slot, program.w);
+  const size_t trusted = may_be_voided ? 2 : 1;
+  if (would_repeat && program.holders.size() >= trusted) return Verdict::kStored;
   const Ring& ring = *context_->ring;
   if (ring.in_motion() || program.placement != context_->placement()) return Verdict::kOpen;
   const size_t replicas = ring.Replicas(program.slot).size();
@@ -39,6 +55,7 @@ Inquiry::Verdict Inquiry::Testimony(const Program& program) const {
   if (has_w && (context_->state->ReadLeaseUs() == 0 || program.w + ring.r() <= ring.n() ||
                 std::ranges::all_of(ring.Replicas(program.slot), has_it)))
     return Verdict::kStored;
+  if (!program.holders.empty()) return Verdict::kOpen;
   const size_t others = ring.PreferenceList(program.slot).size() - program.deniers.size();
   return others < std::min<size_t>(program.r, replicas) ? Verdict::kNeverRuns : Verdict::kOpen;
 }
@@ -82,6 +99,7 @@ void Inquiry::Hear(NodeId from, const InquiryResponse& response, const Now& now)
   ForEachReceipt(response.receipts, [&](uint64_t name, std::string_view bytes) {
     Program* const program = Find(from, name);
     ProgramOutcome outcome;
+    if (program != nullptr && bytes.empty()) program->is_voided = true;
     if (program == nullptr || Contains(program->holders, from) || !DecodeOutcome(bytes, &outcome))
       return;
     program->holders.push_back(from);

@@ -26,6 +26,9 @@ void Testify(NodeContext* context, std::string_view names, const Now& now, Tell 
 
 void AnswerInquiry(NodeContext* context, const NodeStep& step, NodeId from,
                    const InquiryRequest& request);
+// Gives the other witnesses the voted rounds in which these programs have run.
+void HandOnRounds(NodeContext* context, const NodeStep& step, NodeId inquirer,
+                  std::string_view names);
 
 // Sends the questions. `asker` hears this node's own answer at once.
 using NamesByNode = std::map<NodeId, std::string>;
@@ -40,6 +43,7 @@ void AskWitnesses(NodeContext* context, const NodeStep& step, const NamesByNode&
     Testify(context, names, step.now, [&](const InquiryResponse& response) {
       asker->Hear(context->self(), response, step.now);
     });
+    HandOnRounds(context, step, node, names);
   }
 }
 
@@ -48,6 +52,7 @@ class Inquiry {
   struct Program : ProgramHead {
     uint64_t id = 0;  // ForwardedProgram::id
     bool only_reads = false;
+    bool is_voided = false;
     NodeList deniers = {};
     NodeList holders = {};        // nodes that have stored its writes
     ProgramOutcome outcome = {};  // from their receipts
@@ -60,9 +65,11 @@ class Inquiry {
   };
 
   // The programs are in the order in which they were sent.
-  Inquiry(NodeContext* context, NodeId home, std::vector<Program> programs);
+  Inquiry(NodeContext* context, NodeId home, std::vector<Program> programs, bool is_early = false);
 
   NodeId home() const { return home_; }
+  // Whether the home only stalls so far.
+  bool is_early() const { return is_early_; }
   const std::vector<Program>& programs() const { return programs_; }
   Verdict VerdictOn(const Program& program) const;
   // Whether every program has its verdict, or the time is over.
@@ -84,6 +91,7 @@ class Inquiry {
   NodeContext* context_;
   NodeId home_;
   std::vector<Program> programs_;
+  bool is_early_;
   absl::flat_hash_map<uint64_t, size_t> by_name_;
   int asked_ = 0;
   int64_t due_us_ = 0;

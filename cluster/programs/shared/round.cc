@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 
 #include "base/check.h"
+#include "base/sort.h"
 #include "cluster/messages/messages.h"
 #include "cluster/programs/in_place/batch_coding.h"
+#include "cluster/programs/in_place/script_output.h"
 #include "cluster/replica/replica.h"
 #include "cluster/shared/known_ring.h"
 #include "cluster/shared/witness.h"
@@ -69,7 +72,7 @@ bool Round::SendsAll(bool is_lacked, const Object& delta, const Object& collecti
   const size_t changed = delta.elements ? delta.elements->size() : 0;
   if (changed >= kManyElements && ByteSize(collection) <= 8 * ByteSize(delta)) return true;
   // New elements may rest on events that only this node has. Those must not be lost with it.
-  // Confirmation::RepairIfLarge repairs larger collections beside the write.
+  // Offers::RepairIfLarge repairs larger collections beside the write.
   constexpr size_t kMostRepairedBytes = 1 << 20;
   return is_lacked && AddsData(delta) && ByteSize(collection) <= kMostRepairedBytes;
 }
@@ -180,6 +183,32 @@ void Round::UnfoldFrom(size_t first) {
   batched.run.commands.resize(first);
 }
 
+void Round::ForgetRun() {
+  workspace.Clear();
+  UnfoldFrom(0);
+  batched.Clear();
+  for (Entry& entry : entries) entry.outcome = {};
+  std::vector<Position> listed = places;
+  listed.resize(have.size());
+  Sort(&listed);
+  ballot.unstored.ForEachUsed([&](const KeyName& key, const Position& place) {
+    if (!std::binary_search(listed.begin(), listed.end(), place)) late.push_back(key.Copy());
+  });
+  Deny(ballot.denied);
+  ballot.EndVote();
+  woken_clients = 0;
+  binds = false;
+  time = 0;
+  writes.Clear();
+  receipts.clear();
+  pops.clear();
+}
+
+void Round::Log(const NodeStep& step, ProgramOutcome* outcome) {
+  if (!is_voted) return LogScripts(step, outcome);
+  std::ranges::move(std::exchange(outcome->logged, {}), std::back_inserter(ballot.said.logged));
+}
+
 std::string Round::Names() const {
   std::string names;
   Writer out(&names);
@@ -200,12 +229,14 @@ void Round::Deny(std::string_view names) {
   });
 }
 
-bool Round::HasNamesBefore(int64_t us) const {
-  const auto is_before = [us](const ProgramHead& head) {
-    return head.name != 0 && head.sent_us < us;
+int64_t Round::OldestNameUs() const {
+  int64_t oldest_us = INT64_MAX;
+  const auto note = [&](const ProgramHead& head) {
+    if (head.name != 0) oldest_us = std::min(oldest_us, head.sent_us);
   };
-  return std::ranges::any_of(entries, is_before) ||
-         std::ranges::any_of(batched.parts, is_before, &Batched::Part::head);
+  std::ranges::for_each(entries, note);
+  std::ranges::for_each(batched.parts, note, &Batched::Part::head);
+  return oldest_us;
 }
 
 void Round::WriteReceipts(bool rests_on_others) {
@@ -227,6 +258,7 @@ void Round::AddReceipt(uint64_t name, bool keeps_order, const ProgramOutcome& ou
 
 void Round::Clear() {
   if (sliced.call) sliced = {};
+  ballot.Clear();
   slots.clear();
   waits = 0;
   gathers = goes_first = is_followed = false;
@@ -241,7 +273,7 @@ void Round::Clear() {
   has_copies = knows_all = true;
   largest = 0;
   woken_clients = 0;
-  ran = stored = binds = is_bound = doomed = has_fetched = false;
+  ran = stored = is_voted = binds = is_bound = doomed = has_fetched = false;
   time = 0;
   writes.Clear();
   for (std::string* const buffer : {&receipts, &pops}) {

@@ -1,7 +1,6 @@
-// Round: programs that run together at their home. One question to other replicas confirms all
-// their keys. The programs then run in one step, and their writes leave as one batch. Slots may
-// share a round if they have the same nodes. It is plain data: RoundDriver moves it through its
-// stages.
+// Round: programs that run together at their home, in one step. Their writes leave as one batch.
+// Peers vote on that batch, or else one question has confirmed all keys before. Slots may share a
+// round if they have the same nodes. It is plain data: RoundDriver moves it through its stages.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +16,7 @@
 #include "cluster/api/types.h"
 #include "cluster/programs/shared/batched.h"
 #include "cluster/programs/shared/program_head.h"
+#include "cluster/programs/shared/round_ballot.h"
 #include "cluster/quorum/operations/operation.h"
 #include "cluster/quorum/operations/round_keys.h"
 #include "commands/program_call.h"
@@ -99,6 +99,7 @@ struct Round final : RoundKeys {
   bool doomed = false;    // it has read writes that an earlier round failed to store
   uint64_t time = 0;      // the hybrid time of all its writes; 0: not known yet
   Sliced sliced;
+  RoundBallot ballot;
   std::vector<Excerpt> excerpts;  // of its large strings, if that is all it needs
   bool has_fetched = false;       // it has waited for their pieces
   // This node's sum of the slot when it asked. It stays set only if all answers had the same sum,
@@ -115,6 +116,10 @@ struct Round final : RoundKeys {
   void Unfold();
   // The same for the commands from `first` on, after the earlier ones have run.
   void UnfoldFrom(size_t first);
+  // The peers have refused this run. The round unfolds, and lists all keys that the run has used.
+  void ForgetRun();
+  // Logs the lines of a script, or keeps them until the vote is won.
+  void Log(const NodeStep& step, ProgramOutcome* outcome);
   // Calls visit(const ProgramHead&) for each batched command.
   template <typename Visit>
   void ForEachBatched(const Visit& visit) const {
@@ -157,7 +162,9 @@ struct Round final : RoundKeys {
   std::string Names() const override;
   void Deny(std::string_view names);
   // Whether a program got its name before `us`. A witness may have denied it and forgotten that.
-  bool HasNamesBefore(int64_t us) const;
+  bool HasNamesBefore(int64_t us) const { return OldestNameUs() < us; }
+  // INT64_MAX if no program has a name.
+  int64_t OldestNameUs() const;
   // If the answers also rest on writes of earlier rounds, only clients that may wait get receipts.
   void WriteReceipts(bool rests_on_others);
   void AddReceipt(uint64_t name, bool keeps_order, const ProgramOutcome& outcome);

@@ -33,21 +33,30 @@ Key AnyKeyOf(std::string_view encoded) {
   return key;
 }
 
+// If another node has passed the program on, that node keeps the pop.
+bool IsPopToKeep(const Round::Entry& entry) {
+  return entry.ticket.node == entry.from && entry.name != 0 && entry.outcome.changed &&
+         TakesElementsAway(entry.call);
+}
+
 }  // namespace
 
-void PopKeeper::KeepRound(Round* round, const Now& now) {
+void PopKeeper::ListOwnPops(Round* round) const {
   for (const Round::Entry& entry : round->entries) {
-    // If another node has passed the program on, that node keeps the pop.
-    if (entry.ticket.node != entry.from || entry.name == 0 || !entry.outcome.changed) continue;
-    if (!TakesElementsAway(entry.call)) continue;
     const std::string& reply = entry.outcome.reply;
-    if (entry.from != context_->self()) {
-      Keep(entry.from, entry.name, entry.bytes, reply, entry.joined_us, now);
-    } else if (round->pops.size() + entry.bytes.size() + reply.size() <= kMostRoundBytes) {
-      PutFixed64(&round->pops, entry.name);
-      PutBytes(&round->pops, entry.bytes);
-      PutBytes(&round->pops, reply);
-    }
+    if (entry.from != context_->self() || !IsPopToKeep(entry) ||
+        round->pops.size() + entry.bytes.size() + reply.size() > kMostRoundBytes)
+      continue;
+    PutFixed64(&round->pops, entry.name);
+    PutBytes(&round->pops, entry.bytes);
+    PutBytes(&round->pops, reply);
+  }
+}
+
+void PopKeeper::KeepRound(const Round& round, const Now& now) {
+  for (const Round::Entry& entry : round.entries) {
+    if (entry.from != context_->self() && IsPopToKeep(entry))
+      Keep(entry.from, entry.name, entry.bytes, entry.outcome.reply, entry.joined_us, now);
   }
 }
 

@@ -26,8 +26,10 @@ class PopKeeper {
  public:
   PopKeeper(NodeContext* context, LostPops* lost) : context_(context), lost_(lost) {}
 
-  // Keeps the pops that the round ran for peers. Lists this node's own in Round::pops.
-  void KeepRound(Round* round, const Now& now);
+  // Keeps the pops that the round ran for peers.
+  void KeepRound(const Round& round, const Now& now);
+  // Lists those of this node's own clients in Round::pops.
+  void ListOwnPops(Round* round) const;
   // `asked_us`: when the pop arrived here.
   void Keep(NodeId coordinator, uint64_t name, std::string_view call, std::string_view reply,
             int64_t asked_us, const Now& now);

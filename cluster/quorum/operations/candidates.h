@@ -7,6 +7,9 @@
 
 namespace cartwheel {
 
+// If a tick is later than this, it suspects no peer of a stall: answers may wait in the sockets.
+inline constexpr int64_t kLateForDoubtUs = 5'000;
+
 // Returns the next node to ask in this stage, or 0 if none is left. It never returns `except`. With
 // `self_first`, this node comes first if it is a replica. Then come the live replicas, the live
 // fallbacks, and last the replicas that seem down.

@@ -5,7 +5,7 @@ namespace cartwheel {
 void Operation::Clear() {
   answered = false;
   explain = false;
-  is_open_read = false;
+  is_open_read = has_begun_again = false;
   sloppy = false;
   r = 0;
   w = 0;
@@ -13,7 +13,7 @@ void Operation::Clear() {
   refused_bytes = 0;
   hedge_us = timeout_us = final_us = again_us = refused_us = kNoDeadline;
   transfer_us = 0;
-  forgiven_us = 0;
+  forgiven_us = unsettled_us = 0;
   asked_before = 0;
   widened = warm = false;
   client = 0;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "base/prefetch.h"
@@ -29,9 +30,10 @@ struct Operation {
   OperationType type = OperationType::kRead;
   bool answered = false;
   bool explain = false;
-  bool is_open_read = false;  // OpenReads counts it
-  bool sloppy = false;        // fallbacks made up its quorum
-  bool fresh = false;         // Minted::fresh
+  bool is_open_read = false;     // OpenReads counts it
+  bool has_begun_again = false;  // a read that may have seen a voided round
+  bool sloppy = false;           // fallbacks made up its quorum
+  bool fresh = false;            // Minted::fresh
   bool is_second =
       false;  // a put that writes its second version (cluster/quorum/writes/put_checks.h)
   uint8_t r = 0;
@@ -41,7 +43,8 @@ struct Operation {
   uint64_t client = 0;
   NodeId hint_for = 0;  // for a round on a fallback: the replica that it stands in for
   int64_t started_us = 0;
-  int64_t forgiven_us = 0;  // how long this node was paused since then
+  int64_t unsettled_us = 0;  // when it first waited for a SET's second version
+  int64_t forgiven_us = 0;   // how long this node was paused since then
   // Deadlines, in mono_us.
   int64_t hedge_us = kNoDeadline;    // ask the next replica
   int64_t timeout_us = kNoDeadline;  // give up on the nodes of this stage
@@ -94,10 +97,12 @@ struct Operation {
   }
   // Whether an asked node may still store the delta.
   bool AwaitsCopyOf(NodeId node) const { return !write.HasStored(node) && !HasFailed(node); }
+  // Returns true once.
+  bool BeginsAgain() { return !std::exchange(has_begun_again, true); }
   // Whether the round has written nothing yet.
   bool HasNotRun() const {
     return stage == Stage::kReading || stage == Stage::kWarming || stage == Stage::kCollecting ||
-           stage == Stage::kSliced || stage == Stage::kFetching;
+           stage == Stage::kSliced || stage == Stage::kFetching || stage == Stage::kPaused;
   }
 
   void Prefetch() const { PrefetchRange(this, &read); }

@@ -71,6 +71,32 @@ void OperationTable::AwaitSlices(const NodeStep& step, Operation* op, int64_t us
   Schedule(*op);
 }
 
+bool OperationTable::MayAwaitSecondVersion(Operation* op, const Now& now) const {
+  if (op->unsettled_us == 0) op->unsettled_us = now.mono_us;
+  return now.mono_us < std::min(op->unsettled_us + context_->timeouts.ReplicaUs() / 2,
+                                op->final_us - context_->timeouts.HedgeUs());
+}
+
+bool OperationTable::AwaitsReplicas(Operation* op, const Now& now) {
+  const int64_t until_us =
+      std::min(context_->liveness.back_us() + context_->timeouts.ReplicaUs() / 2,
+               op->final_us - context_->timeouts.HedgeUs());
+  if (now.mono_us >= until_us || !context_->WantsMajority(op->slot(), context_->ring->w()))
+    return false;
+  CODE_PROBE(context_, "quorum/fallback-awaits-replicas");
+  op->hedge_us = until_us;
+  Schedule(*op);
+  return true;
+}
+
+void OperationTable::Pause(const NodeStep& step, Operation* op, int64_t us) {
+  SetStage(op, Stage::kPaused);
+  op->asked.clear();
+  op->timeout_us = kNoDeadline;
+  op->hedge_us = step.now.mono_us + us;
+  Schedule(*op);
+}
+
 bool OperationTable::Ready(const NodeStep& step, Operation* op, const Needs& needs) {
   const bool is_for_value = needs.value_bytes != 0;
   if ((is_for_value && op->warm) || context_->waits.Ready(step, op->id, needs)) return true;

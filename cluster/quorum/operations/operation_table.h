@@ -56,6 +56,15 @@ class OperationTable : public InFlight<Operation> {
   bool IsOverdue(const Operation& op, const Now& now) const {
     return now.mono_us - op.started_us > 2 * StageUs(op);
   }
+  // Whether a round or a read that has found this object waits for a SET's second version.
+  bool AwaitsSecondVersion(Operation* op, const Object& object, const Now& now) const {
+    return context_->AwaitsSecondVersion(object, now) && MayAwaitSecondVersion(op, now);
+  }
+  // A node that was cut off takes good replicas for down. So for a moment, an operation whose
+  // quorum has a fallback asks them, too. Returns whether it waits, until `hedge_us`.
+  bool AwaitsReplicas(Operation* op, const Now& now);
+  // The round confirms its keys again after that time.
+  void Pause(const NodeStep& step, Operation* op, int64_t us);
   // Every change of stage goes through here.
   static void SetStage(Operation* op, Stage stage) {
     CHECK(MayChange(op->type, op->stage, stage));
@@ -86,6 +95,7 @@ class OperationTable : public InFlight<Operation> {
   bool Widen(const NodeStep& step, Operation* op, int64_t late_us);
 
  private:
+  bool MayAwaitSecondVersion(Operation* op, const Now& now) const;
   void AddTransferTime(Operation* op, int64_t more_us);
 
   absl::flat_hash_map<uint64_t, uint64_t> aliases_;  // the id of each alias

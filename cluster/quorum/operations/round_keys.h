@@ -38,6 +38,7 @@ struct RoundKeys {
   bool settled = true;           // all its slots have the same nodes, as when it began
   bool has_copies = true;        // this node could read its copy of every key
   bool knows_all = true;         // and has a version of each
+  bool is_voted = false;         // peers vote on it, so its question carries no names
   bool stored = false;           // W nodes hold its writes
   std::vector<Position> places;  // where each key is stored
   std::vector<uint64_t> have;    // each key's hash, as told to the other replicas

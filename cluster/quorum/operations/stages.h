@@ -18,14 +18,17 @@ enum class OperationType : uint8_t {
 
 enum class Stage : uint8_t {
   kFree,
-  kCollecting,  // a round that waits until the one before it has run
-  kFetching,    // a round whose keys are on the disk
-  kReading,     // ReadQuorum asks R replicas
-  kWarming,     // an operation that needs memory for a large value
-  kSliced,      // a round whose program runs in slices, or a write that waits for one
-  kMinting,     // Minting asks one replica for a version
-  kStoring,     // Storing waits for W copies
-  kAnswering,   // a round without writes, which waits for the writes of earlier rounds
+  kCollecting,   // a round that waits until the one before it has run
+  kFetching,     // a round whose keys are on the disk
+  kReading,      // ReadQuorum asks R replicas
+  kWritingBack,  // a read that waits until most replicas have what it shows
+  kWarming,      // an operation that needs memory for a large value
+  kSliced,       // a round whose program runs in slices, or a write that waits for a round
+  kMinting,      // Minting asks one replica for a version
+  kVoting,       // a round that has run, and holds its keys until a peer has stored its writes
+  kPaused,       // a round that runs again in a moment
+  kStoring,      // Storing waits for W copies
+  kAnswering,    // a round without writes, which waits for the writes of earlier rounds
 };
 
 enum class ProgramStage : uint8_t {
@@ -66,8 +69,9 @@ inline constexpr auto kOperationChanges = [] {
   using enum Stage;
   const StageChanges<Stage> read = {
       {kFree, {kReading}},
-      {kReading, {kReading, kWarming, kFree}},
+      {kReading, {kReading, kWarming, kWritingBack, kFree}},
       {kWarming, {kReading, kFree}},
+      {kWritingBack, {kReading, kFree}},
   };
   const StageChanges<Stage> put = {
       {kFree, {kMinting, kFree}},  // full disks refuse it before its first stage
@@ -87,9 +91,12 @@ inline constexpr auto kOperationChanges = [] {
   const StageChanges<Stage> round = {
       {kFree, {kCollecting}},
       {kCollecting, {kReading, kFree}},
-      {kReading, {kReading, kFetching, kWarming, kSliced, kStoring, kAnswering, kFree}},
+      {kReading,
+       {kReading, kFetching, kWarming, kSliced, kVoting, kPaused, kStoring, kAnswering, kFree}},
       {kFetching, {kReading, kFree}},
-      {kWarming, {kReading, kFetching, kSliced, kStoring, kAnswering, kFree}},  // it is confirmed
+      {kWarming, {kReading, kFetching, kSliced, kVoting, kPaused, kStoring, kAnswering, kFree}},
+      {kVoting, {kPaused, kStoring, kAnswering, kFree}},
+      {kPaused, {kReading, kFree}},
       {kSliced, {kSliced, kReading, kFree}},
       {kStoring, {kFree}},
       {kAnswering, {kFree}},

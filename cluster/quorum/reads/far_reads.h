@@ -40,6 +40,7 @@ class FarReads {
   // Returns false if the read's Operation must take this answer, or if the read has ended.
   bool TryTake(const NodeStep& step, NodeId from, const ValuesResponse& response,
                const FarVersion& version);
+  bool Has(const Operation& op) const { return Find(op.alias) != nullptr; }
   // Takes the result of an Operation that ends. Returns false if that is no far read.
   bool TryFinish(const NodeStep& step, Operation* op, ReadProgress progress);
 

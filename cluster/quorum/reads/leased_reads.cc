@@ -23,6 +23,8 @@ bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const ClientRea
   if (!context_->state->strict.empty() && context_->state->strict.contains(key.db)) return false;
   if (is_cache ? !replica.Caches(key.db) : !context_->leases.Covers(step.now, key.position.slot))
     return false;
+  // The peers may have stored a round that holds the key, and its client may know that.
+  if (context_->holds.IsHeld(key.position)) return false;
   std::string_view encoded;
   const auto head = replica.Head(key, &encoded);
   if (!head || context_->waits.IsLarge(head->record_bytes) ||

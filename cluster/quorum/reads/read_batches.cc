@@ -251,8 +251,15 @@ bool ReadBatches::TryAnswerWithLater(const NodeStep& step, const Batch& batch, c
     return !earlier.empty() && later.hybrid_time() > earlier.hybrid_time() &&
            context_->replica.Caches(read.db);
   };
-  if (replaces(own_, theirs_)) return TryAnswer(step, batch, read);
-  if (!replaces(theirs_, own_) || read.deletes_with_w != 0) return false;
+  // WriteBack must see to it that a second replica has what the read shows.
+  if (replaces(own_, theirs_)) {
+    return !context_->WantsMajority(read.position.slot, context_->ring->w()) &&
+           TryAnswer(step, batch, read);
+  }
+  if (!replaces(theirs_, own_) || read.deletes_with_w != 0 ||
+      context_->holds.IsHeld(read.position) ||
+      context_->holds.WasVoidedSince(read.position, batch.started.mono_us))
+    return false;
   const KeyRef key = batch.KeyOf(read);
   Object& object = AddReadAnswer(step, read.client, read.sequence).object;
   CHECK(DecodeObject(theirs, &object));

@@ -207,7 +207,7 @@ void ReadQuorum::SendQuestion(const NodeStep& step, const Operation& op, NodeId 
                                     .epoch = context_->epoch(),
                                     .fallback = fallback,
                                     .keys = keys,
-                                    .names = op.round->Names(),
+                                    .names = round.is_voted ? "" : round.Names(),
                                     .slot = op.round->slots[0],
                                     .peeks = op.round->AnyPeeks(),
                                     .has_sums = has_sums,
@@ -390,9 +390,11 @@ ReadProgress ReadQuorum::OnTimeout(const NodeStep& step, Operation* op) {
 }
 
 // Whether R answers may be too few. A cache needs vouchers before it answers with a miss. After a
-// home's return, its stand-in may have the only copy of a write, and still acknowledge that.
+// home's return, its stand-in may have the only copy of a write, and still acknowledge that. A
+// voted round asks only if one peer may have such a write.
 bool ReadQuorum::WantsAllReplicas(const NodeStep& step, const Operation& op) const {
-  if (op.is_round() && context_->homes.MayOverlap(step.now.mono_us)) return true;
+  if (op.is_round() && (op.round->is_voted || context_->homes.MayOverlap(step.now.mono_us)))
+    return true;
   if (!op.cache || op.cache->IsDecided()) return false;
   return op.is_round() || op.read.merged_hash() == 0 ||
          !op.cache->HasVouchers(0, op.read.merged().LatestTime());
@@ -416,6 +418,18 @@ bool ReadQuorum::AwaitsPromptReplicas(const NodeStep& step, Operation* op) {
     operations_->Schedule(*op);
   }
   return waits;
+}
+
+bool ReadQuorum::AwaitsDownReplicas(const NodeStep& step, Operation* op) {
+  if (std::ranges::none_of(op->read.replied(), &ReadOp::Replied::fallback) ||
+      op->read.AllReplicas() || !operations_->AwaitsReplicas(op, step.now))
+    return false;
+  for (const NodeId node : context_->ring->Replicas(op->slot())) {
+    if (node == context_->self() || op->WasAsked(node)) continue;
+    op->asked.push_back({.node = node, .have = op->read.merged_hash()});
+    SendRead(step, *op, op->asked.back());
+  }
+  return true;
 }
 
 ReadProgress ReadQuorum::Check(const NodeStep& step, Operation* op) {
@@ -446,6 +460,7 @@ ReadProgress ReadQuorum::Check(const NodeStep& step, Operation* op) {
   if (WantsAllReplicas(step, *op) && op->read.Enough() && AwaitsPromptReplicas(step, op)) {
     return ReadProgress::kWaits;
   }
+  if (op->read.Enough() && AwaitsDownReplicas(step, op)) return ReadProgress::kWaits;
   const bool all_settled = settled() >= op->asked.size();
   if (op->read.Enough() && (all_settled || !op->explain)) return Finish(op);
   if (!all_settled) return ReadProgress::kWaits;

@@ -67,6 +67,7 @@ class ReadQuorum {
   void ReadKept(const NodeStep& step, Operation* op);
   bool WantsAllReplicas(const NodeStep& step, const Operation& op) const;
   bool AwaitsPromptReplicas(const NodeStep& step, Operation* op);
+  bool AwaitsDownReplicas(const NodeStep& step, Operation* op);
   void CountBehind(Operation* op);
   ReadProgress Finish(Operation* op);
 

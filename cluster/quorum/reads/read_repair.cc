@@ -13,7 +13,7 @@ constexpr uint64_t kAbsentCompares = 8;
 
 }  // namespace
 
-void ReadRepair::Repair(const NodeStep& step, Operation* op) {
+void ReadRepair::Repair(const NodeStep& step, Operation* op, bool spares_peers) {
   const uint64_t hash = op->read.merged_hash();
   if (op->cache && (hash == 0 || op->read.use)) return;
   const bool evictable = op->cache && context_->replica.MayEvict(op->key.db, op->read.merged());
@@ -32,11 +32,13 @@ void ReadRepair::Repair(const NodeStep& step, Operation* op) {
     context_->counters.read_repairs += is_young ? 0 : 1;
     // This node stores what it shows, or its client could see the older version next.
     if (replied.node == context_->self()) {
+      // The newer version may be that of this node's own round, which the vote will store.
+      if (context_->holds.IsHeld(op->position)) continue;
       // The answer rests on the other replicas' copies, so it does not wait for this write.
       (void)context_->local_writes.Merge(op->Ref(), Object(op->read.merged()), step.now);
       continue;
     }
-    if (is_young) continue;
+    if (is_young || spares_peers) continue;
     if (object.empty()) context_->offers.Encode(op->Ref(), op->read.merged(), step.now, &object);
     step.RequestWith(replied.node,
                      MergeRequest{.request = 0,

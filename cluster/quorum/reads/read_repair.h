@@ -31,7 +31,7 @@ class ReadRepair {
   // The read will probably end with this version.
   void LookAhead(uint64_t hash) const { compared_.Prefetch(hash); }
   // The read has its R answers.
-  void Repair(const NodeStep& step, Operation* op);
+  void Repair(const NodeStep& step, Operation* op, bool spares_peers = false);
   // A read without an Operation has found this version here, and at `peer` unless that is 0.
   void CompareUnasked(const NodeStep& step, const KeyRef& key, const Found& found, NodeId peer);
   // The same for a version that these other nodes have.

@@ -127,7 +127,20 @@ bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ClientRead
 void Reads::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (progress == ReadProgress::kWaits) return;
   if (op->type == OperationType::kDelete) return deletions_->AfterRead(step, op, progress);
-  if (progress == ReadProgress::kEnough) repair_->Repair(step, op);
+  if (progress != ReadProgress::kEnough) return End(step, op, progress);
+  repair_->Repair(step, op, write_back_.RepairsPeers(*op));
+  AfterWriteBack(step, op, write_back_.Begin(step, op));
+}
+
+void Reads::AfterWriteBack(const NodeStep& step, Operation* op, WriteBack::Next next) {
+  if (next == WriteBack::Next::kWait) return;
+  if (next == WriteBack::Next::kAnswer) return End(step, op, ReadProgress::kEnough);
+  if (!batches_.far().Has(*op)) operations_->DropAlias(op);
+  operations_->Renumber(op);
+  AfterRead(step, op, quorum_->Begin(step, op));
+}
+
+void Reads::End(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (op->is_open_read) leased_.EndOperation(*op);
   if (batches_.far().TryFinish(step, op, progress)) return operations_->Free(op);
   if (progress == ReadProgress::kEnough) {

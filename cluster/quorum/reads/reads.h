@@ -15,6 +15,7 @@
 #include "cluster/quorum/reads/read_batches.h"
 #include "cluster/quorum/reads/read_quorum.h"
 #include "cluster/quorum/reads/read_repair.h"
+#include "cluster/quorum/reads/write_back.h"
 #include "cluster/shared/node_context.h"
 
 namespace cartwheel {
@@ -43,6 +44,9 @@ class Reads {
   }
   // Unless the quorum still waits, answers the client and frees the operation.
   void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
+  // For a read in Stage::kWritingBack.
+  WriteBack& write_back() { return write_back_; }
+  void AfterWriteBack(const NodeStep& step, Operation* op, WriteBack::Next next);
 
   void OnSameResponse(const NodeStep& step, NodeId from, const SameResponse& response);
   void OnValuesResponse(const NodeStep& step, NodeId from, const ValuesResponse& response);
@@ -64,6 +68,7 @@ class Reads {
                  bool is_far);
   void PassOnVersion(const NodeStep& step, NodeId from, uint64_t request, uint64_t placement,
                      const FarVersion& version);
+  void End(const NodeStep& step, Operation* op, ReadProgress progress);
   void AnswerRead(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
@@ -71,6 +76,7 @@ class Reads {
   ReadQuorum* quorum_;
   ReadRepair* repair_;
   BatchedDeletions* deletions_;
+  WriteBack write_back_{context_, operations_};
   OpenReads open_;
   LeasedReads leased_{context_, operations_, repair_, &open_};
   ReadBatches batches_{context_, operations_, quorum_, repair_, &open_, deletions_};

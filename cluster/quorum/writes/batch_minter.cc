@@ -79,6 +79,7 @@ NodeList ReceiversOf(const NodeContext& context, NodeId coordinator, const Mints
 
 std::optional<StoredBytes> MintBatched(NodeContext* context, const Now& now, const Position& place,
                                        const BatchedPut& put, uint64_t operation, bool deletes) {
+  if (context->holds.Delays(place)) return std::nullopt;
   const KeyRef key{place, put.db, put.key};
   if (deletes) return context->local_writes.DeleteCell(key, operation, put.value, now);
   return context->local_writes.MintCell(key, operation, {put.expires_at_ms, put.value},

@@ -97,7 +97,10 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
   if (hold.waits) return HoldWrite(step, op);
   KeyRef key = op->Ref();
   key.hint_for = hint_for;
-  MintHere(step, op, key);
+  if (!context_->holds.Delays(key.place())) return MintHere(step, op, key);
+  CODE_PROBE(context_, "quorum/vote-own-mint-awaits-vote");
+  HoldWrite(step, op);
+  context_->holds.AddWaiter(op->id);
 }
 
 // Sends the write to the node that was asked last.
@@ -199,7 +202,8 @@ void Minting::OnTimeout(const NodeStep& step, Operation* op) {
   TryNextMinter(step, op);
 }
 
-// The minter runs a long program in the write's slot, so the write tries again later.
+// The minter runs a long program in the write's slot, or awaits a vote on its key. So the write
+// tries again later.
 void Minting::HoldWrite(const NodeStep& step, Operation* op) {
   operations_->Renumber(op);
   operations_->Prolong(step, op);

@@ -30,7 +30,7 @@ void Storing::Spread(const NodeStep& step, Operation* op, const Asked& minter, O
   std::optional<Send> sent;
   NodeList down;
   for (const NodeId node : context_->HoldersOf(op->slot())) {
-    if (node == minter.node || node == minter.hint_for) continue;
+    if (node == minter.node || node == minter.hint_for || op->FindAsked(node) != nullptr) continue;
     if (node == context_->self()) {
       // NOLINTNEXTLINE(bugprone-use-after-move): the list names this node only once
       if (!StoreHere(step, op, 0, std::move(here))) down.push_back(node);
@@ -119,6 +119,13 @@ void Storing::StoreOnOthers(const NodeStep& step, Operation* op) {
   }
 }
 
+void Storing::OnKeyFreed(const NodeStep& step, Operation* op) {
+  if (op->write.HasStored(context_->self()) || op->HasFailed(context_->self())) return;
+  Object delta;
+  CHECK(DecodeObject(op->delta.Flatten(), &delta));
+  StoreHere(step, op, 0, std::move(delta));
+}
+
 // Merges the delta into this node's own copy, or into a hint. Returns false if there is no room.
 bool Storing::StoreHere(const NodeStep& step, Operation* op, NodeId hint_for, Object&& delta) {
   KeyRef key = op->Ref();
@@ -136,6 +143,12 @@ bool Storing::StoreHere(const NodeStep& step, Operation* op, NodeId hint_for, Ob
   if (reports && (check.is_damaged || context_->IsBehind(op->slot())))
     HearAllReplicas(*context_, step.now, op);
   op->after = std::max(op->after, merged->sequence);
+  // The copy counts once it can report on the round that holds the key.
+  if (reports && context_->holds.IsHeld(key.place())) {
+    CODE_PROBE(context_, "quorum/vote-own-copy-awaits-vote");
+    context_->holds.AddWaiter(op->id);
+    return true;
+  }
   const std::string_view holders = context_->grants.HoldersOf(step.now, op->slot());
   AddCopy(*context_, step.now, {context_->self(), hint_for, holders}, op->transfer_us, &op->write);
   return true;
@@ -246,6 +259,11 @@ bool Storing::ReachesQuorum(const NodeStep& step, Operation* op) {
   if (has_reached) return false;
   if (op->write.has_debts() && !HasQuorum(*op)) AwaitHolders(step, op);
   if (!HasQuorum(*op)) return false;
+  if (!op->write.AllReplicas(context_->ring->Replicas(op->slot())) && !op->write.has_debts() &&
+      operations_->AwaitsReplicas(op, step.now)) {
+    StoreOnOthers(step, op);
+    return false;
+  }
   if (op->hedge_us != kNoDeadline) {  // a round uses it for its waiting clients next
     op->hedge_us = kNoDeadline;
     operations_->Schedule(*op);

@@ -22,6 +22,11 @@ class Storing {
   // Stores the delta on the replicas that have no part in this write yet.
   void StoreOnOthers(const NodeStep& step, Operation* op);
 
+  // Sends the delta to a node that is already among the asked ones.
+  void RequestMerge(const NodeStep& step, const Operation& op, const Asked& asked) const;
+  // A vote may no longer hold the key of this put.
+  void OnKeyFreed(const NodeStep& step, Operation* op);
+
   // Returns false if the operation does not expect this answer.
   bool OnResponse(const NodeStep& step, Operation* op, NodeId from, const MergeResponse& response);
   void OnPeerLost(const NodeStep& step, Operation* op, NodeId peer);
@@ -39,7 +44,6 @@ class Storing {
  private:
   void SendToOtherSites(const NodeStep& step, const Operation& op) const;
   void SendDelta(const NodeStep& step, Operation* op, NodeId to, NodeId hint_for);
-  void RequestMerge(const NodeStep& step, const Operation& op, const Asked& asked) const;
   void StoreAgain(const NodeStep& step, Operation* op);
   bool StoreHere(const NodeStep& step, Operation* op, NodeId hint_for, Object&& delta);
   bool GiveToFallback(const NodeStep& step, Operation* op, NodeId hint_for);

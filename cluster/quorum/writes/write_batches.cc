@@ -245,7 +245,7 @@ bool WriteBatches::TakeCell(const NodeStep& step, Batch* batch, size_t index, st
       cell_.operation() != batch->request + index || cell_.value().size() != value.size())
     return false;
   batch->oldest_ms = std::min(batch->oldest_ms, HybridClock::ToWall(cell_.hybrid_time()));
-  if (MayBeOverdue(*batch, step.now)) return false;
+  if (MayBeOverdue(*batch, step.now) || context_->holds.IsHeld(item.position)) return false;
   if (!batch->write.HasStored(context_->self())) return true;
   const auto merged = context_->local_writes.Merge({item.position, put.db, put.key}, cell_,
                                                    step.now, batch->deletes ? nullptr : check);

@@ -81,6 +81,9 @@ class Forger {
   void Fill(ConfirmRequest* m);
   void Fill(ConfirmResponse* m);
   void Fill(WritesRequest* m);
+  void Fill(VoteRequest* m);
+  void Fill(VoteResponse* m);
+  void Fill(HandedRound* m);
   void Fill(DutyNotice* m);
   void Fill(DutyHeard* m);
   void Fill(TicketWake* m);

@@ -285,8 +285,9 @@ void Checker::EndDelete(const Operation& op, const DeleteAnswer& answer, int64_t
   if (!answer.deleted) return;
   ++counts_.acknowledged_writes;
   KeyState& state = keys_[op.key];
-  const auto found = MintedSince(state, op.began_us, [](const Version& version) {
-    return version.sibling.kind == Kind::kTombstone;
+  // With 2W > N a DEL is a program. A later one of its round may replace the tombstone at once.
+  const auto found = MintedSince(state, op.began_us, [this](const Version& version) {
+    return version.sibling.kind == Kind::kTombstone || writes_overlap_;
   });
   if (found.empty()) {
     Fail("a delete was acknowledged without a version: key " + state.key.bytes);

@@ -33,8 +33,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -82,6 +84,10 @@ class Checker {
   // The operation's node died, so its outcome is unknown.
   void Abandoned(uint64_t id);
 
+  // The voter may be the first to store that home's versions of the key.
+  void OnVote(uint64_t voter, uint64_t home, std::string_view key) {
+    votes_.insert({voter, home, std::string(key)});
+  }
   // Notes an image that `node` stores. `given`: the context of the write that this step mints, if
   // known.
   void OnPut(uint64_t node, const Position& position, std::string_view image,
@@ -275,6 +281,7 @@ class Checker {
   absl::flat_hash_map<uint64_t, size_t> key_by_position_;
   absl::flat_hash_map<uint64_t, Operation> pending_;
   std::optional<std::string> failure_;
+  std::set<std::tuple<uint64_t, uint64_t, std::string>> votes_;
   Counts counts_;
 };
 

@@ -1,5 +1,5 @@
-// Checker: the rules for stored images. The checker learns of a version when its minter first
-// stores it. Every later copy under that dot must be the same.
+// Checker: the rules for stored images. The checker learns of a version when its minter, or a
+// voter, first stores it. Every later copy under that dot must be the same.
 #include <utility>
 
 #include "base/decimal.h"
@@ -95,7 +95,8 @@ void Checker::Meet(KeyState* state, uint64_t node, const Object& object, const S
   }
   if (given != nullptr) version.cover = *given;
   CoverFirstVersion(*state, &version);
-  if (sibling.dot.actor.node != node) {
+  const uint64_t minter = sibling.dot.actor.node;
+  if (minter != node && !votes_.contains({node, minter, state->key.bytes})) {
     Fail("a dot of another node that it never minted: " + Describe(*state, version));
   }
   if (sibling.kind == Kind::kValue && !KnownValue(*state, sibling.bytes)) {

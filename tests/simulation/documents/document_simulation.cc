@@ -202,7 +202,8 @@ Checker::Counts DocumentRun::PlayPhases() {
   nemesis_.Begin();
   // Lost writes let patches arrive before their roots.
   world_.set_tamper([this](Delivery* delivery) {
-    const bool writes = delivery->Is(WritesRequest::kType) || delivery->Is(MergeRequest::kType);
+    const bool writes = delivery->Is(WritesRequest::kType) || delivery->Is(VoteRequest::kType) ||
+                        delivery->Is(MergeRequest::kType);
     if (writes && !faults_.empty() && random_.Chance(1, 3)) delivery->Lose();
   });
   const int nodes = sites * shape_.nodes;

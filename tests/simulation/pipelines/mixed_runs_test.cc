@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/messages/messages.h"
+#include "tests/releases.h"
 #include "tests/simulation/pipelines/sent_pipeline.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world/small_world.h"
@@ -123,15 +124,33 @@ TEST_F(MixedRuns, TheHomeDiesBeforeItGetsTheBatch) {
   EXPECT_EQ(ReadBetweenWrites(BatchRequest::kType), "2 va 3");
 }
 
-TEST_F(MixedRuns, TheHomeDiesBeforeItConfirms) {
+TEST_F(MixedRuns, TheHomeDiesBeforeItsPeersVote) {
+  EXPECT_EQ(ReadBetweenWrites(VoteRequest::kType), "2 va 3");
+}
+
+TEST_F(MixedRuns, TheHomeDiesBeforeItHearsTheVotes) {
+  EXPECT_EQ(ReadBetweenWrites(VoteResponse::kType), "2 va 3");
+}
+
+class MixedRunsWithoutVotes : public MixedRuns {
+ protected:
+  static WorldOptions AtLevel4() {
+    WorldOptions options = Three();
+    options.release = kLastRelease;
+    return options;
+  }
+  MixedRunsWithoutVotes() : MixedRuns(AtLevel4()) {}
+};
+
+TEST_F(MixedRunsWithoutVotes, TheHomeDiesBeforeItConfirms) {
   EXPECT_EQ(ReadBetweenWrites(ConfirmRequest::kType), "2 va 3");
 }
 
-TEST_F(MixedRuns, TheSpareAnswersIfTheHomeDiesWithTheOnlyCopy) {
+TEST_F(MixedRunsWithoutVotes, TheSpareAnswersIfTheHomeDiesWithTheOnlyCopy) {
   EXPECT_EQ(ReadBetweenWrites(WritesRequest::kType), "unknown v unknown");
 }
 
-TEST_F(MixedRuns, TheHomeDiesBeforeItHearsOfItsCopies) {
+TEST_F(MixedRunsWithoutVotes, TheHomeDiesBeforeItHearsOfItsCopies) {
   EXPECT_EQ(ReadBetweenWrites(MergeResponse::kType), "2 va 3");
 }
 
@@ -156,7 +175,7 @@ TEST_F(MixedRuns, AHomeGetsAScriptsTextAgainAfterItsRestart) {
   EXPECT_GT(Seen(BatchRequest::kType, kAppendLate), 0);
 }
 
-TEST_F(MixedRuns, TheHomeAsksForALateKeyOnlyIfTheSumsOfItsSlotDiffer) {
+TEST_F(MixedRunsWithoutVotes, TheHomeAsksForALateKeyOnlyIfTheSumsOfItsSlotDiffer) {
   const Commands script = {{"eval", kAppendLate, "1", "key"}};
   EXPECT_EQ(Ask(script), "1");
   ring_.Run(100);

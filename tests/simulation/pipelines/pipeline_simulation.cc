@@ -144,10 +144,11 @@ void PipelineRun::AddSecondSite() {
 void PipelineRun::AimAtHome(const Delivery& delivery, Fields fields) {
   if (world_.now_us() < next_kill_us_) return;
   FeedRequest feed;
-  const bool is_in_round =
-      delivery.Is(FeedRequest::kType)
-          ? Decode(fields, &feed) && feed.kind == FeedRequest::Kind::kBatch
-          : delivery.Is(ConfirmRequest::kType) || delivery.Is(WritesRequest::kType);
+  const bool is_in_round = delivery.Is(FeedRequest::kType)
+                               ? Decode(fields, &feed) && feed.kind == FeedRequest::Kind::kBatch
+                               : delivery.Is(ConfirmRequest::kType) ||
+                                     delivery.Is(WritesRequest::kType) ||
+                                     delivery.Is(VoteRequest::kType);
   if (!is_in_round || !random_.Chance(1, 4)) return;
   next_kill_us_ = world_.now_us() + kSecond + Within(2 * kSecond);
   world_.Call(world_.now_us() + Within(kMs), [this, home = delivery.from] {

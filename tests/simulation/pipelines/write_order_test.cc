@@ -72,7 +72,8 @@ TEST_F(WriteOrder, HoldsWhenAReturnedHomeTakesOverAStuckRound) {
   bool has_returned = false;
   is_lost_ = [&](const Delivery& delivery) {
     has_returned = has_returned || delivery.Is(DutyNotice::kType);
-    return has_returned && delivery.to == next_home_ && delivery.Is(ConfirmResponse::kType);
+    return has_returned && delivery.to == next_home_ &&
+           (delivery.Is(ConfirmResponse::kType) || delivery.Is(VoteResponse::kType));
   };
   ring_.world.Start(home_);
   for (int ms = 0; ms < 3000 && !has_returned; ++ms) IncrementFor(1);

@@ -321,7 +321,8 @@ Checker::Counts SearchRun::PlayPhases() {
   nemesis_.Begin();
   // One replica misses many writes, which still have their quorum.
   world_.set_tamper([this](Delivery* delivery) {
-    const bool writes = delivery->Is(WritesRequest::kType) || delivery->Is(MergeRequest::kType);
+    const bool writes = delivery->Is(WritesRequest::kType) || delivery->Is(VoteRequest::kType) ||
+                        delivery->Is(MergeRequest::kType);
     if (writes && delivery->to == 1 && !faults_.empty() && random_.Chance(2, 3)) delivery->Lose();
   });
   ActFor(options_.seconds * kSecond, [this] { Act(AnyNode()); });

@@ -139,7 +139,8 @@ TEST(RingSearch, AsksForMoreIfEachReplicaHasAnOutdatedBest) {
   for (const int node : {0, 1}) {
     ring.world.set_tamper([node](Delivery* delivery) {
       if (delivery->Is(MergeRequest::kType) || delivery->Is(CompareRequest::kType) ||
-          (delivery->to == node && delivery->Is(WritesRequest::kType)))
+          (delivery->to == node &&
+           (delivery->Is(WritesRequest::kType) || delivery->Is(VoteRequest::kType))))
         delivery->Lose();
     });
     ring.Do(2, {"hset", keys[static_cast<size_t>(node)], "n", "1"});

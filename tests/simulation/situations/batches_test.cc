@@ -142,8 +142,8 @@ TEST_F(Batches, TheHomeSendsItselfNoRequest) {
   EXPECT_EQ(Seen(" batch ") + Seen(" program "), 0);
 }
 
-TEST_F(Batches, TheHomeDiesBeforeItConfirms) {
-  Lose(ConfirmRequest::kType);
+TEST_F(Batches, TheHomeDiesBeforeItsPeersVote) {
+  Lose(VoteRequest::kType);
   BeginPushes();
   KillHome();
   ring_.Run(4);
@@ -152,11 +152,11 @@ TEST_F(Batches, TheHomeDiesBeforeItConfirms) {
   EXPECT_EQ(List(), "a b c d");
 }
 
-TEST_F(Batches, TheHomeDiesWithTheOnlyCopy) {
-  Lose(WritesRequest::kType);
+TEST_F(Batches, TheHomeDiesBeforeItHearsTheVotes) {
+  Lose(VoteResponse::kType);
   BeginPushes();
   KillHome();
-  EXPECT_EQ(Answers(), "unknown unknown unknown");
+  EXPECT_EQ(Answers(), "1 2 3");
   StartHome();
   EXPECT_EQ(List(), "a b c");
 }
@@ -167,8 +167,7 @@ TEST_F(Batches, TheHomeDiesAfterItsWritesReachedOneReplica) {
   ASSERT_EQ(Seen(" writes key"), 1);
   KillHome();
   ring_.world.network().Swallow(home_, asked_, false);
-  const std::string answers = Answers();
-  EXPECT_TRUE(answers == "1 2 3" || answers == "unknown unknown unknown") << answers;
+  EXPECT_EQ(Answers(), "1 2 3");
   StartHome();
   EXPECT_EQ(List(), "a b c");
 }
@@ -293,7 +292,7 @@ TEST_F(Batches, AReplicaThatMissedAWriteMergesTheNextEdit) {
   for (const int node : {witness(), asked_}) {
     const std::string missed = "missed" + std::to_string(node);
     const std::string next = "next" + std::to_string(node);
-    Lose(WritesRequest::kType, node);
+    Lose(VoteRequest::kType, node);
     Send({{"hset", "key", missed, "1"}});
     ring_.Run(15);
     Lose(0);

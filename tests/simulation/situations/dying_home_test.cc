@@ -1,72 +1,28 @@
 // The home of a slot dies in the middle of a program, at one chosen moment after the other.
+// votes_test.cc has the same for rounds on which peers vote.
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
 #include "cluster/messages/messages.h"
-#include "tests/simulation/programs.h"
-#include "tests/simulation/world/small_world.h"
+#include "tests/releases.h"
+#include "tests/simulation/situations/home_and_witnesses.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
 
-WorldOptions ThreeNodes(const ClusterSettings& settings, bool at_least_once) {
-  WorldOptions options;
-  options.nodes = 3;
-  options.spares = 1;
-  options.settings = settings;
-  options.at_least_once = at_least_once;
-  return options;
-}
-
-class DyingHome : public testing::Test {
+// At level 4 no peer votes, so the home confirms its keys and stores its writes first.
+class DyingHome : public HomeAndWitnesses {
  protected:
-  using Words = std::vector<std::string_view>;
-
   explicit DyingHome(const ClusterSettings& settings = {}, bool at_least_once = false)
-      : ring_(ThreeNodes(settings, at_least_once)) {
-    const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
-    const auto nodes = ring_.world.node(0).cluster().ring().Replicas(slot);
-    home_ = ring_.world.IndexOf(nodes[0]);
-    asked_ = ring_.world.IndexOf(nodes[2]);
-  }
-
-  // Drops all messages of that type from now on. With 0, all messages arrive.
-  void Lose(uint8_t type) {
-    ring_.world.set_tamper([type](Delivery* delivery) {
-      if (delivery->Is(type)) delivery->Lose();
-    });
-  }
-  void Begin(const Words& words) {
-    ring_.Begin(asked_, {0, MakeProgram(key_, words, words[0].starts_with('b'))});
-    ring_.Run(15);
-  }
-  void KillHome(Loss loss = Loss::kNothing) {
-    ring_.world.Crash(home_, loss);
-    Lose(0);
-  }
-  // The last word of each answer, in the order of the commands.
-  std::string Answers() {
-    ring_.Run(1500);
-    std::string texts;
-    for (const auto& [id, answer] : ring_.Take()) {
-      const auto* program = std::get_if<ProgramAnswer>(&answer.result);
-      if (!texts.empty()) texts += ' ';
-      texts += program != nullptr ? TextsOf(program->outcome.reply).back() : "unknown";
-    }
-    return texts;
-  }
-  std::string Ask(const Words& words) {
-    Begin(words);
-    return Answers();
-  }
-
-  const Key key_ = {1, "key"};  // its database stays together
-  SmallWorld ring_;
-  int home_ = 0;
-  int asked_ = 0;
+      : HomeAndWitnesses({.nodes = 3,
+                          .spares = 1,
+                          .settings = settings,
+                          .release = kLastRelease,
+                          .at_least_once = at_least_once,
+                          .programs = {}}) {}
 };
 
 class DyingHomeThatReadsAlone : public DyingHome {

@@ -35,7 +35,7 @@ class ALateFlush : public testing::Test {
     put.context = std::get<ReadAnswer>(old.result).object.context;
     world_.set_tamper([this](Delivery* delivery) {
       const bool tells = delivery->Is(WritesRequest::kType) || delivery->Is(MergeRequest::kType) ||
-                         delivery->Is(StatePush::kType);
+                         delivery->Is(VoteRequest::kType) || delivery->Is(StatePush::kType);
       if (tells && delivery->to == home_ && !delivery->response) delivery->Lose();
     });
     EXPECT_TRUE(std::holds_alternative<PutAnswer>(ring_.Ask(peer_, {0, put}).result));

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "tests/releases.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world/small_world.h"
 
@@ -72,6 +73,7 @@ TEST(LateKeys, EqualSumsOfTheSlotSpareTheirQuestions) {
   WorldOptions options;
   options.nodes = kLateNodes;
   options.anti_entropy = false;
+  options.release = kLastRelease;  // a vote covers late keys anyway
   SmallWorld ring(options);
   const Key key = {1, "a"};
   const uint16_t slot = PositionOf(key.db, key.bytes, ring.world.keys()).slot;

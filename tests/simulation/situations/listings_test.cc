@@ -28,7 +28,7 @@ class AListing : public testing::Test {
       if (delivery->to == deaf) delivery->Lose();
     });
     ProgramOperation program = MakeProgram(key_, words);
-    program.r = 1;  // a confirmation would repair the replica
+    program.r = program.w = 1;  // a vote or a confirmation would repair the replica
     const Answer answer = ring_.Ask(home_, {0, std::move(program)});
     EXPECT_TRUE(std::get<ProgramAnswer>(answer.result).outcome.changed);
     ring_.Run(5);

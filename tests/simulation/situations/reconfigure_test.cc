@@ -82,11 +82,13 @@ TEST(Reconfigure, LetsTheProgramOfALostHomeRunAgain) {
     const auto replicas = first.cluster().ring().Replicas(first.keys().SlotOf(Key{0, "key"}));
     const int home = ring.world.IndexOf(replicas[0]);
     const int asked = ring.world.IndexOf(replicas[2]);
-    // The witnesses hear of the program, but the home never hears their answers.
+    // No peer votes. The witnesses hear of the program, but the home never hears their answers.
+    ProgramOperation incr = MakeProgram({0, "key"}, {"incr", "key"});
+    incr.w = 1;
     ring.world.set_tamper([](Delivery* delivery) {
       if (delivery->Is(ConfirmResponse::kType)) delivery->Lose();
     });
-    ring.Begin(asked, {0, MakeProgram({0, "key"}, {"incr", "key"})});
+    ring.Begin(asked, {0, std::move(incr)});
     ring.Run(15);
     ring.world.Crash(home, Loss::kNothing);
     ring.world.set_tamper(nullptr);

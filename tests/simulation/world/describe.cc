@@ -220,6 +220,24 @@ struct Words {
   std::string operator()(const TicketWake& m) const {
     return "wake ticket " + std::to_string(m.ticket);
   }
+  std::string operator()(const VoteRequest& m) const {
+    return "vote" + Keys(m.bases) +
+           (m.writes.empty() ? "" : ": " + (*this)(WritesRequest{.stamp = {}, .writes = m.writes}));
+  }
+  std::string operator()(const VoteResponse& m) const {
+    constexpr const char* kVotes[] = {"yes", "unseen", "held", "denied", "unable", "broken"};
+    return std::string("voted: ") + kVotes[static_cast<int>(m.vote)] +
+           (m.lacked.empty() ? "" : ", lacks a base");
+  }
+  std::string operator()(const HandedRound& m) const {
+    return "handed on: " + (*this)(WritesRequest{.stamp = {}, .writes = m.writes});
+  }
+  static std::string Keys(std::string_view bases) {
+    std::string keys;
+    for (Reader in(bases); in.ok() && !in.done();)
+      keys.append(" ").append(BaseOfKey::Read(&in).key);
+    return keys;
+  }
   std::string operator()(const PopsSettled&) const { return "pops settled"; }
   std::string operator()(const SilenceRequest&) const { return "is it silent?"; }
   std::string operator()(const SilenceResponse& m) const {

@@ -210,9 +210,14 @@ size_t RunSender::RunHere(const Turn& turn, std::span<Asked> commands) {
   return ran.commands;
 }
 
+static decltype(Answer::result) DeletionOf(const ProgramOutcome& outcome) {
+  if (outcome.reply.starts_with('-')) return Status{ErrorCode::kFull, outcome.reply};
+  return DeleteAnswer{outcome.reply == ":1\r\n"};
+}
+
 Answer RunSender::AnswerOf(Asked asked, ProgramOutcome outcome) {
   if (asked.is_program) return {asked.id, 0, ProgramAnswer{std::move(outcome)}};
-  if (asked.way == CommandRun::Way::kDelete) return {asked.id, 0, DeleteAnswer{outcome.changed}};
+  if (asked.way == CommandRun::Way::kDelete) return {asked.id, 0, DeletionOf(outcome)};
   if (outcome.reply != asked.reply && !failure_) {
     failure_ = asked.call[0][0] + " " + asked.key.bytes + " in a run got " + outcome.reply +
                " instead of " + asked.reply;
@@ -231,7 +236,12 @@ std::optional<RunSender::Asked> RunSender::Take(uint64_t id) {
 void RunSender::Translate(Effects* effects) {
   for (Answer& answer : effects->answers) {
     if (answer.id < kFirstId || answer.id >= next_id_) continue;
-    if (const auto asked = Take(answer.id)) answer.id = asked->id;
+    const auto asked = Take(answer.id);
+    if (!asked) continue;
+    answer.id = asked->id;
+    const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
+    if (ran != nullptr && !asked->is_program && asked->way == CommandRun::Way::kDelete)
+      answer.result = DeletionOf(ran->outcome);
   }
   std::string_view bytes = effects->replies.bytes;
   for (const Replies::Reply& reply : effects->replies.list) {

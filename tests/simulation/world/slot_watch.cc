@@ -33,6 +33,7 @@ bool SlotWatch::Note(int from, int to, Fields fields, const KeyPlacement& keys) 
     case ProgramRequest::kType:
     case ConfirmRequest::kType:
     case WritesRequest::kType:
+    case VoteRequest::kType:
       requests_.insert({from, request});
       slots_.insert({from, request, slot});
       return true;
@@ -43,6 +44,7 @@ bool SlotWatch::Note(int from, int to, Fields fields, const KeyPlacement& keys) 
     case HoldsResponse::kType:
     case ProgramResponse::kType:
     case ConfirmResponse::kType:
+    case VoteResponse::kType:
     case LargeAnswer::kType:
       // A read of a batch has no request of its own.
       return !requests_.contains({to, request}) || slots_.contains({to, request, slot});

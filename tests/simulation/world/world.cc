@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "cluster/messages/messages.h"
+#include "cluster/messages/written.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -397,6 +398,11 @@ void World::Apply(int node, Deferred input) {
   if (trace_) {
     Trace(std::to_string(delivery.from + 1) + "->" + std::to_string(node + 1) + " " +
           describer_.OfFrame(fields));
+  }
+  if (VoteRequest vote; delivery.Is(VoteRequest::kType) && Decode(fields, &vote) && !tamper_) {
+    ForEachWritten(vote.writes, [&](const Written& write) {
+      observer_->OnVote(node, delivery.from, write.key);
+    });
   }
   CausalContext given;
   bool known = false;

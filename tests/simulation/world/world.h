@@ -103,6 +103,8 @@ class WorldObserver {
   // The next images that `node` stores come from this step. `given` is the context of the write
   // that the step may mint, if known.
   virtual void OnStep(int /*node*/, const CausalContext* /*given*/) {}
+  // A home asks `node` to vote on a round with this key. So that node may store its dots first.
+  virtual void OnVote(int /*node*/, int /*home*/, const KeyName& /*key*/) {}
   // The node gives a message to its subscribers.
   virtual void OnPublished(int /*node*/, const Published& /*published*/) {}
 };

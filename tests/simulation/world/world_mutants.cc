@@ -35,6 +35,15 @@ std::string WithTimesOfItsOwn(const Position& position, std::string image) {
   return EncodeRecord(position, record->db, record->key, *object, record->mark);
 }
 
+std::string_view FirstOf(std::string_view writes) {
+  Reader in(writes);
+  in.Varint();
+  in.Bytes();
+  in.Raw(in.Fixed32());
+  if (in.ok()) writes.remove_suffix(in.rest().size());
+  return writes;
+}
+
 }  // namespace
 
 void World::BreakEngine(int node) {
@@ -72,12 +81,17 @@ std::string World::Spoilt(std::span<const std::string_view> fields) {
   }
   if (options_.mutant == Mutant::kHalfABatch && FrameType(fields) == WritesRequest::kType &&
       Decode(fields, &writes) && random_.Chance(1, 2)) {
-    Reader in(writes.writes);
-    in.Varint();
-    in.Bytes();
-    in.Raw(in.Fixed32());
-    if (in.ok()) writes.writes.remove_suffix(in.rest().size());
+    writes.writes = FirstOf(writes.writes);
     Encode(writes, &frame);
+  }
+  const bool spoils_votes =
+      options_.mutant == Mutant::kNotConfirmed || options_.mutant == Mutant::kHalfABatch;
+  if (VoteRequest vote;
+      spoils_votes && FrameType(fields) == VoteRequest::kType && Decode(fields, &vote)) {
+    if (options_.mutant == Mutant::kNotConfirmed) vote.bases = {};
+    if (options_.mutant == Mutant::kHalfABatch && random_.Chance(1, 2))
+      vote.writes = FirstOf(vote.writes);
+    Encode(vote, &frame);
   }
   if (MergeResponse merged; options_.mutant == Mutant::kNothingReported &&
                             FrameType(fields) == MergeResponse::kType && Decode(fields, &merged)) {

@@ -11,6 +11,8 @@ namespace {
 bool NeedsHighestLevel(const auto& /*message*/) { return false; }
 bool NeedsHighestLevel(const ScriptsRequest& request) { return request.libraries_changed; }
 bool NeedsHighestLevel(const SyncRequest& request) { return request.skips_sync; }
+bool NeedsHighestLevel(const VoteRequest&) { return true; }
+bool NeedsHighestLevel(const HandedRound&) { return true; }
 bool NeedsHighestLevel(const Ping& ping) { return ping.ring != 0; }
 bool NeedsHighestLevel(const Pong& pong) { return pong.forgotten_ms != 0 || pong.repaired_w != 0; }
 bool NeedsHighestLevel(const ReapRequest& request) { return request.latest_ms != 0; }

@@ -29,14 +29,15 @@ std::set<Stage> StagesAfter(OperationType type, Stage first) {
 
 TEST(Stages, EachTypeOfOperationReachesOnlyItsOwnStages) {
   using enum Stage;
-  EXPECT_EQ(StagesAfter(OperationType::kRead, kFree), (std::set{kFree, kReading, kWarming}));
+  EXPECT_EQ(StagesAfter(OperationType::kRead, kFree),
+            (std::set{kFree, kReading, kWritingBack, kWarming}));
   EXPECT_EQ(StagesAfter(OperationType::kPut, kFree),
             (std::set{kFree, kMinting, kWarming, kSliced, kStoring}));
   EXPECT_EQ(StagesAfter(OperationType::kDelete, kFree),
             (std::set{kFree, kReading, kWarming, kMinting, kSliced, kStoring}));
-  EXPECT_EQ(
-      StagesAfter(OperationType::kRound, kFree),
-      (std::set{kFree, kCollecting, kFetching, kReading, kWarming, kSliced, kStoring, kAnswering}));
+  EXPECT_EQ(StagesAfter(OperationType::kRound, kFree),
+            (std::set{kFree, kCollecting, kFetching, kReading, kWarming, kSliced, kVoting, kPaused,
+                      kStoring, kAnswering}));
 }
 
 TEST(Stages, TheFinalDeadlineCanEndEveryStage) {

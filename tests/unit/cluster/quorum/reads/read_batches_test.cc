@@ -154,8 +154,10 @@ TEST_F(ReadBatchesTest, AKeyThatDiffersKeepsItsCopyAndAwaitsItsOwnResponse) {
   EXPECT_EQ(effects_.answers.size(), 1U);
   EXPECT_TRUE(ReceiversOf<ReadRequest>().empty());
   coordinator_.OnReadResponse(At(1001), peer_, {.request = request_ + 1});
-  EXPECT_EQ(ValueOf(0), "first");
+  EXPECT_TRUE(effects_.answers.empty()) << "only this node has what the read shows";
   EXPECT_EQ(ReceiversOf<MergeRequest>(), std::vector{peer_});
+  coordinator_.OnMergeResponse(At(1002), peer_, {.request = request_ + 1, .stored = true});
+  EXPECT_EQ(ValueOf(0), "first");
   EXPECT_EQ(context_.counters.operations_in_flight, 0U);
 }
 
@@ -163,6 +165,7 @@ TEST_F(ReadBatchesTest, AKeysOwnResponseMayComeFirst) {
   Store("b", "value");
   Get(1, {"a", "b"});
   coordinator_.OnReadResponse(At(2), peer_, {.request = request_ + 1});
+  coordinator_.OnMergeResponse(At(2), peer_, {.request = request_ + 1, .stored = true});
   EXPECT_EQ(ValueOf(0), "value");
   Respond(3, {"\1\0", 2});
   EXPECT_EQ(ValueOf(0), "nothing");
@@ -206,7 +209,7 @@ TEST_F(ReadBatchesTest, NoOperationOvertakesABatchedReadOfItsSlot) {
   EXPECT_TRUE(sends_batch_first(ReadOperation{.key = key, .peeks = true}));
   EXPECT_TRUE(sends_batch_first(DeleteOperation{key}));
   EXPECT_TRUE(sends_batch_first(sim::MakeProgram(key, {"incr", key.bytes})));
-  EXPECT_FALSE(sends_batch_first(DeleteOperation{{0, "b"}}));
+  EXPECT_FALSE(sends_batch_first(DeleteOperation{.key = {0, "b"}, .w = 1}));
 }
 
 TEST_F(ReadBatchesTest, AnotherNodeOrALaterPlacementAnswersNoRead) {

@@ -1,0 +1,78 @@
+// Votes is the home's side of a vote (docs/internals/votes.md). The round has run, and has stored
+// nothing. Votes holds its keys, sends it to the peers, and counts their answers. It stores the
+// round after one yes. RoundDriver carries out what follows.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "cluster/messages/vote_messages.h"
+#include "cluster/programs/rounds/round_answers.h"
+#include "cluster/programs/rounds/round_writer.h"
+#include "cluster/programs/votes/voids.h"
+#include "cluster/quorum/operations/operation_table.h"
+#include "cluster/quorum/writes/storing.h"
+#include "cluster/shared/node_context.h"
+
+namespace cartwheel {
+
+// With all but kOpen, the round's keys are free again.
+enum class [[nodiscard]] Tally : uint8_t{
+    kOpen,
+    kWon,      // the round is stored here. It is in Stage::kStoring or Stage::kAnswering.
+    kLost,     // no node has stored it. It is in Stage::kPaused, and runs again.
+    kUndone,   // it has left no trace, and its programs must go back
+    kUnknown,  // a peer may have stored it
+};
+
+class Votes {
+ public:
+  Votes(NodeContext* context, OperationTable* operations, RoundWriter* writer, Storing* storing,
+        RoundAnswers* answers, PopKeeper* keeper)
+      : context_(context),
+        operations_(operations),
+        writer_(writer),
+        storing_(storing),
+        answers_(answers),
+        keeper_(keeper),
+        voids_(context, operations) {}
+
+  // Whether peers would vote on the round now.
+  bool Apply(const Operation& op) const;
+  // Whether such a round must hear the other replicas before it runs.
+  bool NeedConfirmation(const Operation& op, const Now& now) const;
+
+  void Begin(const NodeStep& step, Operation* op);
+  // These are for Stage::kVoting.
+  Tally OnResponse(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& response);
+  Tally OnResponse(const NodeStep& step, Operation* op, NodeId from,
+                   const ConfirmResponse& response);
+  Tally OnPeerLost(const NodeStep& step, Operation* op, NodeId peer);
+  void DoubtSilent(const NodeStep& step, const Operation& op);
+  Tally OnHedge(const NodeStep& step, Operation* op);
+  Tally OnTimeout(const NodeStep& step, Operation* op);
+  Tally GiveUp(const NodeStep& step, Operation* op);
+  // The round has won before this answer came.
+  void OnLateResponse(const NodeStep& step, Operation* op, NodeId from,
+                      const VoteResponse& response);
+
+ private:
+  void Ask(const NodeStep& step, Operation* op, const NodeList& peers);
+  Tally Count(const NodeStep& step, Operation* op);
+  Tally Win(const NodeStep& step, Operation* op, NodeId voter, const VoteResponse* yes);
+  Tally Lose(const NodeStep& step, Operation* op);
+  Tally Follow(const NodeStep& step, Operation* op, Voids::Next next);
+  void TakeYes(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& yes);
+  void Release(const Round& round, bool is_stored);
+  void Abandon(const NodeStep& step);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  RoundWriter* writer_;
+  Storing* storing_;
+  RoundAnswers* answers_;
+  PopKeeper* keeper_;
+  Voids voids_;
+};
+
+}  // namespace cartwheel

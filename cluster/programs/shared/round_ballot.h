@@ -1,0 +1,51 @@
+// RoundBallot: the state of a round on which peers vote (docs/internals/votes.md). It is plain
+// data.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/rope.h"
+#include "cluster/programs/in_place/unstored.h"
+#include "commands/execution.h"
+
+namespace cartwheel {
+
+struct RoundBallot {
+  // The round that takes another back (cluster/programs/votes/voids.h).
+  struct Void {
+    Unstored unstored;
+    Rope writes;
+    NodeId voter = 0;  // it has been sent to this peer, whose answer is open
+  };
+
+  Unstored unstored;
+  bool is_confirmed = false;  // before this run
+  bool has_versions = false;  // Confirmation::NoteVersions has looked at its keys
+  uint8_t losses = 0;
+  // Of the present vote:
+  NodeList refusers;
+  bool met_hold = false;
+  bool has_offer = false;  // a peer may keep that under its version's hash
+  std::string denied;      // names
+  ProgramOutcome said;     // the log lines of its scripts
+  std::unique_ptr<Void> voiding;
+
+  void EndVote() {
+    unstored.Discard();
+    refusers.clear();
+    met_hold = has_offer = false;
+    denied.clear();
+    said.logged.clear();
+    voiding.reset();
+  }
+  void Clear() {
+    EndVote();
+    unstored.Clear();
+    is_confirmed = has_versions = false;
+    losses = 0;
+  }
+};
+
+}  // namespace cartwheel

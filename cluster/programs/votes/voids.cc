@@ -1,0 +1,211 @@
+#include "cluster/programs/votes/voids.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cluster/links/offers.h"
+#include "cluster/links/pulls.h"
+#include "cluster/messages/asked_key.h"
+#include "commands/programs.h"
+
+namespace cartwheel {
+namespace {
+
+// For each program of the round, one without an outcome.
+std::string VoidReceipts(const Round& round) {
+  std::string receipts;
+  ForEachName(round.Names(), [&](uint64_t name) {
+    PutFixed64(&receipts, name);
+    PutFixed32(&receipts, 0);
+  });
+  return receipts;
+}
+
+}  // namespace
+
+class Voids::Host final : public WriteHost {
+ public:
+  Host(NodeContext* context, const Now& now, RoundBallot::Void* voiding)
+      : context_(context), now_(now), voiding_(voiding) {}
+
+ private:
+  Rope* writes() override { return &voiding_->writes; }
+  Unstored* unstored() override { return &voiding_->unstored; }
+  void OnWrite(const KeyRef&, uint64_t) override {}
+  std::string StandIn(const KeyRef& key, Events*, const Object& object) override {
+    return std::string(context_->offers.Takes(object) ? context_->offers.Add(key, object, now_)
+                                                      : "");
+  }
+
+  NodeContext* context_;
+  const Now now_;
+  RoundBallot::Void* voiding_;
+};
+
+Voids::Next Voids::Begin(const NodeStep& step, Operation* op) {
+  RoundOf(*op).ballot.voiding = std::make_unique<RoundBallot::Void>();
+  operations_->Renumber(op);
+  return AskAgain(step, op);
+}
+
+Voids::Next Voids::AskAgain(const NodeStep& step, Operation* op) {
+  const RoundBallot& ballot = RoundOf(*op).ballot;
+  if (ballot.voiding->voter != 0) return Next::kWait;
+  std::string keys;
+  Writer out(&keys);
+  for (size_t i = 0; i < ballot.unstored.CountWrites(); ++i) {
+    const KeyRef key = ballot.unstored.KeyOf(i);
+    const uint64_t have = context_->replica.Head(key).value_or(VersionHead{}).hash;
+    AskedKey{key.db, key.bytes, have}.Write(false, &out);
+  }
+  out.Flush();
+  for (const NodeId peer : context_->ring->Replicas(op->slot())) {
+    if (peer == context_->self()) continue;
+    step.Request(peer, ConfirmRequest{.request = op->id,
+                                      .epoch = context_->epoch(),
+                                      .keys = keys,
+                                      .slot = op->slot(),
+                                      .peeks = true});
+  }
+  op->hedge_us = step.now.mono_us + context_->timeouts.ReplicaUs() / 4;
+  operations_->Schedule(*op);
+  return Next::kWait;
+}
+
+Voids::Next Voids::OnCopies(const NodeStep& step, Operation* op, NodeId from,
+                            const ConfirmResponse& response) {
+  Round& round = RoundOf(*op);
+  const Unstored& doubtful = round.ballot.unstored;
+  RoundBallot::Void& voiding = *round.ballot.voiding;
+  if (voiding.voter != 0 || response.failed || response.placement > context_->placement())
+    return Next::kWait;
+  for (Reader in(response.objects); !in.done();) {
+    const uint64_t index = in.Varint();
+    const std::string_view bytes = in.Bytes();
+    if (!in.ok() || index >= doubtful.CountWrites()) return Next::kWait;
+    const KeyRef key = doubtful.KeyOf(index);
+    Object object;
+    if (!context_->pulls.Ready(step, from, key, bytes, Pulls::Purpose::kMerge) ||
+        !context_->pulls.Decode(step, bytes, &object))
+      return Next::kWait;
+    voiding.unstored.NoteSeen(key.position, object.context);
+    const uint64_t amnesia = context_->counters.clock_amnesia;
+    if (!context_->local_writes.Merge(key, std::move(object), step.now)) return Next::kGiveUp;
+    context_->counters.clock_amnesia = amnesia;
+  }
+  CODE_PROBE_IF(context_, "programs/vote-doubted-round-has-won", HasDotsOf(doubtful));
+  if (HasDotsOf(doubtful)) return Next::kRoundHasWon;
+  voiding.unstored.Discard();
+  voiding.writes.Clear();
+  for (size_t i = 0; i < doubtful.CountWrites(); ++i) {
+    if (!Write(step, op, i)) return Next::kGiveUp;
+  }
+  voiding.voter = from;
+  operations_->Renumber(op);
+  step.RequestWith(from,
+                   VoteRequest{.request = op->id,
+                               .epoch = context_->epoch(),
+                               .placement = context_->placement(),
+                               .stamp = context_->StampOf(step.now),
+                               .slot = op->slot(),
+                               .is_confirmed = true,
+                               .reserves = true,
+                               .is_void = true,
+                               .bases = voiding.unstored.bases(),
+                               .receipts = VoidReceipts(round)},
+                   voiding.writes);
+  return Next::kWait;
+}
+
+// Only a peer that has stored the round can have spread them.
+bool Voids::HasDotsOf(const Unstored& doubtful) {
+  for (size_t i = 0; i < doubtful.CountWrites(); ++i) {
+    const Actor actor{context_->self(), doubtful.MarkOf(i)};
+    const Dot last{actor, doubtful.DeltaOf(i).context.HighestCounter(actor)};
+    StoredVersion own;
+    if (context_->replica.Load(doubtful.KeyOf(i), &own, {.all = true}) &&
+        own.object.context.Contains(last))
+      return true;
+  }
+  return false;
+}
+
+// COPY knows every type. Its source is the present value, under a name that exists only here. Its
+// destination has the doubtful write, too. Returns false if that would stop the node for long.
+bool Voids::Write(const NodeStep& step, Operation* op, size_t index) {
+  constexpr uint64_t kMostShortPrograms = 20;
+  RoundBallot& ballot = RoundOf(*op).ballot;
+  const KeyRef key = ballot.unstored.KeyOf(index);
+  StoredVersion present;
+  if (!context_->replica.Load(key, &present)) return false;
+  ballot.voiding->unstored.NoteBase(key, present.hash, present.object.context);
+  StoredVersion doubted = present;
+  doubted.mark = ballot.unstored.MarkOf(index);
+  if (!TryMergeInto(&doubted.object, ballot.unstored.DeltaOf(index))) return false;
+  const uint64_t time = context_->replica.TimeAbove(doubted.object.LatestTime(), step.now.wall_ms);
+  const auto copies = std::make_shared<Copies>(
+      Copies{[time](const Workspace::Entry&) { return time; }, step.now.wall_ms});
+  const View view = context_->ViewOf(key.db, step.now);
+  const std::string_view source = key.bytes.empty() ? "present" : "";
+  Workspace workspace;
+  Workspace::Entry* const written = &workspace.Add({key.db, key.bytes}, view);
+  copies->Fill(key.position, std::move(doubted), written);
+  copies->Fill({}, std::move(present), &workspace.Add({key.db, source}, view));
+  Runner::Equip(context_, copies, nullptr, &workspace);
+  workspace.Begin();
+  workspace.Write(written, {});
+  written->had_value = true;
+  ProgramCall call;
+  call.imports = true;
+  call.commands.push_back({key.db, FindProgram("copy"), {"copy", source, key.bytes}});
+  ProgramOutcome outcome;
+  const ProgramSettings& settings = context_->options.programs;
+  *workspace.meter() = WorkMeter(kMostShortPrograms * settings.inline_work);
+  if (!RunCall(call, settings, step.now.wall_ms, &workspace, &outcome) ||
+      outcome.reply.starts_with('-'))
+    return false;
+  Host host(context_, step.now, ballot.voiding.get());
+  runner_.StoreCopies(step, *copies, &workspace, &host);
+  return true;
+}
+
+Voids::Next Voids::OnVote(const NodeStep& step, Operation* op, NodeId from,
+                          const VoteResponse& response) {
+  RoundBallot::Void& voiding = *RoundOf(*op).ballot.voiding;
+  if (from != voiding.voter) return Next::kWait;
+  if (response.vote == Vote::kYes) return Next::kVoided;
+  if (response.vote == Vote::kBroken) return Next::kGiveUp;
+  CODE_PROBE(context_, "programs/vote-void-refused");
+  voiding.voter = 0;
+  operations_->Renumber(op);
+  if (response.vote == Vote::kUnseen) return AskAgain(step, op);
+  op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs() / 2;
+  operations_->Schedule(*op);
+  return Next::kWait;
+}
+
+bool Voids::Store(const NodeStep& step, Operation* op) {
+  CODE_PROBE(context_, "programs/vote-round-voided");
+  ++context_->counters.rounds_voided;
+  const Round& round = RoundOf(*op);
+  RoundBallot::Void& voiding = *round.ballot.voiding;
+  const std::string receipts = VoidReceipts(round);
+  context_->witness.Keep(receipts, step.now.mono_us);
+  context_->holds.NoteVoided(voiding.unstored.places(), step.now.mono_us);
+  if (context_->other_sites != nullptr)
+    context_->other_sites->Send(step.now.mono_us, voiding.writes, op->slot());
+  for (const NodeId node : context_->HoldersOf(op->slot())) {
+    if (node == context_->self() || node == voiding.voter) continue;
+    step.RequestWith(node,
+                     WritesRequest{.epoch = context_->epoch(),
+                                   .stamp = context_->StampOf(step.now),
+                                   .receipts = receipts,
+                                   .slot = op->slot()},
+                     voiding.writes);
+  }
+  return voiding.unstored.Store(context_, step.now).has_value();
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,187 @@
+// Rounds on which peers vote, with a fault at one chosen moment after the other.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/messages/messages.h"
+#include "tests/simulation/situations/home_and_witnesses.h"
+#include "tests/times.h"
+
+namespace cartwheel::sim {
+namespace {
+
+class VotedRounds : public HomeAndWitnesses {
+ protected:
+  explicit VotedRounds(int nodes = 3)
+      : HomeAndWitnesses({.nodes = nodes, .settings = {}, .programs = {}}) {
+    ring_.Run(5000);  // the first rounds after a start confirm their keys
+  }
+
+  int second() const { return 3 - home_ - asked_; }
+  std::string AskAt(int node, const Words& words) {
+    const Answer answer = ring_.Ask(node, {0, MakeProgram(key_, words)});
+    const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
+    if (ran == nullptr) return "no quorum";
+    std::string texts;
+    for (const std::string& text : TextsOf(ran->outcome.reply))
+      texts.append(texts.empty() ? "" : " ").append(text);
+    return texts;
+  }
+  void Clog(int one, int other, int64_t ms) {
+    ring_.world.network().Clog(one, other, ring_.world.now_us() + ms * kMs);
+    ring_.world.network().Clog(other, one, ring_.world.now_us() + ms * kMs);
+  }
+  void StartHome() {
+    ring_.world.Start(home_);
+    ring_.Run(10'000);
+  }
+};
+
+TEST_F(VotedRounds, AnIncrSendsOneRequestToEachPeer) {
+  std::map<uint8_t, int> sent;
+  ring_.world.set_tamper([&](Delivery* delivery) { ++sent[delivery->frame[delivery->TypeAt()]]; });
+  EXPECT_EQ(AskAt(home_, {"incr", "key"}), "1");
+  ring_.Run(20);
+  ring_.world.set_tamper({});
+  EXPECT_EQ(sent[VoteRequest::kType], 2);
+  EXPECT_EQ(sent[ConfirmRequest::kType] + sent[WritesRequest::kType], 0);
+}
+
+TEST_F(VotedRounds, AHomeThatDiesBeforeAnyVoteLeavesNothing) {
+  Lose(VoteRequest::kType);
+  Begin({"incr", "key"});
+  Begin({"incr", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "1 2");
+  StartHome();
+  EXPECT_EQ(Ask({"get", "key"}), "2");
+}
+
+TEST_F(VotedRounds, AHomeThatDiesBeforeItHearsAYesHasWon) {
+  Lose(VoteResponse::kType);
+  Begin({"incr", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "1");
+  StartHome();
+  EXPECT_EQ(Ask({"incr", "key"}), "2");
+}
+
+TEST_F(VotedRounds, TheOnlyVoterHandsTheRoundOn) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  ring_.world.network().Swallow(home_, asked_, true);
+  Begin({"lpop", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "a");
+  ring_.world.network().Swallow(home_, asked_, false);
+  ring_.world.Crash(second(), Loss::kAll);
+  StartHome();
+  EXPECT_EQ(AskAt(asked_, {"lrange", "key", "0", "-1"}), "b");
+}
+
+TEST_F(VotedRounds, AHomeThatHangsIsReplacedAfterItsPatience) {
+  ring_.world.Pause(home_, ring_.world.now_us() + 2000 * kMs);
+  const int64_t began_us = ring_.world.now_us();
+  EXPECT_EQ(AskAt(asked_, {"incr", "key"}), "1");
+  EXPECT_LT(ring_.world.now_us() - began_us, 150 * kMs);
+  ring_.Run(10'000);
+  EXPECT_EQ(AskAt(home_, {"get", "key"}), "1");
+}
+
+TEST_F(VotedRounds, AHomeThatIsCutOffGrantsNoSecondLock) {
+  Clog(home_, asked_, 800);
+  Clog(home_, second(), 800);
+  ring_.Begin(home_, {0, MakeProgram(key_, {"set", "key", "home", "NX"})});
+  EXPECT_EQ(AskAt(asked_, {"set", "key", "other", "NX"}), "OK");
+  EXPECT_NE(Answers(), "OK");
+  ring_.Run(10'000);
+  const Answer read = ring_.Ask(home_, {0, ReadOperation{.key = key_, .r = 3}});
+  const auto& siblings = std::get<ReadAnswer>(read.result).object.siblings;
+  ASSERT_EQ(siblings.size(), 1U);
+  EXPECT_EQ(siblings[0].bytes.view(), "other");
+}
+
+TEST_F(VotedRounds, PopsGoBackIfTheirHomeAndCoordinatorDiesDuringTheVote) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  Lose(VoteResponse::kType);
+  ring_.Begin(home_, {0, MakeProgram(key_, {"blpop", "key", "0"}, true)});
+  ring_.Run(15);
+  KillHome();
+  ring_.Run(10'000);
+  EXPECT_EQ(AskAt(asked_, {"lrange", "key", "0", "-1"}), "a b");
+}
+
+struct Doubted {
+  std::vector<std::string_view> first, doubted, read;
+  std::string_view result;
+};
+
+class VoidedRounds : public VotedRounds, public testing::WithParamInterface<Doubted> {};
+INSTANTIATE_TEST_SUITE_P(
+    Types, VoidedRounds,
+    testing::Values(Doubted{{"set", "key", "a"}, {"append", "key", "b"}, {"get", "key"}, "ab"},
+                    Doubted{{"incr", "key"}, {"incr", "key"}, {"get", "key"}, "2"},
+                    Doubted{{"hincrby", "key", "n", "5"},
+                            {"hincrby", "key", "n", "2"},
+                            {"hget", "key", "n"},
+                            "7"},
+                    Doubted{{"rpush", "key", "a", "b", "c"},
+                            {"lpop", "key"},
+                            {"lrange", "key", "0", "-1"},
+                            "b c"}));
+
+// One peer has a write of `other` that the home lacks, and refuses. The second peer stores the
+// round, but its yes comes late. The command must take effect once.
+TEST_P(VoidedRounds, LeaveNoTraceAtTheSilentPeer) {
+  const Doubted& c = GetParam();
+  AskAt(home_, c.first);
+  ring_.Run(100);
+  ring_.world.set_anti_entropy(false);
+  ring_.world.set_tamper([this](Delivery* delivery) {
+    if (delivery->from == asked_) delivery->Lose();
+  });
+  ring_.Ask(
+      asked_,
+      {0, PutOperation{.key = {1, "other"}, .context = CausalContext(), .bytes = "1", .w = 1}});
+  ring_.Run(5);
+  ring_.world.set_tamper({});
+  ring_.world.network().Clog(second(), home_, ring_.world.now_us() + 400 * kMs);
+  ring_.Ask(home_, {0, MakeTransaction(key_, {{"exists", "other"}, c.doubted})});
+  EXPECT_EQ(ring_.world.node(home_).status().counters().rounds_voided, 1U);
+  ring_.world.set_anti_entropy(true);
+  ring_.Run(60'000);
+  for (int node = 0; node < 3; ++node) EXPECT_EQ(AskAt(node, c.read), c.result);
+}
+
+class VotesInARingOfFive : public VotedRounds {
+ protected:
+  VotesInARingOfFive() : VotedRounds(5) {}
+};
+
+TEST_F(VotesInARingOfFive, BothSidesOfASplitTakeWritesAndOnlyOneDecides) {
+  const auto list = ring_.world.node(0).cluster().ring().PreferenceList(
+      PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot);
+  const std::vector<int> few = {home_, ring_.world.IndexOf(list[3])};
+  for (const int one : few) {
+    for (int other = 0; other < 5; ++other) {
+      if (std::ranges::count(few, other) == 0) Clog(one, other, 20'000);
+    }
+  }
+  ring_.Run(5000);
+  for (const int node : {home_, asked_}) {
+    const Answer put =
+        ring_.Ask(node, {0, PutOperation{.key = {1, "v"}, .context = {}, .bytes = "v"}});
+    EXPECT_TRUE(std::holds_alternative<PutAnswer>(put.result));
+    EXPECT_EQ(AskAt(node, {"incr", "count"}), "1");
+  }
+  EXPECT_EQ(AskAt(home_, {"set", "key", "few", "NX"}), "no quorum");
+  EXPECT_EQ(AskAt(home_, {"append", "key", "few"}), "no quorum");
+  EXPECT_EQ(AskAt(asked_, {"set", "key", "most", "NX"}), "OK");
+  ring_.Run(60'000);
+  EXPECT_EQ(AskAt(home_, {"mget", "key", "count"}), "most 2");
+}
+
+}  // namespace
+}  // namespace cartwheel::sim
