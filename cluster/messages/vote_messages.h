@@ -40,6 +40,7 @@ struct VoteRequest {
   bool is_confirmed = false;    // so a node that may have lost writes votes, too
   bool reserves = false;        // after a refusal, plain writes of the keys wait for the next try
   bool is_void = false;         // it takes another round back
+  bool only_claims = false;     // it has no writes. After a yes, the keys wait for them.
   int64_t names_age_us = 0;     // of the oldest name
   std::string_view names = {};  // for Witness::Note
   std::string_view bases = {};  // a BaseOfKey for each key that the round has used
@@ -54,7 +55,7 @@ struct VoteRequest {
 enum class Vote : uint8_t {
   kYes = 0,
   kUnseen = 1,  // it has a write that the round has not seen
-  kHeld = 2,    // a round of its own holds one of the keys
+  kHeld = 2,    // its own round holds one of the keys, or another home has claimed it
   kDenied = 3,  // it has denied a program's name, or may have
   kUnable = 4,  // it lacks room, data or the placement
   kBroken = 5,  // it may have stored some of the writes

@@ -18,11 +18,16 @@ void KeyHolds::Release(std::span<const uint16_t> slots) {
 }
 
 void KeyHolds::Reserve(NodeId home, uint16_t slot, std::span<const Position> places,
-                       int64_t until_us) {
-  constexpr size_t kMostReservations = 64;
-  if (reservations_.size() == kMostReservations) return;
-  reservations_.push_back({home, slot, {places.begin(), places.end()}, until_us});
+                       int64_t until_us, bool is_claim) {
+  if (!MayReserve()) return;
+  reservations_.push_back({home, slot, {places.begin(), places.end()}, until_us, is_claim});
   Sort(&reservations_.back().places);
+}
+
+bool KeyHolds::IsClaimedAgainst(NodeId home, const Position& place) const {
+  return std::ranges::any_of(reservations_, [&](const Reservation& one) {
+    return one.is_claim && one.home != home && one.Has(place);
+  });
 }
 
 void KeyHolds::NoteVoided(std::span<const Position> places, int64_t mono_us) {
@@ -39,9 +44,7 @@ bool KeyHolds::WasVoidedSince(const Position& place, int64_t mono_us) const {
 }
 
 bool KeyHolds::IsReserved(const Position& place) const {
-  return std::ranges::any_of(reservations_, [&place](const Reservation& reservation) {
-    return std::binary_search(reservation.places.begin(), reservation.places.end(), place);
-  });
+  return std::ranges::any_of(reservations_, [&](const Reservation& one) { return one.Has(place); });
 }
 
 void KeyHolds::EndReservations(NodeId home, uint16_t slot, int64_t due_us) {

@@ -2,6 +2,7 @@
 //
 // - A key is *held* while the peers vote on a round of this node that has used it.
 // - A key is *reserved* while a peer's round, which this node has refused, tries again.
+// - A *claim* is a reservation that also keeps other homes' rounds off the key.
 //
 // It sends nothing. Messages wait in Waits, and this node's own operations in a list here.
 #pragma once
@@ -24,7 +25,10 @@ class KeyHolds {
   void Hold(std::span<const uint16_t> slots, const std::vector<Position>* places);
   void Release(std::span<const uint16_t> slots);
   // `slot` names the round. The home's next message with that slot ends the reservation.
-  void Reserve(NodeId home, uint16_t slot, std::span<const Position> places, int64_t until_us);
+  void Reserve(NodeId home, uint16_t slot, std::span<const Position> places, int64_t until_us,
+               bool is_claim);
+  bool MayReserve() const { return reservations_.size() < kMostReservations; }
+  bool IsClaimedAgainst(NodeId home, const Position& place) const;
   void EndReservation(NodeId home, uint16_t slot) {
     if (!reservations_.empty()) EndReservations(home, slot, 0);
   }
@@ -62,11 +66,18 @@ class KeyHolds {
   }
 
  private:
+  static constexpr size_t kMostReservations = 1024;
+
   struct Reservation {
+    bool Has(const Position& place) const {
+      return std::binary_search(places.begin(), places.end(), place);
+    }
+
     NodeId home;
     uint16_t slot;
     std::vector<Position> places;  // sorted
     int64_t until_us;
+    bool is_claim;
   };
 
   bool IsReserved(const Position& place) const;

@@ -199,14 +199,17 @@ struct NodeContext : KnownRing, HigherParts {
     return replicas > 1 && size_t{2} * w > replicas && Has(state->level, Feature::kVotes) &&
            !replica.is_cache();
   }
+  uint8_t MajorityOf(uint16_t slot) const {
+    return static_cast<uint8_t>(ring->Replicas(slot).size() / 2 + 1);
+  }
   bool HasLiveMajority(uint16_t slot) const {
     const auto replicas = ring->Replicas(slot);
     const auto is_alive = [this](NodeId node) { return liveness.IsAlive(node); };
     return 2 * std::ranges::count_if(replicas, is_alive) > std::ssize(replicas);
   }
-  // Whether peers vote on such rounds now. The home and one peer must be a majority.
+  // Whether peers vote on such rounds now.
   bool HasVoters(uint16_t slot, uint8_t w) const {
-    return WantsMajority(slot, w) && ring->Replicas(slot).size() <= 3 && HasLiveMajority(slot);
+    return WantsMajority(slot, w) && HasLiveMajority(slot);
   }
   // Whether a SET's second version may be on its way. A write from another site gets none.
   bool AwaitsSecondVersion(const Object& object, const Now& now) const {

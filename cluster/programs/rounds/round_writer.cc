@@ -27,7 +27,7 @@ void RoundWriter::Spread(const NodeStep& step, Operation* op, std::span<const As
   context_->witness.Keep(round.receipts, step.now.mono_us);
   keeper_->KeepRound(round, step.now);
   // A round without writes only makes sure that a majority has what it has read.
-  op->write.Begin(round.writes.empty() ? 2 : op->w);
+  op->write.Begin(round.writes.empty() ? context_->MajorityOf(op->slot()) : op->w);
   const auto holders = context_->grants.HoldersOf(step.now, round.slots, std::identity());
   if (is_here) {
     AddCopy(*context_, step.now, {context_->self(), op->hint_for, holders}, op->transfer_us,

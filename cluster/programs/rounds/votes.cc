@@ -25,11 +25,13 @@ NodeList PeersOf(const NodeContext& context, uint16_t slot, const Is& is) {
   return peers;
 }
 
-bool IsOpen(const Operation& op, NodeId peer) {
-  return !Contains(RoundOf(op).ballot.refusers, peer);
-}
-
 }  // namespace
+
+bool Votes::IsOpen(const Operation& op, NodeId peer) {
+  const RoundBallot& ballot = RoundOf(op).ballot;
+  return !Contains(ballot.refusers, peer) &&
+         std::ranges::count(ballot.yeses, peer, &RoundBallot::Yes::from) == 0;
+}
 
 bool Votes::Apply(const Operation& op) const {
   return op.hint_for == 0 && context_->HasVoters(op.slot(), op.w) &&
@@ -42,7 +44,7 @@ bool Votes::Apply(const Operation& op) const {
 bool Votes::NeedConfirmation(const Operation& op, const Now& now) const {
   const Round& round = RoundOf(op);
   const uint16_t slot = op.slot();
-  if (round.ballot.losses != 0 || round.IsLong() || op.r > 2) return true;
+  if (round.ballot.losses != 0 || round.IsLong() || op.r > context_->MajorityOf(slot)) return true;
   if (!context_->MintsPlain(slot) || context_->IsBehind(slot) ||
       context_->homes.MayOverlap(now.mono_us))
     return true;
@@ -56,10 +58,12 @@ void Votes::Begin(const NodeStep& step, Operation* op) {
   operations_->AllowTransfer(op, round.writes.size());
   operations_->EnterStage(step, op, Stage::kVoting);
   context_->holds.Hold(round.slots, &round.ballot.unstored.places());
+  round.ballot.needed = static_cast<uint8_t>(context_->MajorityOf(op->slot()) - 1);
+  round.ballot.claims = round.ballot.needed > 1 && !round.writes.empty();
   const Liveness& liveness = context_->liveness;
   NodeList peers =
       PeersOf(*context_, op->slot(), [&](NodeId node) { return liveness.IsPrompt(node); });
-  if (peers.empty())
+  if (peers.size() < round.ballot.needed)
     peers = PeersOf(*context_, op->slot(), [&](NodeId node) { return liveness.IsAlive(node); });
   Ask(step, op, peers);
 }
@@ -68,6 +72,8 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
   const Round& round = RoundOf(*op);
   // A round without writes may run again, so it needs no witness.
   const std::string names = round.writes.empty() ? std::string() : round.Names();
+  const bool claims = round.ballot.claims;
+  const Rope none;
   auto& sends = step.effects->outbox.sends;
   for (const NodeId peer : peers) {
     op->asked.push_back({.node = peer});
@@ -86,13 +92,14 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
             .slot = op->slot(),
             .is_confirmed = round.ballot.is_confirmed,
             .reserves = round.ballot.losses != 0,
+            .only_claims = claims,
             .names_age_us =
                 names.empty() ? 0 : std::max<int64_t>(step.now.mono_us - round.OldestNameUs(), 0),
             .names = names,
             .bases = round.ballot.unstored.bases(),
-            .receipts = round.receipts,
-            .pops = round.pops},
-        round.writes);
+            .receipts = claims ? std::string_view() : round.receipts,
+            .pops = claims ? std::string_view() : round.pops},
+        claims ? none : round.writes);
   }
   op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs() + op->transfer_us;
   operations_->Schedule(*op);
@@ -104,10 +111,11 @@ Tally Votes::OnResponse(const NodeStep& step, Operation* op, NodeId from,
   op->placement = std::max(op->placement, response.placement);
   if (ballot.voiding) return Follow(step, op, voids_.OnVote(step, op, from, response));
   if (op->FindAsked(from) == nullptr || !IsOpen(*op, from)) return Tally::kOpen;
-  if (response.vote == Vote::kYes) return Win(step, op, from, &response);
+  if (response.vote == Vote::kYes) return AddYes(step, op, from, response);
   if (response.vote == Vote::kBroken) return OnPeerLost(step, op, from);
   ballot.refusers.push_back(from);
   ballot.met_hold = ballot.met_hold || response.vote != Vote::kUnseen;
+  ballot.met_news = ballot.met_news || response.vote != Vote::kUnable;
   ballot.denied += response.denied;
   return Count(step, op);
 }
@@ -146,9 +154,29 @@ Tally Votes::OnTimeout(const NodeStep& step, Operation* op) {
   return RoundOf(*op).ballot.voiding ? Tally::kOpen : Count(step, op);
 }
 
-// No peer has said yes so far.
+bool Votes::AskOthers(const NodeStep& step, Operation* op) {
+  const NodeList others = PeersOf(*context_, op->slot(), [&](NodeId node) {
+    return op->FindAsked(node) == nullptr && context_->liveness.IsAlive(node);
+  });
+  if (!others.empty()) Ask(step, op, others);
+  return !others.empty();
+}
+
+Tally Votes::AddYes(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& yes) {
+  RoundBallot& ballot = RoundOf(*op).ballot;
+  // That peer would refuse a patch. After a confirmation, the round sends it whole values.
+  if (ballot.claims && !yes.lacked.empty() && !ballot.is_confirmed) {
+    ballot.refusers.push_back(from);
+  } else {
+    ballot.yeses.push_back({from, std::string(yes.lacked), std::string(yes.holders)});
+  }
+  return !ballot.claims && ballot.yeses.size() >= ballot.needed ? Win(step, op) : Count(step, op);
+}
+
+// The round has not won so far.
 Tally Votes::Count(const NodeStep& step, Operation* op) {
   const Round& round = RoundOf(*op);
+  if (round.ballot.needed > 1) return CountWide(step, op);
   const Liveness& liveness = context_->liveness;
   size_t open = 0;
   size_t lost = 0;
@@ -159,13 +187,7 @@ Tally Votes::Count(const NodeStep& step, Operation* op) {
     lost += op->HasFailed(asked.node) ? 1 : 0;
   }
   if (open == 0) return Lose(step, op);
-  if (round.ballot.refusers.empty()) {
-    const NodeList others = PeersOf(*context_, op->slot(), [&](NodeId node) {
-      return op->FindAsked(node) == nullptr && liveness.IsAlive(node);
-    });
-    if (!others.empty()) Ask(step, op, others);
-    if (!others.empty() || lost < open) return Tally::kOpen;
-  }
+  if (round.ballot.refusers.empty() && (AskOthers(step, op) || lost < open)) return Tally::kOpen;
   if (round.writes.empty()) return Lose(step, op);
   return Follow(step, op, voids_.Begin(step, op));
 }
@@ -174,7 +196,7 @@ Tally Votes::Follow(const NodeStep& step, Operation* op, Voids::Next next) {
   switch (next) {
     case Voids::Next::kWait: return Tally::kOpen;
     case Voids::Next::kGiveUp: return GiveUp(step, op);
-    case Voids::Next::kRoundHasWon: op->asked.clear(); return Win(step, op, 0, nullptr);
+    case Voids::Next::kRoundHasWon: op->asked.clear(); return Win(step, op);
     case Voids::Next::kVoided: break;
   }
   if (!voids_.Store(step, op)) Abandon(step);
@@ -186,7 +208,7 @@ Tally Votes::Follow(const NodeStep& step, Operation* op, Voids::Next next) {
 Tally Votes::GiveUp(const NodeStep& step, Operation* op) {
   const Round& round = RoundOf(*op);
   Release(round, false);
-  if (round.writes.empty()) return Tally::kUndone;
+  if (round.writes.empty() || round.ballot.claims) return Tally::kUndone;
   CODE_PROBE(context_, "programs/vote-round-abandoned");
   Abandon(step);
   return Tally::kUnknown;
@@ -208,7 +230,7 @@ void Votes::Release(const Round& round, bool is_stored) {
   });
 }
 
-Tally Votes::Win(const NodeStep& step, Operation* op, NodeId voter, const VoteResponse* yes) {
+Tally Votes::Win(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   RoundBallot& ballot = round.ballot;
   const Result<uint64_t> stored = ballot.unstored.Store(context_, step.now);
@@ -218,22 +240,25 @@ Tally Votes::Win(const NodeStep& step, Operation* op, NodeId voter, const VoteRe
   if (!ballot.said.logged.empty()) LogScripts(step, &ballot.said);
   // Such as a repeated DEL: a lease's holder must not show what the answer denies.
   const bool awaits_holders = context_->state->ReadLeaseUs() != 0 && !round.OnlyReads();
-  if (round.writes.empty() && yes->lacked.empty() && !awaits_holders) {
+  const auto has_bases = [](const RoundBallot::Yes& yes) { return yes.lacked.empty(); };
+  if (round.writes.empty() && std::ranges::all_of(ballot.yeses, has_bases) && !awaits_holders) {
     operations_->EnterStage(step, op, Stage::kAnswering);
     return Tally::kWon;
   }
   auto voters = op->asked;
   const auto has_ended = [&](const Asked& asked) {
-    return asked.node != voter && (!IsOpen(*op, asked.node) || op->HasFailed(asked.node));
+    return Contains(ballot.refusers, asked.node) ||
+           (IsOpen(*op, asked.node) && op->HasFailed(asked.node));
   };
   voters.erase(std::remove_if(voters.begin(), voters.end(), has_ended), voters.end());
   writer_->Spread(step, op, voters, stored.has_value());
-  if (yes != nullptr) TakeYes(step, op, voter, *yes);
+  for (const RoundBallot::Yes& yes : ballot.yeses) TakeYes(step, op, yes);
   return Tally::kWon;
 }
 
 // A peer that lacks a base counts once it has that. Nobody waits for a large one.
-void Votes::TakeYes(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& yes) {
+void Votes::TakeYes(const NodeStep& step, Operation* op, const RoundBallot::Yes& yes) {
+  const NodeId from = yes.from;
   if (yes.lacked.empty())
     return AddCopy(*context_, step.now, {from, 0, yes.holders}, op->transfer_us, &op->write);
   CODE_PROBE(context_, "programs/vote-base-sent");
@@ -266,7 +291,8 @@ void Votes::OnLateResponse(const NodeStep& step, Operation* op, NodeId from,
   const Asked* const asked = op->FindAsked(from);
   if (asked == nullptr || op->write.HasStored(from)) return;
   op->placement = std::max(op->placement, response.placement);
-  if (response.vote == Vote::kYes) return TakeYes(step, op, from, response);
+  if (response.vote == Vote::kYes)
+    return TakeYes(step, op, {from, std::string(response.lacked), std::string(response.holders)});
   CODE_PROBE(context_, "programs/vote-refuser-gets-won-round");
   RoundOf(*op).writes.empty() ? op->MarkFailed(from) : storing_->RequestMerge(step, *op, *asked);
 }

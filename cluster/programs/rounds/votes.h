@@ -1,6 +1,6 @@
 // Votes is the home's side of a vote (docs/internals/votes.md). The round has run, and has stored
 // nothing. Votes holds its keys, sends it to the peers, and counts their answers. It stores the
-// round after one yes. RoundDriver carries out what follows.
+// round when it and those who said yes are a majority. RoundDriver carries out what follows.
 #pragma once
 
 #include <cstdint>
@@ -57,12 +57,20 @@ class Votes {
                       const VoteResponse& response);
 
  private:
+  // Whether the peer's answer may still come.
+  static bool IsOpen(const Operation& op, NodeId peer);
   void Ask(const NodeStep& step, Operation* op, const NodeList& peers);
   Tally Count(const NodeStep& step, Operation* op);
-  Tally Win(const NodeStep& step, Operation* op, NodeId voter, const VoteResponse* yes);
+  Tally AddYes(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& yes);
+  // These two are in wide_votes.cc.
+  Tally CountWide(const NodeStep& step, Operation* op);
+  Tally LoseClaims(const NodeStep& step, Operation* op);
+  // Returns whether a live peer was left.
+  bool AskOthers(const NodeStep& step, Operation* op);
+  Tally Win(const NodeStep& step, Operation* op);
   Tally Lose(const NodeStep& step, Operation* op);
   Tally Follow(const NodeStep& step, Operation* op, Voids::Next next);
-  void TakeYes(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& yes);
+  void TakeYes(const NodeStep& step, Operation* op, const RoundBallot::Yes& yes);
   void Release(const Round& round, bool is_stored);
   void Abandon(const NodeStep& step);
 

@@ -15,6 +15,8 @@ void AnswerInquiry(NodeContext* context, const NodeStep& step, NodeId from,
 void HandOnRounds(NodeContext* context, const NodeStep& step, NodeId inquirer,
                   std::string_view names) {
   for (const Witness::Batch& batch : context->witness.BatchesOf(names)) {
+    // With more replicas, one yes does not show that the round has won.
+    if (context->MajorityOf(batch.slot) > 2) continue;
     for (const NodeId node : context->ring->Replicas(batch.slot)) {
       if (node == context->self() || node == batch.home) continue;
       step.Request(node, HandedRound{context->epoch(), context->StampOf(step.now), batch.slot,
@@ -57,7 +59,11 @@ Inquiry::Verdict Inquiry::Testimony(const Program& program) const {
     return Verdict::kStored;
   if (!program.holders.empty()) return Verdict::kOpen;
   const size_t others = ring.PreferenceList(program.slot).size() - program.deniers.size();
-  return others < std::min<size_t>(program.r, replicas) ? Verdict::kNeverRuns : Verdict::kOpen;
+  // A round needs R answers to its question, or a majority of votes.
+  const size_t needed = context_->WantsMajority(program.slot, program.w)
+                            ? context_->MajorityOf(program.slot)
+                            : replicas;
+  return others < std::min<size_t>(program.r, needed) ? Verdict::kNeverRuns : Verdict::kOpen;
 }
 
 bool Inquiry::IsOver() const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/rope.h"
 #include "cluster/programs/in_place/unstored.h"
@@ -20,11 +21,22 @@ struct RoundBallot {
     NodeId voter = 0;  // it has been sent to this peer, whose answer is open
   };
 
+  // A yes that is not enough by itself.
+  struct Yes {
+    NodeId from;
+    std::string lacked;
+    std::string holders;
+  };
+
   Unstored unstored;
   bool is_confirmed = false;  // before this run
   bool has_versions = false;  // Confirmation::NoteVersions has looked at its keys
   uint8_t losses = 0;
   // Of the present vote:
+  uint8_t needed = 1;     // yeses
+  bool claims = false;    // the peers are asked only to keep the keys free
+  bool met_news = false;  // a peer has a write or a denial that the round must heed
+  std::vector<Yes> yeses;
   NodeList refusers;
   bool met_hold = false;
   bool has_offer = false;  // a peer may keep that under its version's hash
@@ -35,7 +47,8 @@ struct RoundBallot {
   void EndVote() {
     unstored.Discard();
     refusers.clear();
-    met_hold = has_offer = false;
+    yeses.clear();
+    claims = met_news = met_hold = has_offer = false;
     denied.clear();
     said.logged.clear();
     voiding.reset();

@@ -54,11 +54,13 @@ bool Voter::OnRequest(const NodeStep& step, NodeId from, const VoteRequest& requ
   Remember(name);
   const int64_t now_us = step.now.mono_us;
   context_->holds.EndReservation(from, request.slot);
-  if (response.vote == Vote::kUnseen && request.reserves) {
-    CODE_PROBE(context_, "programs/vote-keys-reserved");
-    context_->holds.Reserve(from, request.slot, places_, now_us + 2 * context_->timeouts.HedgeUs());
+  const bool is_claim = response.vote == Vote::kYes && request.only_claims;
+  if (is_claim || (response.vote == Vote::kUnseen && request.reserves)) {
+    CODE_PROBE_IF(context_, "programs/vote-keys-reserved", !is_claim);
+    context_->holds.Reserve(from, request.slot, places_, now_us + 2 * context_->timeouts.HedgeUs(),
+                            is_claim);
   }
-  if (response.vote == Vote::kYes) (void)context_->witness.Note(request.names, now_us);
+  if (response.vote == Vote::kYes && !is_claim) (void)context_->witness.Note(request.names, now_us);
   if (response.vote == Vote::kYes && !stored.after) response.vote = Vote::kBroken;
   if (request.is_void && stored.after) context_->holds.NoteVoided(places_, now_us);
   const std::string lacked = stored.after ? StillLacked() : std::string();
@@ -69,7 +71,7 @@ bool Voter::OnRequest(const NodeStep& step, NodeId from, const VoteRequest& requ
   response.denied = denied;
   response.holders = context_->grants.HoldersOf(step.now, places_, &Position::slot);
   step.Respond(from, response, stored.after ? std::max(*stored.after, after_) : 0);
-  return stored.after.has_value();
+  return stored.after.has_value() && !is_claim;
 }
 
 Vote Voter::Judge(const NodeStep& step, NodeId from, const VoteRequest& request,
@@ -86,10 +88,12 @@ Vote Voter::Judge(const NodeStep& step, NodeId from, const VoteRequest& request,
   // The home may lack a flush, and have built on a flushed value.
   if (request.placement < context_->placement() || request.epoch < context_->epoch())
     return Vote::kUnable;
+  if (request.only_claims && !context_->holds.MayReserve()) return Vote::kUnable;
   for (const Position& place : places_) {
     if (!request.is_confirmed && context_->IsBehind(place.slot)) return Vote::kUnable;
     CODE_PROBE_IF(context_, "programs/vote-two-homes-meet", context_->holds.IsHeld(place));
     if (context_->holds.IsHeld(place)) return Vote::kHeld;
+    if (context_->holds.IsClaimedAgainst(from, place)) return Vote::kHeld;
   }
   return Compare(step, from, request);
 }

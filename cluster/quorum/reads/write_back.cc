@@ -6,11 +6,9 @@
 
 namespace cartwheel {
 
-// With larger rings of replicas, the read and one more copy would be no majority. A large value
-// would travel for too long.
+// A large value would travel for too long.
 bool WriteBack::Applies(const Operation& op) const {
-  const size_t replicas = context_->ring->Replicas(op.slot()).size();
-  return !op.explain && op.r > 1 && replicas <= 3 && op.read.AllReplicas() &&
+  return !op.explain && op.r >= context_->MajorityOf(op.slot()) && op.read.AllReplicas() &&
          context_->WantsMajority(op.slot(), context_->ring->w()) &&
          ByteSize(op.read.merged()) < kLargeObjectBytes;
 }
@@ -22,18 +20,24 @@ size_t WriteBack::CountHolders(const Operation& op) const {
       }));
 }
 
+bool WriteBack::IsLackedByTooMany(const Operation& op) const {
+  return op.asked.size() + context_->MajorityOf(op.slot()) >
+         context_->ring->Replicas(op.slot()).size();
+}
+
 WriteBack::Next WriteBack::Begin(const NodeStep& step, Operation* op) {
   const Object& merged = op->read.merged();
   const bool is_unsettled = operations_->AwaitsSecondVersion(op, merged, step.now);
-  if ((CountHolders(*op) > 1 && !is_unsettled) || !Applies(*op)) return Next::kAnswer;
+  if ((CountHolders(*op) >= context_->MajorityOf(op->slot()) && !is_unsettled) || !Applies(*op))
+    return Next::kAnswer;
   const auto lacks = [op](const ReadOp::Replied& one) {
     return one.hash != op->read.merged_hash();
   };
   const auto own = std::ranges::find(op->read.replied(), context_->self(), &ReadOp::Replied::node);
   const bool is_lacked_here = own != op->read.replied().end() && lacks(*own);
-  const bool is_held = is_lacked_here && context_->holds.IsHeld(op->position);
+  const bool is_held = (is_lacked_here || IsWide(*op)) && context_->holds.IsHeld(op->position);
   // Read repair stores the merge here.
-  if (is_lacked_here && !is_held && !is_unsettled && CountHolders(*op) == 1)
+  if (is_lacked_here && !is_held && !is_unsettled && CountHolders(*op) == 1 && !IsWide(*op))
     return context_->holds.WasVoidedSince(op->position, op->started_us) && op->BeginsAgain()
                ? Next::kReadAgain
                : Next::kAnswer;
@@ -44,6 +48,15 @@ WriteBack::Next WriteBack::Begin(const NodeStep& step, Operation* op) {
   } else if (is_held) {
     CODE_PROBE(context_, "quorum/vote-read-awaits-vote");
     context_->holds.AddWaiter(op->id);
+  } else if (IsWide(*op)) {
+    for (const NodeId node : context_->ring->Replicas(op->slot())) {
+      const auto one = std::ranges::find(op->read.replied(), node, &ReadOp::Replied::node);
+      if (one != op->read.replied().end() && !lacks(*one)) continue;
+      if (node == context_->self())
+        (void)context_->local_writes.Merge(op->Ref(), Object(merged), step.now);
+      Send(step, op, node);
+    }
+    if (!IsLackedByTooMany(*op)) return Next::kAnswer;
   } else {
     CODE_PROBE(context_, "quorum/vote-read-writes-back");
     for (const ReadOp::Replied& one : op->read.replied()) {
@@ -74,19 +87,24 @@ void WriteBack::Send(const NodeStep& step, Operation* op, NodeId to) {
 WriteBack::Next WriteBack::OnResponse(Operation* op, NodeId from,
                                       const MergeResponse& response) const {
   if (op->FindAsked(from) == nullptr) return Next::kWait;
+  if (IsWide(*op)) {
+    op->asked.erase(std::ranges::find(op->asked, from, &Asked::node));
+    if (IsLackedByTooMany(*op)) return Next::kWait;
+  }
   // A replica without room must not stop reads.
   return response.behind && op->BeginsAgain() ? Next::kReadAgain : Next::kAnswer;
 }
 
 WriteBack::Next WriteBack::OnKeyFreed(const NodeStep& step, Operation* op) {
   (void)context_->local_writes.Merge(op->Ref(), Object(op->read.merged()), step.now);
-  const bool has_both =
-      CountHolders(*op) == 1 && !context_->holds.WasVoidedSince(op->position, op->started_us);
+  const bool has_both = !IsWide(*op) && CountHolders(*op) == 1 &&
+                        !context_->holds.WasVoidedSince(op->position, op->started_us);
   return has_both || !op->BeginsAgain() ? Next::kAnswer : Next::kReadAgain;
 }
 
 WriteBack::Next WriteBack::OnDelay(const NodeStep& step, Operation* op) {
   if (op->asked.empty()) return Next::kReadAgain;
+  if (IsWide(*op)) return Next::kWait;
   for (const NodeId node : context_->ring->Replicas(op->slot())) {
     if (!op->read.HasReplied(node) && op->FindAsked(node) == nullptr) Send(step, op, node);
   }

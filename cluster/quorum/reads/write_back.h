@@ -31,6 +31,10 @@ class WriteBack {
  private:
   bool Applies(const Operation& op) const;
   size_t CountHolders(const Operation& op) const;
+  // Two copies are no majority. Begin asks all that may lack the merge, and each answer takes one
+  // off that list.
+  bool IsWide(const Operation& op) const { return context_->MajorityOf(op.slot()) > 2; }
+  bool IsLackedByTooMany(const Operation& op) const;
   void Send(const NodeStep& step, Operation* op, NodeId to);
 
   NodeContext* context_;

@@ -25,6 +25,7 @@ void Forger::Fill(VoteRequest* m) {
         .is_confirmed = Flag(),
         .reserves = Flag(),
         .is_void = Chance(1, 4),
+        .only_claims = Chance(1, 4),
         .names_age_us = Flag() ? 0 : static_cast<int64_t>(Mostly(UINT32_MAX)),
         .names = Names(),
         .bases = KeepEncoded(std::move(bases)),

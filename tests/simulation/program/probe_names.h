@@ -65,6 +65,7 @@ inline constexpr std::string_view kProbeNames[] = {
     "programs/round-sends-follower-back",
     "programs/unknown-pop-repeated",
     "programs/vote-base-sent",
+    "programs/vote-claim-refused",
     "programs/vote-doubted-round-has-won",
     "programs/vote-keys-reserved",
     "programs/vote-name-denied",

@@ -68,6 +68,10 @@ WorldOptions RaceRun::DrawWorld() {
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + 2 * static_cast<int>(lap_ % 2);
   world.spares = 1;
+  if (world.nodes >= 5 && !options_.strict && (lap_ & 8) != 0) {
+    world.settings.n = (lap_ & 16) != 0 ? 4 : 5;
+    world.settings.r = world.settings.w = 3;
+  }
   if (options_.strict) world.strict = {kRacedStrictDb, kRacedStrictDb};
   return world;
 }

@@ -148,7 +148,8 @@ TEST_P(VoidedRounds, LeaveNoTraceAtTheSilentPeer) {
   ring_.Run(5);
   ring_.world.set_tamper({});
   ring_.world.network().Clog(second(), home_, ring_.world.now_us() + 400 * kMs);
-  ring_.Ask(home_, {0, MakeTransaction(key_, {{"exists", "other"}, c.doubted})});
+  const std::vector<std::string> doubted(c.doubted.begin(), c.doubted.end());
+  ring_.Ask(home_, {0, MakeTransaction(key_, {{"exists", "other"}, doubted})});
   EXPECT_EQ(ring_.world.node(home_).status().counters().rounds_voided, 1U);
   ring_.world.set_anti_entropy(true);
   ring_.Run(60'000);

@@ -221,7 +221,7 @@ struct Words {
     return "wake ticket " + std::to_string(m.ticket);
   }
   std::string operator()(const VoteRequest& m) const {
-    return "vote" + Keys(m.bases) +
+    return (m.only_claims ? "claim" : "vote") + Keys(m.bases) +
            (m.writes.empty() ? "" : ": " + (*this)(WritesRequest{.stamp = {}, .writes = m.writes}));
   }
   std::string operator()(const VoteResponse& m) const {
