@@ -1,14 +1,18 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(cartwheel LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Cartwheel needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is "
+          "${CMAKE_CXX_COMPILER_VERSION}. Name another in CXX, and remove ${CMAKE_BINARY_DIR}.")
+endif()
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scanned files would join no unit
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
-# At -O3 g++ 12's -Wrestrict warns about correct code.
 # NDEBUG turns off the libraries' own assertions. Ours (CHECK) stay on.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 # The type Dev is for the loop of editing and testing (`make dev`).
@@ -25,6 +29,7 @@ option(WERROR "look for warnings, and treat them as errors" OFF)
 add_compile_options(-fno-omit-frame-pointer)
 if(WERROR)
   add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Werror)
+  add_compile_options(-Wno-cpp)  # Debian's Abseil includes <ciso646>, which has a #warning
 else()
   add_compile_options(-w -Wno-free-nonheap-object)
   add_compile_definitions(FMT_CONSTEVAL=)  # fmt then checks no format string while it compiles
@@ -100,6 +105,8 @@ endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   # g++ clears and copies small structs with `rep`, which starts slowly.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-mstringop-strategy=libcall>)
+  # -O2 implies this. With -O1 it does nothing, but lets cold units take the precompiled headers.
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-munroll-only-small-loops>)
 endif()
 include_directories(${CMAKE_SOURCE_DIR})
 
@@ -223,6 +230,11 @@ objects_of(ctl_objects ctl io migration values protocol base)
 list(APPEND ctl_objects $<TARGET_OBJECTS:ctl_main>)
 add_executable(cartwheelctl ${ctl_objects})
 target_link_libraries(cartwheelctl ctl)
+if(NOT SANITIZE)
+  # The machines that run these may have an older C++ library than the one that builds them.
+  target_link_options(cartwheel PRIVATE -static-libstdc++)
+  target_link_options(cartwheelctl PRIVATE -static-libstdc++)
+endif()
 
 option(TESTS "build the tests, the simulator, the benchmarks and the examples" ON)
 if(TESTS)

@@ -9,7 +9,7 @@
 namespace cartwheel {
 namespace {
 
-tl::unexpected<Status> BrokenFrame(std::string_view codec, std::string_view why) {
+std::unexpected<Status> BrokenFrame(std::string_view codec, std::string_view why) {
   return Error(ErrorCode::kCorrupt, fmt::format("the {} frame is damaged: {}", codec, why));
 }
 

@@ -2,8 +2,8 @@
 // found" or "no quorum yet" are ordinary values.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <utility>
 
 namespace cartwheel {
@@ -27,10 +27,10 @@ struct [[nodiscard]] Status {
 };
 
 template <typename T>
-using Result = tl::expected<T, Status>;
+using Result = std::expected<T, Status>;
 
-[[gnu::cold]] inline tl::unexpected<Status> Error(ErrorCode code, std::string message) {
-  return tl::unexpected<Status>(Status{code, std::move(message)});
+[[gnu::cold]] inline std::unexpected<Status> Error(ErrorCode code, std::string message) {
+  return std::unexpected<Status>(Status{code, std::move(message)});
 }
 
 }  // namespace cartwheel

@@ -24,11 +24,11 @@ function(define_kind kind)
   target_link_libraries(${kind}_headers PRIVATE fmt::fmt ${_LINKS})
   target_compile_options(${kind}_headers PRIVATE ${_OPTIONS})
   target_precompile_headers(${kind}_headers PRIVATE
-    <algorithm> <array> <charconv> <chrono> <condition_variable> <deque> <filesystem> <functional>
-    <map> <memory> <optional> <set> <span> <string> <thread> <variant> <vector>
+    <algorithm> <array> <charconv> <chrono> <condition_variable> <deque> <expected> <filesystem>
+    <functional> <map> <memory> <optional> <set> <span> <string> <thread> <variant> <vector>
     <absl/container/btree_map.h> <absl/container/btree_set.h> <absl/container/flat_hash_map.h>
     <absl/container/flat_hash_set.h> <absl/container/inlined_vector.h>
-    <absl/functional/function_ref.h> <fmt/format.h> <fmt/ranges.h> <tl/expected.hpp> ${_HEADERS})
+    <absl/functional/function_ref.h> <fmt/format.h> <fmt/ranges.h> ${_HEADERS})
 endfunction()
 
 # The further arguments are targets.

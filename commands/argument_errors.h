@@ -13,10 +13,10 @@ namespace cartwheel {
 inline constexpr std::string_view kNoNegation =
     "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
 
-inline tl::unexpected<Status> ErrorLine(std::string line) {
+inline std::unexpected<Status> ErrorLine(std::string line) {
   return Error(ErrorCode::kInvalid, std::move(line));
 }
-inline tl::unexpected<Status> SyntaxError() { return ErrorLine("ERR syntax error"); }
-inline tl::unexpected<Status> NotAnInteger() { return ErrorLine(std::string(kNotAnInteger)); }
+inline std::unexpected<Status> SyntaxError() { return ErrorLine("ERR syntax error"); }
+inline std::unexpected<Status> NotAnInteger() { return ErrorLine(std::string(kNotAnInteger)); }
 
 }  // namespace cartwheel

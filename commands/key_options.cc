@@ -12,7 +12,7 @@ namespace {
 
 constexpr int64_t kMsPerSecond = 1000;
 
-tl::unexpected<Status> InvalidExpiry(std::string_view command) {
+std::unexpected<Status> InvalidExpiry(std::string_view command) {
   return ErrorLine("ERR invalid expire time in '" + std::string(command) + "' command");
 }
 

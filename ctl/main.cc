@@ -75,10 +75,10 @@ void Collect(std::span<const Argument> arguments, const CLI::App& app, Invocatio
 // A flag holds over the URL, and both hold over the environment.
 Result<Endpoint> RingOf(const Invocation& given) {
   const Result<Url> url = given.Has("-u") ? ParseUrl(given.Text("-u")) : Url();
-  if (!url) return tl::unexpected(url.error());
+  if (!url) return std::unexpected(url.error());
   if (url->db.value_or(0) != 0) return Error(ErrorCode::kInvalid, "-u cannot name a database");
   const auto port = given.Number("-p", 0, UINT16_MAX);
-  if (!port) return tl::unexpected(port.error());
+  if (!port) return std::unexpected(port.error());
   Endpoint ring = url->endpoint;
   ring.is_of_ring = true;
   ring.checks_level = true;

@@ -64,7 +64,7 @@ class Releasing {
     std::vector<OwnedCommand> commands;
     commands.reserve(page.size());
     for (const std::string& key : page) commands.push_back({question, key});
-    return RunAll(commands, 1).map([&](const std::vector<Reply>& replies) {
+    return RunAll(commands, 1).transform([&](const std::vector<Reply>& replies) {
       KeyPage keys;
       for (size_t index = 0; index < page.size(); ++index) {
         if (takes(replies[index])) keys.push_back(page[index]);
@@ -76,7 +76,7 @@ class Releasing {
   Result<void> RunScript(const KeyPage& keys, const char* first_cursor) {
     if (keys.empty()) return {};
     const auto script = run_({{"SCRIPT", "LOAD", std::string(kReleaseScript)}});
-    if (!script) return tl::unexpected(script.error());
+    if (!script) return std::unexpected(script.error());
     if (script->front().is_error()) {
       return Error(ErrorCode::kInvalid, "cannot start the expiries: " + script->front().text);
     }
@@ -88,7 +88,7 @@ class Releasing {
     }
     while (!calls.empty()) {
       const auto replies = RunAll(calls, 3);
-      if (!replies) return tl::unexpected(replies.error());
+      if (!replies) return std::unexpected(replies.error());
       std::vector<OwnedCommand> next;
       for (size_t index = 0; index < calls.size(); ++index) {
         const std::string& cursor = (*replies)[index].text;
@@ -110,7 +110,7 @@ Result<void> ScanKeys(const RunCommands& run,
   std::string cursor = "0";
   do {
     auto replies = run({{"SCAN", cursor, "COUNT", "1000"}});
-    if (!replies) return tl::unexpected(replies.error());
+    if (!replies) return std::unexpected(replies.error());
     Reply& reply = replies->front();
     if (reply.elements.size() != 2) return Error(ErrorCode::kInvalid, "SCAN fails: " + reply.text);
     KeyPage page;

@@ -33,7 +33,7 @@ size_t BytesOf(const LoadCommand& command) {
   return bytes;
 }
 
-tl::unexpected<Status> LoadFailure(const LoadCommand& command, std::string_view why) {
+std::unexpected<Status> LoadFailure(const LoadCommand& command, std::string_view why) {
   std::string subject;
   if (command.role == LoadCommand::Role::kSelect) {
     subject = fmt::format("select database {}", command.db);
@@ -89,7 +89,7 @@ Result<std::span<const std::string_view>> Loader::Next(int64_t now_ms) {
   for (; !failed_.empty(); failed_.pop_back()) queued_.push_front(std::move(failed_.back()));
   for (const uint64_t begin = offset(); queued_.empty();) {
     if (ended_ || offset() - begin > kMostPassedBytes) return words_;
-    if (auto read = ReadEntry(now_ms); !read) return tl::unexpected(std::move(read).error());
+    if (auto read = ReadEntry(now_ms); !read) return std::unexpected(std::move(read).error());
   }
   Pending& next = queued_.front();
   const LoadCommand::Role role = next.command.role;
@@ -126,14 +126,14 @@ Result<void> Loader::ReadEntry(int64_t now_ms) {
 }
 
 Result<void> Loader::QueueIndex() {
-  return IndexCommand(entry_).map([this](LoadCommand command) {
+  return IndexCommand(entry_).transform([this](LoadCommand command) {
     if (options_.match || options_.only_db.value_or(command.db) != command.db) return;
     queued_.push_back({std::move(command), entry_.place});
   });
 }
 
 Result<void> Loader::QueueResolver() {
-  return ResolverCommand(entry_, options_).map([this](LoadCommand command) {
+  return ResolverCommand(entry_, options_).transform([this](LoadCommand command) {
     if (options_.match || options_.only_db.value_or(command.db) != command.db) return;
     queued_.push_back({std::move(command), entry_.place});
   });
@@ -164,7 +164,7 @@ Result<void> Loader::ChooseMark() {
   std::array<char, sizeof(uint64_t)> last{};
   if (source_.size != UINT64_MAX) {
     const auto read = source_.read(source_.size - last.size(), last);
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
   }
   const uint64_t of_file = Hash64({last.data(), last.size()}, source_.size);
   mark_ms_ = UnfinishedMark(
@@ -187,7 +187,7 @@ Result<void> Loader::PassWrittenPart() {
   return {};
 }
 
-tl::unexpected<Status> Loader::RefuseUnfinished(std::string_view why) const {
+std::unexpected<Status> Loader::RefuseUnfinished(std::string_view why) const {
   return Error(ErrorCode::kInvalid,
                fmt::format("an earlier load has written only a part of {}, and {}: rename or "
                            "delete that key, and run this command again",

@@ -118,7 +118,7 @@ class Loader {
   Result<void> Retry(Pending pending, std::string_view why, int64_t now_ms);
   void ProbeMark();
   void CountStayed(uint32_t db, std::string_view key);
-  tl::unexpected<Status> RefuseUnfinished(std::string_view why) const;
+  std::unexpected<Status> RefuseUnfinished(std::string_view why) const;
 
   RdbSource source_;
   RdbReader reader_;

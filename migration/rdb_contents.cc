@@ -29,7 +29,7 @@ Result<RdbContents> CheckContents(RdbSource source, std::optional<uint32_t> only
     } else if (IsIndexOfBackup(entry) || IsResolverOfBackup(entry)) {
       const auto index =
           IsIndexOfBackup(entry) ? IndexCommand(entry) : ResolverCommand(entry, load);
-      if (!index) return tl::unexpected(index.error());
+      if (!index) return std::unexpected(index.error());
       // The ring must have its database, even if that has no key.
       if (only_db.value_or(index->db) == index->db) contents.keys.try_emplace(index->db);
     } else if (entry.kind == RdbEntry::Kind::kKey && only_db.value_or(entry.db) == entry.db) {
@@ -46,7 +46,7 @@ Result<RdbContents> CheckContents(RdbSource source, std::optional<uint32_t> only
     }
     return on_offset ? on_offset(offset) : Result<void>();
   };
-  return CheckRdb(std::move(source), note, LimitsOf(load)).map([&contents](uint64_t bytes) {
+  return CheckRdb(std::move(source), note, LimitsOf(load)).transform([&contents](uint64_t bytes) {
     contents.bytes = bytes;
     return contents;
   });

@@ -184,7 +184,7 @@ SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_
   PutVarint(&definition->stored, words.size());
   for (const std::string_view word : words) {
     if (definition->stored.size() + word.size() > kMostDefinitionBytes)
-      return tl::make_unexpected("ERR the definition is too long: it may have 64 KiB");
+      return std::unexpected("ERR the definition is too long: it may have 64 KiB");
     PutBytes(&definition->stored, word);
   }
   definition->hash = Hash64(definition->stored);
@@ -202,7 +202,7 @@ SearchResult<SharedDefinition> ParseIndexDefinition(std::span<const std::string_
   if (definition->prefixes.empty()) definition->prefixes.emplace_back();
   definition->language =
       std::make_shared<Language>(definition->language_name, definition->stop_words);
-  if (!rest.error().empty()) return tl::make_unexpected(rest.error());
+  if (!rest.error().empty()) return std::unexpected(rest.error());
   return definition;
 }
 
@@ -224,7 +224,7 @@ SearchResult<SharedDefinition> DecodeIndexDefinition(std::string_view stored) {
   if (count > kMostDefinitionBytes) reader.Fail();
   for (; count > 0 && reader.ok(); --count) words.push_back(reader.Bytes());
   if (!reader.done())
-    return tl::make_unexpected("ERR the stored definition is damaged: create the index again");
+    return std::unexpected("ERR the stored definition is damaged: create the index again");
   return ParseIndexDefinition(words, form);
 }
 

@@ -4,12 +4,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace cartwheel {
@@ -19,7 +19,7 @@ class Language;
 
 // The error is a whole line for the client, without the leading '-'.
 template <typename T>
-using SearchResult = tl::expected<T, std::string>;
+using SearchResult = std::expected<T, std::string>;
 
 enum class FieldType : uint8_t { kTag, kNumeric, kText, kGeo, kVector };
 enum class VectorMetric : uint8_t { kL2, kCosine, kInnerProduct };

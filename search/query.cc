@@ -43,7 +43,7 @@ class QueryParser {
     if (!in_.AtEnd()) in_.Fail("unexpected " + QuotedWord(in_.Rest()));
     for (const QueryFilter& filter : settings_.filters)
       Join(Node::kAnd, &query_.root, Filter(filter));
-    if (!in_.error().empty()) return tl::make_unexpected(in_.error());
+    if (!in_.error().empty()) return std::unexpected(in_.error());
     SortListedWords(&query_.root);
     return std::move(query_);
   }
@@ -446,7 +446,7 @@ class QueryParser {
 SearchResult<SearchQuery> ParseSearchQuery(const IndexDefinition& definition,
                                            const QuerySettings& settings, std::string_view text) {
   if (text.size() > QueryScanner::kMostBytes)
-    return tl::make_unexpected("ERR the query is too long: it may have 64 KiB");
+    return std::unexpected("ERR the query is too long: it may have 64 KiB");
   return QueryParser(definition, settings, text).Parse();
 }
 

@@ -109,7 +109,7 @@ SearchResult<SearchRequest> ParseSearchRequest(SharedDefinition definition,
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
   if (bytes > kMostRequestBytes || words.size() > kMostRequestWords)
-    return tl::make_unexpected(
+    return std::unexpected(
         "ERR the query is too long: all its arguments may have 1 MiB, in 8192 words");
   OptionWords rest(words);
   const std::string_view text = rest.Next();
@@ -117,9 +117,9 @@ SearchResult<SearchRequest> ParseSearchRequest(SharedDefinition definition,
   QuerySettings settings;
   ColumnOptions columns;
   while (!rest.AtEnd()) ParseSearchOption(&rest, &request, &settings, &columns);
-  if (!rest.error().empty()) return tl::make_unexpected(rest.error());
+  if (!rest.error().empty()) return std::unexpected(rest.error());
   auto query = ParseSearchQuery(*definition, settings, text);
-  if (!query) return tl::make_unexpected(query.error());
+  if (!query) return std::unexpected(query.error());
   if (columns.sort) {
     const QueryColumn& sort =
         query->sort.emplace(ColumnNamed(*definition, *query, *columns.sort, &rest));
@@ -129,7 +129,7 @@ SearchResult<SearchRequest> ParseSearchRequest(SharedDefinition definition,
   }
   query->descends = columns.descends;
   ChooseReturned(*definition, columns.returned, &*query, &rest);
-  if (!rest.error().empty()) return tl::make_unexpected(rest.error());
+  if (!rest.error().empty()) return std::unexpected(rest.error());
   request.nearest = query->nearest;
   request.query = std::make_shared<SearchQuery>(std::move(*query));
   request.definition = std::move(definition);

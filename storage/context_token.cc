@@ -21,7 +21,7 @@ std::string Sign(const ContextKey& secret, const Position& key, std::string_view
   return HmacSha256({secret.data(), secret.size()}, bytes).substr(0, kSignatureBytes);
 }
 
-tl::unexpected<Status> Bad() {
+std::unexpected<Status> Bad() {
   return Error(ErrorCode::kBadContext,
                "this ring has not given out that context for this key: read the key again");
 }

@@ -76,7 +76,7 @@ ControlFile::ControlFile(FileSystem* files, std::string directory, size_t least_
 
 Result<std::string> ControlFile::Peek() {
   const auto names = files_->List(directory_);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   std::array<std::string, 2> contents;
   std::array<std::optional<Version>, 2> versions;
   for (size_t i = 0; i < places_.size(); ++i) {
@@ -84,9 +84,9 @@ Result<std::string> ControlFile::Peek() {
     const std::string name = place.path.substr(directory_.size() + 1);
     if (std::find(names->begin(), names->end(), name) == names->end()) continue;
     auto file = files_->Open(place.path, OpenMode::kExisting);
-    if (!file) return tl::unexpected(std::move(file.error()));
+    if (!file) return std::unexpected(std::move(file.error()));
     auto bytes = (*file)->ReadAll();
-    if (!bytes) return tl::unexpected(std::move(bytes.error()));
+    if (!bytes) return std::unexpected(std::move(bytes.error()));
     place.file = std::move(*file);
     contents[i] = std::move(*bytes);
     place.room = std::bit_floor(contents[i].size() / 2);
@@ -114,11 +114,11 @@ Result<std::string> ControlFile::Read() {
   auto bytes = Peek();
   if (!bytes) return bytes;
   // A killed process may have created a file that would not survive a power loss yet.
-  if (auto done = files_->SyncDirectory(directory_); !done) return tl::unexpected(done.error());
+  if (auto done = files_->SyncDirectory(directory_); !done) return std::unexpected(done.error());
   if (number_ == 0) return bytes;
   // A killed process may have left this version in memory only. Write it again: if that process's
   // sync failed, another sync alone would do nothing.
-  if (auto done = Put(*bytes); !done) return tl::unexpected(std::move(done.error()));
+  if (auto done = Put(*bytes); !done) return std::unexpected(std::move(done.error()));
   return bytes;
 }
 
@@ -154,7 +154,7 @@ Result<void> ControlFile::Put(std::string_view bytes) {
   const bool is_new = place.file == nullptr;
   if (is_new) {
     auto file = files_->Open(place.path, OpenMode::kCreate);
-    if (!file) return tl::unexpected(std::move(file.error()));
+    if (!file) return std::unexpected(std::move(file.error()));
     place.file = std::move(*file);
   }
   std::string copy = Encode(number_, bytes);

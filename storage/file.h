@@ -29,7 +29,7 @@ class File {
   virtual Result<std::string> ReadAll() = 0;
   // The same for a file that may be larger than the memory. It must not change meanwhile.
   virtual Result<Bytes> Map() {
-    return ReadAll().map([](std::string&& bytes) { return Bytes(std::move(bytes)); });
+    return ReadAll().transform([](std::string&& bytes) { return Bytes(std::move(bytes)); });
   }
   // Makes the file at least `bytes` long. The new part is zeros with reserved disk space, so writes
   // into it never meet a full disk.

@@ -11,8 +11,8 @@
 namespace cartwheel {
 
 // `what` names the format, such as "log format".
-inline tl::unexpected<Status> LaterRelease(std::string_view path, std::string_view what,
-                                           uint64_t found, uint64_t known) {
+inline std::unexpected<Status> LaterRelease(std::string_view path, std::string_view what,
+                                            uint64_t found, uint64_t known) {
   return Error(ErrorCode::kInvalid,
                fmt::format("{}: has {} {}, this version of Cartwheel knows {} {}: start the node "
                            "with the later version that wrote it",

@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kLeastCopyBytes = 2;
 
-tl::unexpected<Status> Malformed() {
+std::unexpected<Status> Malformed() {
   return Error(ErrorCode::kInvalid, "malformed copies of siblings");
 }
 

@@ -40,7 +40,7 @@ PartitionDump::PartitionDump(NodeContext* context, uint32_t partition, IsWanted 
 Result<PartitionDump::Slice> PartitionDump::Next() {
   spent_ = kBackupSliceWork;
   if (sent_bytes_ == unsent_.size()) {
-    if (auto worked = Work(); !worked) return tl::unexpected(worked.error());
+    if (auto worked = Work(); !worked) return std::unexpected(worked.error());
     unsent_ = writer_.TakeBytes();
     sent_bytes_ = 0;
   }
@@ -66,7 +66,7 @@ Result<void> PartitionDump::Work() {
       records_.pop_front();
     } else if (records_.empty()) {
       const auto progress = snapshot_.Take(&records_);
-      if (!progress) return tl::unexpected(progress.error());
+      if (!progress) return std::unexpected(progress.error());
       is_done_ = *progress == Snapshot::Progress::kDone;
       const bool waits = *progress == Snapshot::Progress::kWaitsForDisk;
       spent_ += waits ? kBackupSliceWork : kSnapshotTakeWork + records_.size() * kDumpedRecordWork;

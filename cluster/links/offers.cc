@@ -53,7 +53,7 @@ Result<VersionHead> Offers::Encoded(const KeyRef& key, const Now& now, std::stri
   Replica& replica = context_->replica;
   if (MayTake(replica.CollectionBytes(key))) {
     StoredVersion version;
-    if (auto done = replica.Load(key, &version); !done) return tl::unexpected(done.error());
+    if (auto done = replica.Load(key, &version); !done) return std::unexpected(done.error());
     if (Takes(version.object)) {
       *object = Add(key, version.object, now, std::move(charge));
       return version;

@@ -37,7 +37,7 @@ Membership::Membership(const NodeOptions& options, Random* random, HybridClock* 
 
 Result<void> Membership::Restore(std::string_view durable, uint32_t level) {
   Result<MembershipImage> image = DecodeMembershipImage(durable);
-  if (!image) return tl::unexpected(std::move(image.error()));
+  if (!image) return std::unexpected(std::move(image.error()));
   decider_.Restore(std::move(image->acceptor));
   joiner_.Restore(std::move(image->target));
   if (image->state.empty()) return {};

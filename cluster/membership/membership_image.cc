@@ -27,7 +27,7 @@ std::optional<JoinTarget> ReadJoinTarget(Reader* in) {
   return target;
 }
 
-tl::unexpected<Status> DamagedMembership() {
+std::unexpected<Status> DamagedMembership() {
   return Error(ErrorCode::kCorrupt, "the stored cluster state is damaged");
 }
 

@@ -121,7 +121,7 @@ int64_t StateJudge::LatestFlushMs(ControlStep step) const {
 }
 
 Result<void> StateJudge::MayFollow(ControlStep step, const Result<ClusterState>& state) const {
-  if (!state) return tl::unexpected(state.error());
+  if (!state) return std::unexpected(state.error());
   return CheckFollows(ring_.state(), *state, LatestFlushMs(step));
 }
 

@@ -25,7 +25,7 @@ std::string Printable(std::string_view text) {
   return shown;
 }
 
-tl::unexpected<Status> Refuse(std::string why) {
+std::unexpected<Status> Refuse(std::string why) {
   return Error(ErrorCode::kInvalid, std::move(why));
 }
 
@@ -161,16 +161,16 @@ Result<bool> Handshake::Receive(std::span<const std::string_view> fields, Hello 
                                 std::string_view secret, std::string* out) {
   const bool is_challenge = awaits_challenge();
   if (is_challenge) {
-    if (Result<void> read = TakeChallenge(fields); !read) return tl::unexpected(read.error());
+    if (Result<void> read = TakeChallenge(fields); !read) return std::unexpected(read.error());
   }
   if (taken_.by_certificate) secret = {};
   if (is_challenge) {
     const Result<void> is_protected = CheckProtection();
     SayHello(std::move(self), secret, !is_protected, out);
-    return is_protected.map([] { return false; });
+    return is_protected.transform([] { return false; });
   }
   Result<Hello> hello = DecodeHello(fields);
-  if (!hello) return tl::unexpected(std::move(hello.error()));
+  if (!hello) return std::unexpected(std::move(hello.error()));
   const NodeId challenger = std::exchange(peer_, *std::move(hello)).node;
   Result<void> proven = Check(self, secret);
   const std::string known_as = Printable(ToString(peer_.address));
@@ -180,7 +180,7 @@ Result<bool> Handshake::Receive(std::span<const std::string_view> fields, Hello 
   } else if (proven && (peer_.nonce != peer_nonce_ || peer_.node != challenger)) {
     return Refuse("its hello does not fit its challenge");
   }
-  if (!proven) return tl::unexpected(std::move(proven.error()));
+  if (!proven) return std::unexpected(std::move(proven.error()));
   if (peer_.address == self.address) return true;
   if (role_ == HelloRole::kAcceptor) {
     return Refuse("it dialled " + known_as + ", and this node announces " + ToString(self.address));
@@ -191,7 +191,7 @@ Result<bool> Handshake::Receive(std::span<const std::string_view> fields, Hello 
 
 Result<void> Handshake::TakeChallenge(std::span<const std::string_view> fields) {
   Result<Challenge> challenge = DecodeChallenge(fields);
-  if (!challenge) return tl::unexpected(std::move(challenge.error()));
+  if (!challenge) return std::unexpected(std::move(challenge.error()));
   Result<void> version = CheckVersion(challenge->bus_version);
   if (!version) return version;
   peer_nonce_ = std::move(challenge->nonce);

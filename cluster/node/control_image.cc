@@ -66,8 +66,8 @@ Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& r
 
 Result<void> CheckControl(std::string_view bytes) {
   const Result<ControlImage> image = DecodeControlImage(bytes, kThisRelease);
-  if (!image) return tl::unexpected(image.error());
-  return DecodeMembershipImage(image->membership).map([](const MembershipImage&) {});
+  if (!image) return std::unexpected(image.error());
+  return DecodeMembershipImage(image->membership).transform([](const MembershipImage&) {});
 }
 
 std::string StoredHost(std::string_view bytes, NodeId id) {

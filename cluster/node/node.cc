@@ -50,7 +50,7 @@ std::string NodeParts::EncodedControl() {
 Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* engine,
                                           std::string_view control, Now now, Effects* effects) {
   const auto parsed = DecodeControlImage(control, options.release);
-  if (!parsed) return tl::unexpected(parsed.error());
+  if (!parsed) return std::unexpected(parsed.error());
   // A new node has nothing to lose.
   options.may_have_lost = !control.empty() && (options.may_have_lost || parsed->may_have_lost);
   const uint64_t leap = Random(options.seed + 1).Below(Births::kMaxLeap);
@@ -63,7 +63,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->context.options.programs.siblings = &parts->siblings;
   parts->context.options.programs.work_sum = &parts->context.work_sum;
   const auto restored = parts->membership.Restore(parsed->membership, parsed->level);
-  if (!restored) return tl::unexpected(restored.error());
+  if (!restored) return std::unexpected(restored.error());
   if (!parts->context.users.Restore(parsed->users)) {
     return Error(ErrorCode::kCorrupt, "the users in the node's control image are damaged");
   }
@@ -76,7 +76,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->context.forgetting.Restore(parsed->voted_ms, parsed->forgotten_ms,
                                     parts->context.replica.disk().stats().records > 0);
   if (auto found = parts->context.replica.FindHints(); !found) {
-    return tl::unexpected(found.error());
+    return std::unexpected(found.error());
   }
   const NodeStep step{now, effects};
   parts->last_step_us = now.mono_us;

@@ -19,7 +19,7 @@ class SeenIds {
     const auto above = ranges_.upper_bound(id);
     Range* const below = above == ranges_.begin() ? nullptr : &std::prev(above)->second;
     if (below != nullptr && id <= below->last) return false;
-    (below != nullptr && id == below->last + 1 ? *below : ranges_[id]) = {id, ++added_};
+    (below != nullptr && id == below->last + 1 ? *below : ranges_[id]) = Range{id, ++added_};
     if (ranges_.size() > kMostRanges) {
       const auto grown_at = [](const auto& entry) { return entry.second.grown_at; };
       ranges_.erase(std::ranges::min_element(ranges_, {}, grown_at));

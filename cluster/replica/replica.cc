@@ -50,7 +50,7 @@ bool TryPutInto(Object* object, const CausalContext& given, Sibling&& sibling) {
 
 }  // namespace
 
-tl::unexpected<Status> Replica::Full() {
+std::unexpected<Status> Replica::Full() {
   ++counters_->disk_full_refusals;
   return Error(ErrorCode::kFull, "no room on the node that stores this key");
 }
@@ -101,11 +101,11 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   // A damaged copy counts as none.
   auto loaded = Load(key, &current, by);
   if (!loaded && loaded.error().code != ErrorCode::kDamaged)
-    return tl::unexpected(std::move(loaded.error()));
+    return std::unexpected(std::move(loaded.error()));
   if (current.record_bytes >= kLargeObjectBytes &&
       (current.object.Find(version.operation) || current.object.Replaces(version.operation))) {
     // The operation was minted before. Its delta needs the bytes, so load them.
-    if (auto done = Load(key, &current); !done) return tl::unexpected(std::move(done.error()));
+    if (auto done = Load(key, &current); !done) return std::unexpected(std::move(done.error()));
   }
   if (const Sibling* done = current.object.Find(version.operation)) {
     Minted again{.delta = version.plain ? current.object : DeltaOf(version.context, *done),
@@ -203,7 +203,7 @@ Result<Minted> Replica::MintKept(const KeyRef& key, std::span<const NodeId> node
                                  NewVersion&& version, const View& view) {
   if (version.plain) {
     StoredVersion kept;
-    if (auto done = LoadKept(key, nodes, &kept); !done) return tl::unexpected(done.error());
+    if (auto done = LoadKept(key, nodes, &kept); !done) return std::unexpected(done.error());
     Unreplaced::AllOf(kept.object, CutsOver(kept.object)).AddTo(&version);
   }
   return Mint(key, std::move(version), view);

@@ -426,8 +426,8 @@ class Replica {
   void CountHint(const Position& place, size_t bytes_before, size_t bytes_after,
                  bool is_open = false);
 
-  tl::unexpected<Status> Full();
-  static tl::unexpected<Status> LostPage() {
+  std::unexpected<Status> Full();
+  static std::unexpected<Status> LostPage() {
     return Error(ErrorCode::kIo, "a page of this node's copy of the key is damaged");
   }
   // A cache merges no versions.

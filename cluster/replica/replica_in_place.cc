@@ -295,7 +295,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Edit& edit, const Vi
     const uint64_t amnesia = counters_->clock_amnesia;
     const Result<VersionHead> stored = StoreOrMerge(own, &editing);
     counters_->clock_amnesia = amnesia;
-    return stored.map([](const VersionHead& head) { return head.sequence; });
+    return stored.transform([](const VersionHead& head) { return head.sequence; });
   }
   const Result<VersionHead> head = Head(key);
   const bool is_same = head && head->hash == write->before;
@@ -311,7 +311,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Edit& edit, const Vi
     const uint64_t amnesia = counters_->clock_amnesia;
     const Result<VersionHead> merged = Merge(key, std::move(object), view);
     counters_->clock_amnesia = amnesia;
-    return merged.map([](const VersionHead& stored) { return stored.sequence; });
+    return merged.transform([](const VersionHead& stored) { return stored.sequence; });
   }
   const bool has_journal = write->journal.is_open() && head->record_bytes != 0;
   if (write->after == 0) {
@@ -339,8 +339,8 @@ Result<uint64_t> Replica::Merge(std::span<const EditOfKey> edits) {
     for (size_t i = 0; i < count; ++i) {
       const Result<VersionHead> stored = StoreOrMerge(edits[i], &editing_[i]);
       if (after)
-        after =
-            stored.map([&](const VersionHead& head) { return std::max(*after, head.sequence); });
+        after = stored.transform(
+            [&](const VersionHead& head) { return std::max(*after, head.sequence); });
     }
     edits = edits.subspan(count);
   }

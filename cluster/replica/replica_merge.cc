@@ -72,7 +72,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   const Replacing by{.context = &incoming.context, .successor = is_cache() ? nullptr : &incoming};
   auto loaded = Load(key, &current, by);
   if (!loaded && loaded.error().code != ErrorCode::kDamaged)
-    return tl::unexpected(std::move(loaded.error()));
+    return std::unexpected(std::move(loaded.error()));
   if (check != nullptr && !Caches(key.db)) {
     check->is_damaged = !loaded;
     if (!current.object.context.empty() && !AllFlushed(current.object, view.flushed_before))

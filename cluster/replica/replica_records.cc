@@ -21,7 +21,7 @@ size_t SizeOfPlain(std::string_view image) {
   return IsCompressed(image) ? PlainBytesOf(image) : image.size();
 }
 
-[[gnu::noinline]] tl::unexpected<Status> Damaged() {
+[[gnu::noinline]] std::unexpected<Status> Damaged() {
   return Error(ErrorCode::kDamaged, "this node's copy of the record was damaged and is set aside");
 }
 
@@ -65,7 +65,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
       found = engine_->Get(place);
     }
   }
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   if (!found->has_value()) {
     if (!missing_.empty() && missing_.contains(place)) return Damaged();
     return std::nullopt;
@@ -75,7 +75,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
     SetAside(place);
     return Damaged();
   }
-  if (record->db != key.db || record->key != key.bytes) return tl::unexpected(Collision(key));
+  if (record->db != key.db || record->key != key.bytes) return std::unexpected(Collision(key));
   if (floors_.has_stale() && IsStale(place, ScannedRecord((*found)->image))) {
     Evict(place);
     return std::nullopt;
@@ -89,7 +89,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
   VersionHead head;
   const OpenRecord* open = nullptr;
   const auto record = Find(key, &head, object != nullptr ? kSmallBytes : 0, &open);
-  if (!record) return tl::unexpected(record.error());
+  if (!record) return std::unexpected(record.error());
   if (object != nullptr && record->has_value() && head.record_bytes <= kSmallBytes) {
     *object = (*record)->object;
   }
@@ -99,7 +99,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
 Result<VersionHead> Replica::Encoded(const KeyRef& key, std::string_view* object) {
   VersionHead head;
   const auto record = Find(key, &head, SIZE_MAX, nullptr);
-  if (!record) return tl::unexpected(record.error());
+  if (!record) return std::unexpected(record.error());
   if (record->has_value()) *object = (*record)->object;
   return head;
 }
@@ -132,7 +132,7 @@ Result<std::optional<Position>> Replica::Walk(const Position& first, const Posit
     if (!stop) budget->spent += met.was_loaded() ? met.ByteSize() : WalkBudget::kPassedBytes;
     return !stop;
   });
-  if (!done) return tl::unexpected(done.error());
+  if (!done) return std::unexpected(done.error());
   return stop;
 }
 
@@ -178,7 +178,7 @@ Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* ve
     version->mark = open->mark;
     return {};
   }
-  if (!record) return tl::unexpected(record.error());
+  if (!record) return std::unexpected(record.error());
   if (!record->has_value()) return {};
   // Merge must see the context of a marked copy, to notice amnesia.
   if (by.successor != nullptr && (*record)->mark == 0 &&
@@ -195,7 +195,7 @@ Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* ve
   if (version->record_bytes > kLargeObjectBytes) {
     *version = {};
     record = Find(key, version, SIZE_MAX, nullptr);
-    if (!record) return tl::unexpected(record.error());
+    if (!record) return std::unexpected(record.error());
   }
   if (!record->has_value()) return {};
   version->mark = (*record)->mark;

@@ -20,7 +20,7 @@ size_t KeptBytesOf(const Snapshot::Record& record) {
          (record.object.elements ? std::min(bytes, kTakenBytes) : bytes);
 }
 
-tl::unexpected<Status> LostRecord() {
+std::unexpected<Status> LostRecord() {
   return Error(ErrorCode::kDamaged, "a record was damaged or has moved away");
 }
 
@@ -58,11 +58,11 @@ bool Snapshot::IsAhead(const Position& position) const {
 }
 
 void Snapshot::OnLost(const Position& position) {
-  if (IsAhead(position)) failure_ = LostRecord().value();
+  if (IsAhead(position)) failure_ = LostRecord().error();
 }
 
 Result<Snapshot::Progress> Snapshot::Take(std::deque<Record>* records) {
-  if (failure_) return tl::unexpected(*failure_);
+  if (failure_) return std::unexpected(*failure_);
   if (!kept_.empty()) {
     kept_bytes_ -= KeptBytesOf(kept_.front());
     records->push_back(std::move(kept_.front()));
@@ -115,7 +115,7 @@ Result<Snapshot::Progress> Snapshot::WalkOn(std::deque<Record>* records) {
   };
   WalkBudget unlimited;
   const auto stop = replica_->Walk(*next_, last_, &unlimited, visit);
-  if (!stop) return tl::unexpected(stop.error());
+  if (!stop) return std::unexpected(stop.error());
   next_ = *stop;
   if (!is_intact) {
     replica_->SetAside(*next_);
@@ -136,7 +136,7 @@ Result<Snapshot::Progress> Snapshot::TakeLoaded(const Position& position, Key&& 
     if (disk != nullptr && !disk->Prepare(position)) return Progress::kWaitsForDisk;
   }
   StoredVersion version;
-  if (auto loaded = replica_->Load(ref, &version); !loaded) return tl::unexpected(loaded.error());
+  if (auto loaded = replica_->Load(ref, &version); !loaded) return std::unexpected(loaded.error());
   written_.insert(position);
   records->push_back({std::move(key), std::move(version.object)});
   return Progress::kGoesOn;

@@ -105,7 +105,7 @@ KeyRef StrictRecords::NoteAt(uint32_t number) const {
 Result<Bytes> StrictRecords::ReadNote(uint32_t number) {
   StoredVersion version;
   if (auto done = replica_->Load(NoteAt(number), &version); !done)
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   return version.object.siblings.empty() ? Bytes() : version.object.siblings[0].bytes;
 }
 

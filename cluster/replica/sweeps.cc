@@ -53,7 +53,7 @@ Result<std::optional<StoredRecord>> LookAt(StorageEngine* engine, const Position
   if (found && found->has_value() && (*found)->unread && !HasOutline((*found)->image)) {
     found = engine->Get(position);
   }
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   if (!found->has_value()) return std::nullopt;
   return StoredRecord{ScannedRecord((*found)->image, nullptr, engine->disk_reads()),
                       (*found)->sequence};

@@ -375,7 +375,7 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
          (in.done() || DecodeStrictTable(&in, &state.strict)) && DecodeSections(&in, &state);
   if (!good) return Error(ErrorCode::kInvalid, "malformed cluster state");
   state.lowest_w = static_cast<uint8_t>(lowest_w);
-  if (const Result<void> sound = CheckSound(state); !sound) return tl::unexpected(sound.error());
+  if (const Result<void> sound = CheckSound(state); !sound) return std::unexpected(sound.error());
   return state;
 }
 

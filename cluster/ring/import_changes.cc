@@ -9,7 +9,7 @@
 namespace cartwheel {
 namespace {
 
-tl::unexpected<Status> RefuseNote(std::string line) {
+std::unexpected<Status> RefuseNote(std::string line) {
   return Error(ErrorCode::kInvalid, std::move(line));
 }
 

@@ -42,7 +42,7 @@ bool IsViolated(const ClusterState& state, std::span<const NodeId> replicas, siz
 }
 
 Result<Plan> MovesTo(const ClusterState& before, Result<ClusterState> changed) {
-  if (!changed) return tl::unexpected(std::move(changed.error()));
+  if (!changed) return std::unexpected(std::move(changed.error()));
   return WhatMoves(before, AtRest(*std::move(changed)));
 }
 
@@ -81,7 +81,7 @@ Result<Plan> PlanJoin(const ClusterState& state, std::string_view zone,
                       uint32_t weight_thousandths) {
   const ClusterState before = AtRest(state);
   const Result<void> may = CheckWeight(weight_thousandths, RequiredWeight(before, kDefaultSite, 0));
-  if (!may) return tl::unexpected(may.error());
+  if (!may) return std::unexpected(may.error());
   Member joiner;
   joiner.id = 1;
   while (before.Find(joiner.id) != nullptr || before.WasRemoved(joiner.id)) ++joiner.id;

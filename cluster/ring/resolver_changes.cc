@@ -19,7 +19,7 @@ Result<ClusterState> WithResolverChange(const ClusterState& state, const Resolve
   } else {
     next.resolvers.erase(place);
   }
-  if (auto fits = CheckBounds(next.resolvers); !fits) return tl::unexpected(fits.error());
+  if (auto fits = CheckBounds(next.resolvers); !fits) return std::unexpected(fits.error());
   return next;
 }
 

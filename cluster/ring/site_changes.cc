@@ -17,7 +17,7 @@
 namespace cartwheel {
 namespace {
 
-tl::unexpected<Status> RefuseForSites(std::string_view why) {
+std::unexpected<Status> RefuseForSites(std::string_view why) {
   return Error(ErrorCode::kInvalid, std::string(why));
 }
 
@@ -128,7 +128,7 @@ Result<void> MaySetCopies(const ClusterState& state, const Site& site, uint8_t c
 
 Result<ClusterState> WithCopies(const ClusterState& state, const Site& site, uint8_t copies,
                                 const Author& author) {
-  return MaySetCopies(state, site, copies).map([&] {
+  return MaySetCopies(state, site, copies).transform([&] {
     ClusterState next =
         NextState(state, author, fmt::format("COPIES of site {}: {}", site.name, copies));
     SiteIn(&next, site.number).most_copies = MostCopiesFor(state, copies);
@@ -175,7 +175,7 @@ Result<void> MayMoveHome(const ClusterState& state, const SitesOperation& operat
 // `site` is nullptr for ANY.
 Result<ClusterState> WithHome(const ClusterState& state, const Site* site,
                               const SitesOperation& operation, const Author& author) {
-  if (Result<void> may = MayMoveHome(state, operation); !may) return tl::unexpected(may.error());
+  if (Result<void> may = MayMoveHome(state, operation); !may) return std::unexpected(may.error());
   if (site != nullptr && site->status != SiteStatus::kNormal) {
     return RefuseForSites(fmt::format("site {} is joining, leaving or away", site->name));
   }
@@ -185,7 +185,7 @@ Result<ClusterState> WithHome(const ClusterState& state, const Site* site,
   if (site != nullptr && state.IsStrict(operation.db) && !operation.force &&
       !operation.accepts_small_site && site->number != VotingSiteOf(state, operation.db)) {
     if (auto has = HasCopiesForStrict(state, site->number); !has)
-      return tl::unexpected(has.error());
+      return std::unexpected(has.error());
   }
   ClusterState next = NextState(
       state, author, fmt::format("HOME of database {}: {}", operation.db, operation.site));
@@ -214,7 +214,7 @@ Result<ClusterState> WithAway(const ClusterState& state, const Site& site, const
 Result<ClusterState> WithLeavingSite(const ClusterState& state, const Site& site,
                                      const Author& author) {
   if (!IsAnotherNormal(state, site)) return RefuseForSites("no other site could take its data");
-  if (Result<void> may = IsNoHomeSite(state, site); !may) return tl::unexpected(may.error());
+  if (Result<void> may = IsNoHomeSite(state, site); !may) return std::unexpected(may.error());
   if (site.status == SiteStatus::kAway) {
     return RefuseForSites(fmt::format(
         "site {} is away: wait for it, or give up its last writes with FORCE", site.name));
@@ -292,7 +292,7 @@ Result<ClusterState> WithMemberOfSite(const ClusterState& state, const Member& j
                                       std::string_view site, NodeId replaced,
                                       const Author& author) {
   if (Result<void> may = MayJoinSite(state, joiner, site, replaced); !may) {
-    return tl::unexpected(may.error());
+    return std::unexpected(may.error());
   }
   if (state.sites.empty() && site == kDefaultSite) {
     return WithMember(state, joiner, replaced, author);
@@ -301,7 +301,8 @@ Result<ClusterState> WithMemberOfSite(const ClusterState& state, const Member& j
   const Site* const known = SiteNamed(named, site);
   if (known == nullptr) return WithNewSite(named, joiner, site, author);
   return WithMember(ViewOfSite(named, *known), joiner, replaced, author)
-      .map([&](ClusterState view) { return WithView(named, known->number, std::move(view)); });
+      .transform(
+          [&](ClusterState view) { return WithView(named, known->number, std::move(view)); });
 }
 
 Result<ClusterState> WithNextPhaseOfSite(const ClusterState& state, uint64_t placement_version,
@@ -309,7 +310,7 @@ Result<ClusterState> WithNextPhaseOfSite(const ClusterState& state, uint64_t pla
   const Site* const site = SiteOfMember(state, author.proposer);
   if (site == nullptr) return WithNextPhase(state, placement_version, author);
   return WithNextPhase(ViewOfSite(state, *site), placement_version, author)
-      .map([&](ClusterState view) { return WithView(state, site->number, std::move(view)); });
+      .transform([&](ClusterState view) { return WithView(state, site->number, std::move(view)); });
 }
 
 Result<ClusterState> WithSiteChange(const ClusterState& state, const SitesOperation& operation,
@@ -332,7 +333,7 @@ Result<ClusterState> WithSiteChange(const ClusterState& state, const SitesOperat
     }
     return WithLeavingSite(named, *site, author);
   };
-  return change().map(
+  return change().transform(
       [&state](ClusterState next) { return NumberedAfter(state, std::move(next)); });
 }
 

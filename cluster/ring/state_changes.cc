@@ -16,7 +16,7 @@
 namespace cartwheel {
 namespace {
 
-tl::unexpected<Status> RefuseChange(std::string why) {
+std::unexpected<Status> RefuseChange(std::string why) {
   return Error(ErrorCode::kInvalid, std::move(why));
 }
 
@@ -234,7 +234,7 @@ Result<void> MayRun(const ClusterState& state, const Release& release) {
 Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner, NodeId replaced,
                                 const Author& author) {
   if (Result<void> may = MayJoin(state, joiner, replaced); !may) {
-    return tl::unexpected(may.error());
+    return std::unexpected(may.error());
   }
   ClusterState next = NextState(
       state, author,
@@ -311,7 +311,7 @@ Result<ClusterState> WithAddresses(const ClusterState& state, std::map<NodeId, A
 
 Result<ClusterState> WithLeaving(const ClusterState& state, NodeId leaver, const Author& author) {
   const NodeId gone[] = {leaver};
-  if (Result<void> may = MayGo(state, gone); !may) return tl::unexpected(may.error());
+  if (Result<void> may = MayGo(state, gone); !may) return std::unexpected(may.error());
   ClusterState next = NextState(state, author, "LEAVE " + FormatNodeId(leaver));
   FindIn(&next, leaver)->status = MemberStatus::kLeaving;
   Replan(&next);
@@ -333,7 +333,7 @@ Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, cons
 
 Result<ClusterState> WithRemoved(const ClusterState& state, std::span<const NodeId> gone,
                                  const Author& author) {
-  if (Result<void> may = MayGo(state, gone, true); !may) return tl::unexpected(may.error());
+  if (Result<void> may = MayGo(state, gone, true); !may) return std::unexpected(may.error());
   ClusterState next = NextState(state, author, "REMOVE " + Describe(gone));
   for (const NodeId id : gone) Erase(&next, id);
   Replan(&next);
@@ -376,7 +376,7 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
   std::string what = fmt::format("SETTINGS N {} R {} W {}", settings.n, settings.r, settings.w);
   if (wanted.placement) {
     const Result<void> may = MayTakePlacement(state, *wanted.placement);
-    if (!may) return tl::unexpected(may.error());
+    if (!may) return std::unexpected(may.error());
     settings.placement = *wanted.placement;
     what += fmt::format(" PLACEMENT {}", PlacementName(settings.placement));
   }

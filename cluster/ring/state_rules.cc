@@ -23,7 +23,7 @@ constexpr size_t kMostChangeBytes = 64 << 10;  // a removal of all members fits
 // More than a ring can decide in years.
 constexpr uint64_t kMostChangesMissed = uint64_t{1} << 32;
 
-tl::unexpected<Status> Wrong(std::string what) {
+std::unexpected<Status> Wrong(std::string what) {
   return Error(ErrorCode::kInvalid, std::move(what));
 }
 

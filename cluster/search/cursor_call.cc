@@ -23,7 +23,7 @@ SearchResult<CursorCall> CursorCall::Parse(const SearchOperation& operation) {
   CursorCall call{operation.verb == SearchOperation::Verb::kDeleteCursor, operation.is_resp3,
                   operation.db, 0, operation.owner};
   const auto cursor = ParseUnsigned(words.Next());
-  if (!cursor) return tl::make_unexpected("Bad cursor ID");  // Redis's words
+  if (!cursor) return std::unexpected("Bad cursor ID");  // Redis's words
   call.cursor = *cursor;
   while (!words.AtEnd()) {
     if (words.Take("COUNT")) {
@@ -34,7 +34,7 @@ SearchResult<CursorCall> CursorCall::Parse(const SearchOperation& operation) {
       words.Refuse("option", "COUNT");
     }
   }
-  if (!words.error().empty()) return tl::make_unexpected(words.error());
+  if (!words.error().empty()) return std::unexpected(words.error());
   return call;
 }
 

@@ -30,7 +30,7 @@ class LocalWrites {
     const View view = known_->ViewOf(key.db, now);
     NoteChanged(key);
     if (!IsKept(&key)) return replica_->Mint(key, std::move(version), view);
-    if (auto room = RoomForHint(); !room) return tl::unexpected(room.error());
+    if (auto room = RoomForHint(); !room) return std::unexpected(room.error());
     const auto replicas = known_->ring->Replicas(key.position.slot);
     return replica_->MintKept(key, replicas, std::move(version), view);
   }
@@ -50,20 +50,20 @@ class LocalWrites {
 
   Result<VersionHead> Merge(KeyRef key, Object&& object, const Now& now,
                             std::string_view encoded = {}, PutCheck* check = nullptr) {
-    if (auto room = Admit(&key, AddsData(object)); !room) return tl::unexpected(room.error());
+    if (auto room = Admit(&key, AddsData(object)); !room) return std::unexpected(room.error());
     return replica_->Merge(key, std::move(object), known_->ViewOf(key.db, now), encoded, check);
   }
   // The cell must be checked.
   Result<VersionHead> Merge(KeyRef key, const Cell& cell, const Now& now,
                             PutCheck* check = nullptr) {
-    if (auto room = Admit(&key, cell.has_value()); !room) return tl::unexpected(room.error());
+    if (auto room = Admit(&key, cell.has_value()); !room) return std::unexpected(room.error());
     return replica_->Merge(key, cell, known_->ViewOf(key.db, now), check);
   }
   // Sets their views.
   Result<uint64_t> Merge(std::span<EditOfKey> edits, const Now& now) {
     for (EditOfKey& edit : edits) {
       if (auto room = Admit(&edit.key, edit.edit->HasValue()); !room)
-        return tl::unexpected(room.error());
+        return std::unexpected(room.error());
       edit.view = known_->ViewOf(edit.key.db, now);
     }
     return replica_->Merge(edits);
@@ -100,10 +100,10 @@ class LocalWrites {
   bool has_changed() const { return !changed_.empty(); }
   std::vector<Key> TakeChanged() { return std::exchange(changed_, {}); }
 
-  [[gnu::noinline]] static tl::unexpected<Status> OnlyByBatch() {
+  [[gnu::noinline]] static std::unexpected<Status> OnlyByBatch() {
     return Error(ErrorCode::kBusy, "the database has become strict: nothing is written");
   }
-  [[gnu::noinline]] static tl::unexpected<Status> Sealed() {
+  [[gnu::noinline]] static std::unexpected<Status> Sealed() {
     return Error(ErrorCode::kBusy, "the database is changing its layout: try again");
   }
 

@@ -9,11 +9,11 @@ namespace cartwheel::strict {
 
 namespace {
 
-tl::unexpected<Status> NoMove(std::string why) {
+std::unexpected<Status> NoMove(std::string why) {
   return Error(ErrorCode::kInvalid, std::move(why));
 }
 
-tl::unexpected<Status> NoMoveTo(NodeId node, std::string_view why) {
+std::unexpected<Status> NoMoveTo(NodeId node, std::string_view why) {
   return NoMove(fmt::format("node {} {}", FormatNodeId(node), why));
 }
 
@@ -94,7 +94,7 @@ void HomeMove::Work(const NodeStep& step) {
   const uint64_t client = move_->client;
   const Result<bool> serves = GoOn(step, &*move_);
   if (serves == false) return;
-  AnswerMove(step, client, serves.map([](bool) {}));
+  AnswerMove(step, client, serves.transform([](bool) {}));
   move_.reset();
 }
 

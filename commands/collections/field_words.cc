@@ -15,7 +15,7 @@ namespace {
 constexpr int64_t kLatestDeadlineMs = (int64_t{1} << 46) - 1;
 constexpr std::string_view kFieldsTwice = "ERR FIELDS keyword specified multiple times";
 
-tl::unexpected<Status> UnknownFieldOption(std::string_view word) {
+std::unexpected<Status> UnknownFieldOption(std::string_view word) {
   constexpr size_t kMostShownBytes = 128;
   return ErrorLine(fmt::format("ERR unknown argument: {}", word.substr(0, kMostShownBytes)));
 }
@@ -87,7 +87,7 @@ Result<void> TakeExOption(FieldWords::Words words, size_t* index, const ExSyntax
   }
   if (++*index == words.size()) return ErrorLine("ERR missing expire time");
   expiry->number = words[*index];
-  return ParseDeadline(*expiry, syntax.command, wall_ms).map([parsed](int64_t deadline_ms) {
+  return ParseDeadline(*expiry, syntax.command, wall_ms).transform([parsed](int64_t deadline_ms) {
     parsed->deadline_ms = deadline_ms;
   });
 }
@@ -98,7 +98,7 @@ Result<FieldWords> ParseEx(FieldWords::Words words, const ExSyntax& syntax, int6
   for (size_t index = 2; index < words.size(); ++index) {
     if (!EqualsIgnoreCase(words[index], "FIELDS")) {
       const auto taken = TakeExOption(words, &index, syntax, wall_ms, &parsed);
-      if (!taken) return tl::unexpected(taken.error());
+      if (!taken) return std::unexpected(taken.error());
       continue;
     }
     if (!parsed.fields.empty()) return ErrorLine(std::string(kFieldsTwice));
@@ -108,7 +108,7 @@ Result<FieldWords> ParseEx(FieldWords::Words words, const ExSyntax& syntax, int6
     }
     const auto fields =
         TakeFields(words.subspan(index), syntax.sets ? 2 : 1, "ERR invalid number of fields");
-    if (!fields) return tl::unexpected(fields.error());
+    if (!fields) return std::unexpected(fields.error());
     parsed.fields = *fields;
     index += fields->size();
   }
@@ -134,7 +134,7 @@ Result<FieldWords> ParseFieldExpire(FieldWords::Words words, std::string_view co
                                     ExpiryWord unit, int64_t wall_ms) {
   unit.number = words[2];
   const auto deadline_ms = ParseDeadline(unit, command, wall_ms);
-  if (!deadline_ms) return tl::unexpected(deadline_ms.error());
+  if (!deadline_ms) return std::unexpected(deadline_ms.error());
   FieldWords parsed{.fields = {}, .deadline_ms = *deadline_ms};
   for (size_t index = 3; index < words.size(); ++index) {
     if (!EqualsIgnoreCase(words[index], "FIELDS")) {
@@ -149,7 +149,7 @@ Result<FieldWords> ParseFieldExpire(FieldWords::Words words, std::string_view co
     }
     const auto fields =
         TakeFields(words.subspan(index), 1, "ERR Parameter `numFields` should be greater than 0");
-    if (!fields) return tl::unexpected(fields.error());
+    if (!fields) return std::unexpected(fields.error());
     parsed.fields = *fields;
     index += fields->size();
   }

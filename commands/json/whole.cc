@@ -13,9 +13,9 @@ void AppendWholeJson(Collection* elements, WorkMeter* meter, std::string* out) {
   if (const auto root = document.Root()) document.Print(*root, out);
 }
 
-tl::expected<std::string, std::string> CompactJson(std::string_view text, WorkMeter* meter) {
+std::expected<std::string, std::string> CompactJson(std::string_view text, WorkMeter* meter) {
   auto compact = ParseJson(text, meter);
-  if (!compact) return tl::make_unexpected(std::move(compact.error()));
+  if (!compact) return std::unexpected(std::move(compact.error()));
   return std::move(compact->json);
 }
 

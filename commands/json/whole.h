@@ -2,9 +2,9 @@
 // The meters may be nullptr. Work on a collection may be interrupted.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "base/work_meter.h"
 #include "storage/collection/collection.h"
@@ -14,7 +14,7 @@ namespace cartwheel {
 // Appends compact JSON, or nothing if there is no root. Call it before the command's first write.
 void AppendWholeJson(Collection* elements, WorkMeter* meter, std::string* out);
 // Checks a text. The error is a whole line.
-tl::expected<std::string, std::string> CompactJson(std::string_view text, WorkMeter* meter);
+std::expected<std::string, std::string> CompactJson(std::string_view text, WorkMeter* meter);
 void PutWholeJson(std::string_view compact, Collection* empty);
 
 }  // namespace cartwheel

@@ -156,7 +156,7 @@ Result<const Script*> ScriptEngine::Load(std::string_view text) {
   auto script = std::make_unique<Script>();
   std::string_view body = text;
   if (Result<void> good = ReadShebang(&body, script.get()); !good) {
-    return tl::unexpected(std::move(good.error()));
+    return std::unexpected(std::move(good.error()));
   }
   const size_t lua_bytes = memory()->bytes;
   const std::string error = sandbox_->Compile(body, kScriptSource);
@@ -178,7 +178,7 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   };
   std::string_view body = text;
   auto name = ReadLibraryName(&body);
-  if (!name) return tl::unexpected(std::move(name.error()));
+  if (!name) return std::unexpected(std::move(name.error()));
   if (const auto old = libraries_.find(*name);
       old != libraries_.end() && old->second->text == text) {
     old->second->is_idle = false;

@@ -42,12 +42,12 @@ Result<DynOptions> ParseDynOptions(std::string_view name, std::span<const std::s
     } else if (reads != EqualsIgnoreCase(word, "R") || ++index == words.size()) {
       return SyntaxError();
     } else if (auto read = ParseQuorum(word, words[index], limits, &options); !read) {
-      return tl::unexpected(read.error());
+      return std::unexpected(read.error());
     }
   }
   if (!expiry.given) return options;
   if (options.keeps_ttl) return SyntaxError();
-  return ExpiryTime(expiry, name, wall_ms).map([&options](int64_t at_ms) {
+  return ExpiryTime(expiry, name, wall_ms).transform([&options](int64_t at_ms) {
     options.expires_at_ms = at_ms;
     return options;
   });

@@ -45,7 +45,7 @@ Result<BitSpan> ParseCountSpan(std::span<const std::string_view> words) {
   span.nothing = IsReversed(*first, *last);
   if (words.size() == 2) return span;
   const auto unit = ParseUnit(words[2]);
-  if (!unit) return tl::unexpected(unit.error());
+  if (!unit) return std::unexpected(unit.error());
   span.in_bits = *unit;
   return span;
 }
@@ -60,7 +60,7 @@ Result<BitSpan> ParsePositionSpan(std::span<const std::string_view> words) {
   span.first = *first;
   if (words.size() == 3) {
     const auto unit = ParseUnit(words[2]);
-    if (!unit) return tl::unexpected(unit.error());
+    if (!unit) return std::unexpected(unit.error());
     span.in_bits = *unit;
   }
   if (words.size() == 1) return span;

@@ -12,21 +12,21 @@ namespace cartwheel::ctl {
 
 Result<BackupOutput> BackupOutput::Open(const std::string& path, RdbFamily family) {
   auto pipe = Pipe::ForWriting(path);
-  if (!pipe) return tl::unexpected(pipe.error());
+  if (!pipe) return std::unexpected(pipe.error());
   BackupOutput output;
   output.family_ = family;
   output.pipe_ = *std::move(pipe);
   output.name_ = output.pipe_ ? output.pipe_->name() : path;
   if (output.pipe_) return output;
   auto file = ReplacingFile::Create(path);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   output.file_ = *std::move(file);
   return output;
 }
 
 Result<BackupOutput> BackupOutput::ToCommand(const std::string& command, RdbFamily family) {
   auto input = CommandInput::Start(command);
-  if (!input) return tl::unexpected(input.error());
+  if (!input) return std::unexpected(input.error());
   BackupOutput output;
   output.family_ = family;
   output.command_ = *std::move(input);
@@ -68,7 +68,7 @@ Result<std::string> BackupOutput::Finish(std::string bytes, std::string_view sig
   PutFixed64(&checksum, sum_);
   if (written) written = Append(std::move(checksum));
   if (written) written = command_ ? command_->Finish() : pipe_->Sync();
-  return written.map([] { return std::string(); });
+  return written.transform([] { return std::string(); });
 }
 
 }  // namespace cartwheel::ctl

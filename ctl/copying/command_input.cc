@@ -41,11 +41,11 @@ done
 eval "$cartwheel_part"
 )bash";
 
-tl::unexpected<Status> CannotRunCommand(int error) {
+std::unexpected<Status> CannotRunCommand(int error) {
   return Error(ErrorCode::kIo, "cannot run the command: " + std::generic_category().message(error));
 }
 
-tl::unexpected<Status> CommandFailure(int wait_status) {
+std::unexpected<Status> CommandFailure(int wait_status) {
   std::string how = "has ended before it had read the whole backup";
   if (WIFSIGNALED(wait_status)) {
     how = fmt::format("was killed by signal {}", WTERMSIG(wait_status));
@@ -112,7 +112,7 @@ Result<std::unique_ptr<CommandInput>> CommandInput::Start(const std::string& com
   if (error != 0) return CannotRunCommand(error);
   if (auto guarded = input->StartGuard(); !guarded) {
     kill(-input->shell_, SIGKILL);
-    return tl::unexpected(guarded.error());
+    return std::unexpected(guarded.error());
   }
   return input;
 }

@@ -47,7 +47,7 @@ class Copying {
     }
     if (source_.is_cluster()) {
       const auto now = Source::Discover(job_.source, &source_);
-      if (!now) return tl::unexpected(now.error());
+      if (!now) return std::unexpected(now.error());
       if (now->layout != source_.layout) {
         return Error(ErrorCode::kIo, "slots of the source have moved, so the copy may lack keys");
       }
@@ -62,7 +62,7 @@ class Copying {
  private:
   Result<void> CopyShard(const Source::Shard& shard) {
     auto server = Connection::Open(shard.endpoint);
-    if (!server) return tl::unexpected(server.error());
+    if (!server) return std::unexpected(server.error());
     if (!job_.scans) {
       const auto place = AskForSnapshot(server->get());
       if (place) return CopySnapshot(shard, *std::move(server));
@@ -71,7 +71,7 @@ class Copying {
     }
     has_scanned_ = true;
     auto found = shard.FindDatabases();
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     RdbContents contents;
     contents.keys = *std::move(found);
     std::erase_if(contents.keys, [this](const auto& one) { return !job_.choice.Takes(one.first); });
@@ -85,10 +85,10 @@ class Copying {
   Result<void> CopySnapshot(const Source::Shard& shard, std::unique_ptr<Connection> server) {
     const auto snapshot = ReceiveSnapshot(server.get(), job_.spool_directory, job_.console);
     server.reset();
-    if (!snapshot) return tl::unexpected(snapshot.error());
+    if (!snapshot) return std::unexpected(snapshot.error());
     const auto contents =
         CheckSnapshot(*snapshot, job_.choice, job_.unknown->With({}), job_.console);
-    if (!contents) return tl::unexpected(contents.error());
+    if (!contents) return std::unexpected(contents.error());
     if (auto fits = CheckFit(job_, *contents); !fits) return fits;
     Progress progress(job_.console, "copying", {.bytes = snapshot->bytes});
     const auto written = WriteRdb(job_, snapshot->Bytes(), {}, &progress, &copied_);
@@ -98,14 +98,14 @@ class Copying {
 
   Result<void> CopyByScan(const Endpoint& endpoint, uint32_t db, uint64_t keys) {
     const auto server = Databases(endpoint).OpenAnother(db);
-    if (!server) return tl::unexpected(server.error());
+    if (!server) return std::unexpected(server.error());
     Progress progress(job_.console, fmt::format("copying database {}", db), {.keys = keys});
     uint64_t seen = 0;
     return ScanKeys(RunnerOf(server->get()), [&](const KeyPage& page) -> Result<void> {
       for (std::span<const std::string> rest = page; !rest.empty();) {
         const auto names = rest.first(std::min(rest.size(), kKeysPerDump));
         auto dumped = DumpKeys(server->get(), names);
-        if (!dumped) return tl::unexpected(dumped.error());
+        if (!dumped) return std::unexpected(dumped.error());
         if (auto known = job_.unknown->LeaveOut(db, &*dumped); !known) return known;
         const std::string rdb = RdbOfKeys(db, *dumped);
         auto written = WriteRdb(job_, SourceOfBytes(rdb), {}, nullptr, &copied_);
@@ -122,7 +122,7 @@ class Copying {
     if (counts) AddCounts(*counts, &copied_.counts);
     // A service that forbids PSYNC often forbids functions too, and then has none.
     if (counts || counts.error().message.find("NOPERM") == std::string::npos) {
-      return counts.map([](const LoadCounts&) {});
+      return counts.transform([](const LoadCounts&) {});
     }
     job_.console->Warn("the libraries of functions are not copied: " + counts.error().message);
     return {};
@@ -176,7 +176,7 @@ Result<void> WriteRdb(const ImportJob& job, RdbSource rdb, LoadOptions options, 
   return job.ring
       ->Load(std::move(rdb), job.unknown->With(std::move(options)),
              {job.choice.into, on_progress, &copied->doubted})
-      .map([copied](const LoadCounts& counts) { AddCounts(counts, &copied->counts); });
+      .transform([copied](const LoadCounts& counts) { AddCounts(counts, &copied->counts); });
 }
 
 void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
@@ -224,7 +224,7 @@ void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
 Result<LoadCounts> CopyLibraries(const ImportJob& job, const Endpoint& server, bool replaces) {
   const auto libraries = Connection::Open(server).and_then(
       [](const std::unique_ptr<Connection>& opened) { return ListLibraries(opened.get()); });
-  if (!libraries) return tl::unexpected(libraries.error());
+  if (!libraries) return std::unexpected(libraries.error());
   const std::string rdb = RdbOfLibraries(*libraries);
   LoadOptions options;
   options.replace = replaces;

@@ -8,7 +8,7 @@ Result<Connection*> Databases::In(uint32_t db) {
   if (const auto found = connections_.find(db); found != connections_.end()) {
     return found->second.get();
   }
-  return OpenAnother(db).map([&](std::unique_ptr<Connection> opened) {
+  return OpenAnother(db).transform([&](std::unique_ptr<Connection> opened) {
     return (connections_[db] = std::move(opened)).get();
   });
 }
@@ -17,7 +17,7 @@ Result<std::unique_ptr<Connection>> Databases::OpenAnother(uint32_t db) const {
   auto connection = Connection::Open(endpoint_);
   if (!connection) return connection;
   if (prepare_) {
-    if (auto ready = prepare_(connection->get()); !ready) return tl::unexpected(ready.error());
+    if (auto ready = prepare_(connection->get()); !ready) return std::unexpected(ready.error());
   }
   if (db == 0) return connection;
   if (auto selected = (*connection)->Call({"SELECT", std::to_string(db)}); !selected) {
@@ -36,7 +36,7 @@ Result<std::vector<Reply>> Pipeline(const std::vector<Command>& commands, Connec
   std::vector<Reply> replies;
   while (replies.size() < commands.size()) {
     auto reply = connection->Receive();
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     replies.push_back(*std::move(reply));
   }
   return replies;
@@ -55,7 +55,7 @@ Result<bool> HasKeys(const RunCommands& run) {
     return {};
   });
   if (scanned || has_keys) return has_keys;
-  return tl::unexpected(scanned.error());
+  return std::unexpected(scanned.error());
 }
 
 }  // namespace cartwheel::ctl

@@ -78,7 +78,7 @@ uint64_t SumOfBloom(const ModuleValue& filter) {
 Result<std::optional<Digest>> DigestOf(const DumpedKey& key, int64_t now_ms) {
   if (key.dump.empty() || IsOverAt(key.expires_at_ms, now_ms)) return std::nullopt;
   auto value = DumpedValue::Read(key.dump, UINT64_MAX);
-  if (!value) return tl::unexpected(value.error());
+  if (!value) return std::unexpected(value.error());
   const DumpedType type = value->type();
   if (IsOfModule(type)) {
     const ModuleValue& read = value->module_value();

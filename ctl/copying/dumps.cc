@@ -24,7 +24,7 @@ bool IsUnknownCommand(const Reply& reply) {
 // Redis 6 lacks PEXPIRETIME. Inside a MULTI, an unknown command would fail all the others.
 Result<bool> KnowsPexpiretime(Connection* server, const std::string& key) {
   server->Send({"PEXPIRETIME", key});
-  return server->Receive().map([](const Reply& reply) { return !IsUnknownCommand(reply); });
+  return server->Receive().transform([](const Reply& reply) { return !IsUnknownCommand(reply); });
 }
 
 void AskForKey(const std::string& name, bool is_exact, std::vector<Command>* commands) {
@@ -32,8 +32,8 @@ void AskForKey(const std::string& name, bool is_exact, std::vector<Command>* com
   commands->push_back({is_exact ? "PEXPIRETIME" : "PTTL", name});
 }
 
-tl::unexpected<Status> UnreadKey(const Connection& server, std::string_view name,
-                                 std::string_view why) {
+std::unexpected<Status> UnreadKey(const Connection& server, std::string_view name,
+                                  std::string_view why) {
   const auto starts = [why](std::string_view code) { return why.starts_with(code); };
   constexpr std::string_view kPassing[] = {"LOADING",  "BUSY",        "MOVED",     "ASK",
                                            "TRYAGAIN", "CLUSTERDOWN", "MASTERDOWN"};
@@ -71,7 +71,7 @@ Result<void> TakeTransaction(const Connection& server, std::span<const std::stri
   if (!place) return UnreadKey(server, names[0], "its INFO tells no offset");
   for (size_t index = 0; index < names.size(); ++index) {
     auto key = KeyOfReplies(server, names[index], is_exact, results.subspan(1 + 2 * index));
-    if (!key) return tl::unexpected(key.error());
+    if (!key) return std::unexpected(key.error());
     keys->emplace_back(*std::move(key)).place = *place;
   }
   return {};
@@ -98,15 +98,15 @@ Result<std::vector<DumpedKey>> DumpKeys(Connection* server, std::span<const std:
   std::vector<DumpedKey> keys;
   if (names.empty()) return keys;
   const auto is_exact = KnowsPexpiretime(server, names[0]);
-  if (!is_exact) return tl::unexpected(is_exact.error());
+  if (!is_exact) return std::unexpected(is_exact.error());
   std::vector<Command> commands;
   for (const std::string& name : names) AskForKey(name, *is_exact, &commands);
   auto replies = Pipeline(commands, server);
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   for (size_t index = 0; index < names.size(); ++index) {
     auto key =
         KeyOfReplies(*server, names[index], *is_exact, std::span(*replies).subspan(2 * index));
-    if (!key) return tl::unexpected(key.error());
+    if (!key) return std::unexpected(key.error());
     keys.push_back(*std::move(key));
   }
   return keys;
@@ -118,7 +118,7 @@ Result<std::vector<DumpedKey>> DumpKeysInPlace(Connection* server,
   std::vector<DumpedKey> keys;
   if (names.empty()) return keys;
   const auto is_exact = KnowsPexpiretime(server, names[0]);
-  if (!is_exact) return tl::unexpected(is_exact.error());
+  if (!is_exact) return std::unexpected(is_exact.error());
   std::map<uint16_t, std::vector<std::string>> groups;
   for (const std::string& name : names)
     groups[is_cluster ? ClusterSlotOf(name) : 0].push_back(name);
@@ -130,12 +130,12 @@ Result<std::vector<DumpedKey>> DumpKeysInPlace(Connection* server,
     commands.push_back({"EXEC"});
   }
   auto replies = Pipeline(commands, server);
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   std::span<Reply> rest = *replies;
   for (const auto& [slot, group] : groups) {
     const size_t count = 3 + 2 * group.size();
     const auto taken = TakeTransaction(*server, group, *is_exact, rest.first(count), &keys);
-    if (!taken) return tl::unexpected(taken.error());
+    if (!taken) return std::unexpected(taken.error());
     rest = rest.subspan(count);
   }
   return keys;
@@ -166,7 +166,7 @@ std::string RdbOfKeys(uint32_t db, std::span<const DumpedKey> keys) {
 Result<std::set<std::string>> ListLibraries(Connection* server) {
   server->Send({"FUNCTION", "LIST", "WITHCODE"});
   const auto reply = server->Receive();
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   if (reply->is_error() && !IsUnknownCommand(*reply)) {
     return Error(ErrorCode::kInvalid, fmt::format("{} refuses FUNCTION LIST: {}",
                                                   server->endpoint().Name(), reply->text));

@@ -30,7 +30,7 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
   const auto into = invocation.Number("--into-db");
   const auto patience = invocation.Number("--patience");
   for (const auto* number : {&only, &into, &patience}) {
-    if (!*number) return tl::unexpected(number->error());
+    if (!*number) return std::unexpected(number->error());
   }
   if (*into && !*only) return Error(ErrorCode::kInvalid, "--into-db needs --db");
   // /tmp is often in memory.
@@ -57,7 +57,7 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
   UnknownKeys unknown(job.skips_unknown, console);
   job.ring = &ring;
   job.unknown = &unknown;
-  return ring.Open().and_then([&] { return work(job); }).map([&] {
+  return ring.Open().and_then([&] { return work(job); }).transform([&] {
     console->result().AddList("left_indexes", unknown.indexes());
   });
 }
@@ -71,7 +71,7 @@ Result<void> NeedYes(const ImportJob& job, const std::string& risk) {
   return LacksYes(risk);
 }
 
-tl::unexpected<Status> LacksYes(const std::string& risk) {
+std::unexpected<Status> LacksYes(const std::string& risk) {
   return Error(ErrorCode::kInvalid, risk + ". --yes accepts that");
 }
 

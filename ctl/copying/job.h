@@ -41,7 +41,7 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
 // Fails with `risk` unless the user accepts it, by --yes or by an answer.
 Result<void> NeedYes(const ImportJob& job, const std::string& risk);
 // The error of a risk that the user has not accepted.
-tl::unexpected<Status> LacksYes(const std::string& risk);
+std::unexpected<Status> LacksYes(const std::string& risk);
 
 // Tells the followers of different sources and databases apart.
 std::string FollowerName(const ImportJob& job);

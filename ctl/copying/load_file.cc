@@ -30,10 +30,11 @@ class LoadInput {
  public:
   Result<void> Open(const std::string& path, const std::string& spool_directory) {
     auto pipe = Pipe::ForReading(path);
-    if (!pipe) return tl::unexpected(pipe.error());
+    if (!pipe) return std::unexpected(pipe.error());
     pipe_ = *std::move(pipe);
-    if (!pipe_) return InputFile::Open(path).map([this](auto file) { file_ = std::move(file); });
-    return ScratchFile::Create(spool_directory).map([this](auto file) {
+    if (!pipe_)
+      return InputFile::Open(path).transform([this](auto file) { file_ = std::move(file); });
+    return ScratchFile::Create(spool_directory).transform([this](auto file) {
       spool_ = std::move(file);
     });
   }
@@ -52,7 +53,7 @@ class LoadInput {
     if (offset < spool_->size() || has_ended_) return spool_->Read(offset, room);
     return pipe_->Read(room).and_then([&](size_t count) {
       has_ended_ = count == 0;
-      return spool_->Append({room.data(), count}).map([count] { return count; });
+      return spool_->Append({room.data(), count}).transform([count] { return count; });
     });
   }
 
@@ -67,7 +68,7 @@ Result<void> CheckNothingFollows(const RdbSource& source, uint64_t end) {
   size_t size = 0;
   for (size_t count = 1; count > 0 && size < room.size(); size += count) {
     const auto read = source.read(end + size, std::span(room).subspan(size));
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     count = *read;
   }
   const std::string_view rest(room.data(), size);
@@ -120,7 +121,7 @@ Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions
   LoadInput input;
   if (auto opened = input.Open(path, job.spool_directory); !opened) return opened;
   const auto contents = CheckFile(job, options, &input);
-  if (!contents) return tl::unexpected(contents.error());
+  if (!contents) return std::unexpected(contents.error());
   if (auto fits = CheckFit(job, *contents); !fits) return fits;
   if (!contents->is_backup) {
     if (auto goes_on = WarnIfSpread(job, contents->keys); !goes_on) return goes_on;

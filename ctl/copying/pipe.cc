@@ -22,8 +22,8 @@ bool IsNamedPipe(const std::string& path) {
   return stat(path.c_str(), &named) == 0 && S_ISFIFO(named.st_mode);
 }
 
-tl::unexpected<Status> PipeFailure(std::string_view verb, std::string_view name,
-                                   std::string_view way_out = {}) {
+std::unexpected<Status> PipeFailure(std::string_view verb, std::string_view name,
+                                    std::string_view way_out = {}) {
   const std::string why = std::generic_category().message(errno);
   return Error(ErrorCode::kInvalid, fmt::format("cannot {} {}: {}{}", verb, name, why, way_out));
 }
@@ -80,7 +80,7 @@ Result<void> Pipe::Await(short event) const {
 
 Result<size_t> Pipe::Read(std::span<char> room) const {
   for (;;) {
-    if (auto ready = Await(POLLIN); !ready) return tl::unexpected(ready.error());
+    if (auto ready = Await(POLLIN); !ready) return std::unexpected(ready.error());
     const ssize_t count = read(fd_, room.data(), room.size());
     if (count >= 0) return static_cast<size_t>(count);
     if (errno != EAGAIN && errno != EINTR) return PipeFailure("read", name_);
@@ -102,7 +102,7 @@ Result<void> Pipe::Sync() const {
   return WriteFailure();
 }
 
-tl::unexpected<Status> Pipe::WriteFailure() const {
+std::unexpected<Status> Pipe::WriteFailure() const {
   return PipeFailure("write to", name_,
                      errno == EPIPE
                          ? "; its reader has ended, and has no whole backup: take another"

@@ -34,7 +34,7 @@ class Pipe {
  private:
   Pipe(int fd, std::string name);
   Result<void> Await(short event) const;
-  tl::unexpected<Status> WriteFailure() const;
+  std::unexpected<Status> WriteFailure() const;
 
   int fd_;
   std::string name_;

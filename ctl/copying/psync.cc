@@ -20,7 +20,7 @@ constexpr size_t kEndMarkBytes = 40;
 Result<std::string> AwaitLine(Connection* source) {
   for (;;) {
     const auto bytes = source->Peek();
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     if (bytes->front() != '\n') return source->ReadLine();
     if (StopRequested()) return Interrupted();
     source->Consume(1);
@@ -31,7 +31,7 @@ Result<std::string> SendPsync(Connection* source, std::string_view id, std::stri
   // A server that lacks one of these refuses it, which does no harm.
   const auto offered = Pipeline(
       {{"REPLCONF", "capa", "eof", "capa", "psync2"}, {"REPLCONF", "version", "9.0.0"}}, source);
-  if (!offered) return tl::unexpected(offered.error());
+  if (!offered) return std::unexpected(offered.error());
   source->Send({"PSYNC", id, offset});
   auto line = AwaitLine(source);
   if (!line || !line->starts_with('-')) return line;
@@ -41,7 +41,7 @@ Result<std::string> SendPsync(Connection* source, std::string_view id, std::stri
                fmt::format("{} refuses PSYNC: {}", source->endpoint().Name(), line->substr(1)));
 }
 
-tl::unexpected<Status> UnknownAnswer(const Connection& source, std::string_view line) {
+std::unexpected<Status> UnknownAnswer(const Connection& source, std::string_view line) {
   return Error(ErrorCode::kInvalid,
                fmt::format("{} answers PSYNC with {}", source.endpoint().Name(), Quoted(line)));
 }
@@ -81,14 +81,14 @@ std::optional<StreamPlace> PlaceInInfo(std::string_view info) {
 
 Result<bool> AskToContinue(Connection* source, const StreamPlace& place) {
   return SendPsync(source, place.id, std::to_string(place.offset + 1))
-      .map([&](const std::string& line) {
+      .transform([&](const std::string& line) {
         return line == "+CONTINUE" || line == "+CONTINUE " + place.id;
       });
 }
 
 Result<StreamPlace> AskForSnapshot(Connection* source) {
   const auto line = SendPsync(source, "?", "-1");
-  if (!line) return tl::unexpected(line.error());
+  if (!line) return std::unexpected(line.error());
   const auto words = SplitAt(*line, " ");
   const bool is_known = words.size() == 3 && words[0] == "+FULLRESYNC";
   const auto offset = is_known ? ParseUnsigned(words[2]) : std::nullopt;
@@ -106,16 +106,16 @@ RdbSource Snapshot::Bytes() const {
 Result<Snapshot> ReceiveSnapshot(Connection* source, const std::string& directory,
                                  Console* console) {
   auto file = ScratchFile::Create(directory);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto head = AwaitLine(source);
-  if (!head) return tl::unexpected(head.error());
+  if (!head) return std::unexpected(head.error());
   const bool has_mark = head->starts_with("$EOF:") && head->size() == 5 + kEndMarkBytes;
   const auto length = head->starts_with('$') ? ParseUnsigned(head->substr(1)) : std::nullopt;
   if (!has_mark && !length) return UnknownAnswer(*source, *head);
   Progress progress(console, "receiving", {.bytes = length.value_or(0)});
   const auto received = ReceiveUntil(source, has_mark ? head->substr(5) : "",
                                      length.value_or(UINT64_MAX), file->get(), &progress);
-  if (!received) return tl::unexpected(received.error());
+  if (!received) return std::unexpected(received.error());
   const uint64_t bytes = (*file)->size();
   return Snapshot{*std::move(file), bytes};
 }

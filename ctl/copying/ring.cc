@@ -35,7 +35,7 @@ void KillNamesakes(const Endpoint& member, const std::string& name) {
 // The rows of DYN.NODES for the node's own site. Only several sites need the right to DYN.HEALTH.
 Result<std::vector<Reply>> AskMembersOfSite(Connection* node) {
   auto reply = node->Call({"DYN.NODES"});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   std::vector<Reply> members = std::move(reply->elements);
   const auto site_of = [](const Reply& member) { return ValueOf(member, "site").text; };
   const auto is_in_first = [&](const Reply& member) {
@@ -43,7 +43,7 @@ Result<std::vector<Reply>> AskMembersOfSite(Connection* node) {
   };
   if (std::ranges::all_of(members, is_in_first)) return members;
   const auto health = node->Call({"DYN.HEALTH"});
-  if (!health) return tl::unexpected(health.error());
+  if (!health) return std::unexpected(health.error());
   const auto own = std::ranges::find_if(members, [&health](const Reply& member) {
     return ValueOf(member, "id").text == ValueOf(*health, "id").text;
   });
@@ -58,7 +58,7 @@ Result<std::vector<Reply>> AskMembersOfSite(Connection* node) {
 // The first command only names the connection, and may fail.
 Result<void> GreetNode(const std::vector<Command>& greeting, Connection* node) {
   const auto replies = Pipeline(greeting, node);
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   for (size_t index = 1; index < greeting.size(); ++index) {
     const Reply& reply = (*replies)[index];
     const std::string& name = greeting[index][0];
@@ -104,7 +104,7 @@ std::vector<Endpoint> Ring::Candidates() const {
 
 Result<void> Ring::Open() {
   const auto info = node_.In(0).and_then([](Connection* node) { return node->Call({"INFO"}); });
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   if (InfoField(info->text, "loading") == "1") {
     return Error(ErrorCode::kInvalid, first_.Name() + " is still loading, or has no ring yet");
   }
@@ -135,7 +135,7 @@ bool Ring::IsSpread(uint32_t db) const {
 Result<void> Ring::ReadMembers() {
   const auto members = node_.In(0).and_then(AskMembersOfSite);
   was_whole_ = members.has_value();
-  if (!members) return tl::unexpected(members.error());
+  if (!members) return std::unexpected(members.error());
   live_members_.clear();
   for (const Reply& member : *members) {
     if (ValueOf(member, "alive").integer == 0) {
@@ -195,13 +195,13 @@ Result<std::vector<Reply>> Ring::Run(uint32_t db, const std::vector<Command>& co
       }
       why = failure->text;
     }
-    if (auto recovered = Recover(why); !recovered) return tl::unexpected(recovered.error());
+    if (auto recovered = Recover(why); !recovered) return std::unexpected(recovered.error());
   }
 }
 
 Result<Reply> Ring::Call(uint32_t db, const Command& command) {
   auto replies = Run(db, {command});
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   if (!replies->front().is_error()) return std::move(replies->front());
   return Error(ErrorCode::kInvalid,
                fmt::format("the ring refuses {}: {}", command[0], replies->front().text));

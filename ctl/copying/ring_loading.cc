@@ -43,7 +43,7 @@ class Ring::Loading {
   Result<void> SendAll() {
     for (;;) {
       const auto words = loader_->Next(WallMs());
-      if (!words) return tl::unexpected(words.error());
+      if (!words) return std::unexpected(words.error());
       if (words->empty()) return {};
       const std::string_view name = words->front();
       if (name == "SELECT") {
@@ -59,13 +59,13 @@ class Ring::Loading {
   }
 
   Result<void> OnLost(const Status& why) {
-    if (why.code != ErrorCode::kIo) return tl::unexpected(why);
+    if (why.code != ErrorCode::kIo) return std::unexpected(why);
     const bool has_unknown_writes =
         std::ranges::any_of(sent_, [](const auto& key) { return key.has_value(); });
     for (const auto& key : std::exchange(sent_, {})) Doubt(key);
     return loader_->OnDisconnect(WallMs())
         .and_then([&] { return ring_->Recover(why.message); })
-        .map([&] {
+        .transform([&] {
           if (has_unknown_writes) ring_->Fence();
         });
   }
@@ -96,7 +96,7 @@ Result<LoadCounts> Ring::Load(RdbSource source, LoadOptions options, const LoadH
       failure.message += "; the ring may have only a part of " + DescribeKey(half->db, half->name) +
                          ", so run this command again";
     }
-    return tl::unexpected(failure);
+    return std::unexpected(failure);
   }
   return loader.counts();
 }

@@ -12,7 +12,7 @@
 namespace cartwheel::ctl {
 namespace {
 
-tl::unexpected<Status> ScratchFailure(std::string_view verb, const std::string& directory) {
+std::unexpected<Status> ScratchFailure(std::string_view verb, const std::string& directory) {
   return Error(ErrorCode::kFull,
                fmt::format("cannot {} a file in {}: {}; --spool-dir names another directory", verb,
                            directory, std::strerror(errno)));

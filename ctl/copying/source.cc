@@ -75,15 +75,15 @@ bool MigratesAtomically(const Reply& moves) {
 
 Result<void> LookAtMaster(Source::Shard* shard) {
   const auto server = Connection::Open(shard->endpoint);
-  if (!server) return tl::unexpected(server.error());
+  if (!server) return std::unexpected(server.error());
   const auto nodes = (*server)->Call({"CLUSTER", "NODES"});
-  if (!nodes) return tl::unexpected(nodes.error());
+  if (!nodes) return std::unexpected(nodes.error());
   const auto info = (*server)->Call({"INFO"});
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   const bool is_valkey = !InfoField(info->text, "valkey_version").empty();
   const auto moves =
       Pipeline({{"CLUSTER", is_valkey ? "GETSLOTMIGRATIONS" : "INFO"}}, server->get());
-  if (!moves) return tl::unexpected(moves.error());
+  if (!moves) return std::unexpected(moves.error());
   if (nodes->text.find("->-") != std::string::npos ||
       nodes->text.find("-<-") != std::string::npos || MigratesAtomically(moves->front())) {
     return Error(ErrorCode::kIo, shard->endpoint.Name() +
@@ -96,9 +96,9 @@ Result<void> LookAtMaster(Source::Shard* shard) {
 
 Result<Source> DiscoverAt(const Endpoint& endpoint) {
   const auto server = Connection::Open(endpoint);
-  if (!server) return tl::unexpected(server.error());
+  if (!server) return std::unexpected(server.error());
   const auto info = (*server)->Call({"INFO"});
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   if (InfoField(info->text, "loading") == "1") {
     return Error(ErrorCode::kIo, endpoint.Name() + " is still loading its data");
   }
@@ -114,7 +114,7 @@ Result<Source> DiscoverAt(const Endpoint& endpoint) {
   for (Source::Shard& shard : source.shards) {
     if (found) found = LookAtMaster(&shard);
   }
-  return found.map([&] { return source; });
+  return found.transform([&] { return source; });
 }
 
 }  // namespace
@@ -125,7 +125,7 @@ uint16_t ClusterSlotOf(std::string_view key) {
 
 Result<std::map<uint32_t, uint64_t>> Source::Shard::FindDatabases() const {
   const auto server = Connection::Open(endpoint);
-  if (!server) return tl::unexpected(server.error());
+  if (!server) return std::unexpected(server.error());
   // Kvrocks accepts every SELECT, and stays in its one database.
   const bool ignores_select = (*server)->Call({"SELECT", std::to_string(INT32_MAX)}).has_value();
   std::map<uint32_t, uint64_t> found = keys;
@@ -134,7 +134,7 @@ Result<std::map<uint32_t, uint64_t>> Source::Shard::FindDatabases() const {
     const auto selected = db == 0 ? Reply() : (*server)->Call({"SELECT", std::to_string(db)});
     if (!selected && selected.error().code == ErrorCode::kInvalid) break;
     const auto has_keys = HasKeys(RunnerOf(server->get()));
-    if (!has_keys) return tl::unexpected(has_keys.error());
+    if (!has_keys) return std::unexpected(has_keys.error());
     if (*has_keys) found[db] = 0;
   }
   return found;

@@ -41,13 +41,13 @@ Standing StandingInInfo(const Endpoint& server, std::string_view info) {
 }
 
 Result<Standing> AskStanding(Connection* server) {
-  return server->Call({"INFO"}).map(
+  return server->Call({"INFO"}).transform(
       [server](const Reply& info) { return StandingInInfo(server->endpoint(), info.text); });
 }
 
 Result<Standing> AwaitCurrent(const Endpoint& server, Console* console) {
   const auto opened = Connection::Open(server, kStandingTimeoutMs);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   Result<Standing> now = AskStanding(opened->get());
   if (!now || now->master.empty()) return now;
   const std::string master = now->master;

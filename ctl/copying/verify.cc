@@ -40,7 +40,7 @@ class Verifying {
       const auto found = CheckCurrent(shard.standing)
                              .and_then([&] { return AwaitCurrent(shard.endpoint, job_.console); })
                              .and_then([&](const Standing&) { return shard.FindDatabases(); });
-      if (!found) return tl::unexpected(found.error());
+      if (!found) return std::unexpected(found.error());
       for (const auto& [db, keys] : *found) dbs.insert(job_.choice.only.value_or(db));
     }
     for (const uint32_t db : dbs) {
@@ -79,9 +79,9 @@ class Verifying {
     }
     for (size_t shard = 0; shard < shards_.size(); ++shard) {
       const auto server = shards_[shard].In(db);
-      if (!server) return tl::unexpected(server.error());
+      if (!server) return std::unexpected(server.error());
       const auto answers = Pipeline(questions[shard], *server);
-      if (!answers) return tl::unexpected(answers.error());
+      if (!answers) return std::unexpected(answers.error());
       KeyPage extra;
       for (size_t index = 0; index < answers->size(); ++index) {
         if ((*answers)[index].integer == 0) extra.push_back(questions[shard][index][1]);
@@ -109,7 +109,7 @@ class Verifying {
   Result<void> Look(Connection* server, uint32_t db, std::span<const std::string> names,
                     bool is_last, KeyPage* differing) {
     auto originals = DumpKeys(server, names);
-    if (!originals) return tl::unexpected(originals.error());
+    if (!originals) return std::unexpected(originals.error());
     if (job_.skips_unknown) {
       if (auto known = job_.unknown->LeaveOut(db, &*originals); !known) return known;
     }
@@ -118,7 +118,7 @@ class Verifying {
     const auto copies = job_.ring->In(job_.choice.Target(db)).and_then([&](Connection* node) {
       return DumpKeys(node, asked);
     });
-    if (!copies) return tl::unexpected(copies.error());
+    if (!copies) return std::unexpected(copies.error());
     const int64_t now_ms = WallMs();
     for (size_t index = 0; index < asked.size(); ++index) {
       const std::string_view how = DifferenceOf((*originals)[index], (*copies)[index], now_ms);
@@ -135,10 +135,10 @@ class Verifying {
       job_.console->Warn("the libraries are not compared: " + originals.error().message);
       return {};
     }
-    if (!originals) return tl::unexpected(originals.error());
+    if (!originals) return std::unexpected(originals.error());
     if (originals->empty()) return {};
     const auto copies = job_.ring->In(0).and_then(ListLibraries);
-    if (!copies) return tl::unexpected(copies.error());
+    if (!copies) return std::unexpected(copies.error());
     for (const std::string& code : *originals) {
       if (copies->contains(code)) continue;
       Note(fmt::format("the library {} is missing in the ring, or has other code",

@@ -18,7 +18,7 @@ namespace {
 Result<std::shared_ptr<Link>> StartLink(const ImportJob& job, std::unique_ptr<Connection> server,
                                         const StreamPlace& place) {
   auto spool = ScratchFile::Create(job.spool_directory);
-  if (!spool) return tl::unexpected(spool.error());
+  if (!spool) return std::unexpected(spool.error());
   return std::make_shared<Link>(std::move(server), place, *std::move(spool));
 }
 
@@ -26,14 +26,14 @@ Result<std::shared_ptr<Link>> StartLink(const ImportJob& job, std::unique_ptr<Co
 // Returns why the stream cannot continue, or an empty string.
 Result<std::string> TryToContinue(Connection* server, const StreamPlace& place) {
   const auto info = server->Call({"INFO", "replication"});
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   if (InfoField(info->text, "master_replid") != place.id) {
     return "has restarted, or has changed its role";
   }
   const auto first = ParseUnsigned(InfoField(info->text, "repl_backlog_first_byte_offset"));
   const auto continues =
       first.value_or(0) <= place.offset + 1 ? AskToContinue(server, place) : false;
-  return continues.map([](bool does) {
+  return continues.transform([](bool does) {
     return std::string(does ? "" : "has dropped the writes that follow (repl-backlog-size)");
   });
 }
@@ -46,10 +46,10 @@ class NewCopy {
   Result<Links> Run() {
     for (const Source::Shard& shard : source_.shards) {
       if (auto received = Receive(shard.endpoint); !received) {
-        return tl::unexpected(received.error());
+        return std::unexpected(received.error());
       }
     }
-    return record_->MakeRoom(Arrived()).and_then([this] { return Load(); }).map([this] {
+    return record_->MakeRoom(Arrived()).and_then([this] { return Load(); }).transform([this] {
       return std::move(links_);
     });
   }
@@ -57,20 +57,20 @@ class NewCopy {
  private:
   Result<void> Receive(const Endpoint& endpoint) {
     auto server = Connection::Open(endpoint);
-    if (!server) return tl::unexpected(server.error());
+    if (!server) return std::unexpected(server.error());
     const auto place = AskForSnapshot(server->get());
     if (!place && place.error().code == ErrorCode::kInvalid) {
       return Error(ErrorCode::kInvalid,
                    place.error().message + ". Without --follow, import copies by SCAN and DUMP");
     }
-    if (!place) return tl::unexpected(place.error());
+    if (!place) return std::unexpected(place.error());
     auto snapshot = ReceiveSnapshot(server->get(), job_.spool_directory, job_.console);
-    if (!snapshot) return tl::unexpected(snapshot.error());
+    if (!snapshot) return std::unexpected(snapshot.error());
     auto link = StartLink(job_, *std::move(server), *place);
-    if (!link) return tl::unexpected(link.error());
+    if (!link) return std::unexpected(link.error());
     const auto contents =
         CheckSnapshot(*snapshot, job_.choice, job_.unknown->With({}), job_.console);
-    if (!contents) return tl::unexpected(contents.error());
+    if (!contents) return std::unexpected(contents.error());
     if (auto fits = CheckFit(job_, *contents); !fits) return fits;
     (*link)->set_db(contents->stream_db);
     links_.push_back(*std::move(link));
@@ -99,11 +99,11 @@ class NewCopy {
       };
       std::set<DbKey> doubted;
       const auto loaded = LoadFollowed(job_, record_, snapshot.Bytes(), contents, show, &doubted);
-      if (!loaded) return tl::unexpected(loaded.error());
+      if (!loaded) return std::unexpected(loaded.error());
     }
     if (job_.choice.only) {  // a load of one database leaves the libraries out
       const auto copied = CopyLibraries(job_, source_.shards[0].endpoint, true);
-      if (!copied) return tl::unexpected(copied.error());
+      if (!copied) return std::unexpected(copied.error());
     }
     for (const auto& link : links_) record_->places.push_back(link->place());
     if (auto saved = record_->Save(); !saved) return saved;
@@ -133,16 +133,16 @@ Result<Links> ContinueLinks(const ImportJob& job, const Source& source, const Re
   for (const StreamPlace& place : record.places) {
     const Endpoint& endpoint = source.shards[links.size()].endpoint;
     auto server = Connection::Open(endpoint);
-    if (!server) return tl::unexpected(server.error());
+    if (!server) return std::unexpected(server.error());
     const auto why_not = TryToContinue(server->get(), place);
-    if (!why_not) return tl::unexpected(why_not.error());
+    if (!why_not) return std::unexpected(why_not.error());
     if (!why_not->empty()) {
       job.console->Warn(fmt::format("cannot continue at offset {}: {} {}; copying it anew",
                                     place.offset, endpoint.Name(), *why_not));
       return Links();
     }
     auto link = StartLink(job, *std::move(server), place);
-    if (!link) return tl::unexpected(link.error());
+    if (!link) return std::unexpected(link.error());
     links.push_back(*std::move(link));
   }
   return links;

@@ -88,7 +88,7 @@ class Following {
     // After the other errors, a new start can go on. A collision leaves the ring to another.
     const bool is_over = followed || followed.error().code == kImportIsOver;
     const auto ended = is_over ? record_->End() : followed;
-    if (ended) return followed.map([this] { Report(); });
+    if (ended) return followed.transform([this] { Report(); });
     Status failure = ended.error();
     if (!followed && is_over) failure.message = followed.error().message + "; " + failure.message;
     if (failure.code != ErrorCode::kCollision) {
@@ -96,7 +96,7 @@ class Following {
           ". The ring keeps expired keys for now: run this command again, or end the import with "
           "--detach";
     }
-    return tl::unexpected(failure);
+    return std::unexpected(failure);
   }
 
  private:
@@ -108,7 +108,7 @@ class Following {
       if (end == StreamEnd::kStopped) return {};
       if (end) continue;
       if (end.error().code != ErrorCode::kIo || !record_->exists()) {
-        return tl::unexpected(end.error());
+        return std::unexpected(end.error());
       }
       if (is_last_try) {
         return Error(ErrorCode::kIo,
@@ -123,16 +123,16 @@ class Following {
 
   Result<StreamEnd> FollowLinks() {
     auto found = Source::Discover(job_.source, source_ ? &*source_ : nullptr);
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     const Source& source = source_.emplace(*std::move(found));
     auto links = CheckRightsAtSource(job_, source)
                      .and_then([&] { return AskBeforeCopy(source); })
                      .and_then([&] { return ContinueLinks(job_, source, *record_); });
     const bool continues = links && !links->empty();
     if (links && !continues) links = CopyAnew(job_, source, record_);
-    if (!links) return tl::unexpected(links.error());
+    if (!links) return std::unexpected(links.error());
     if (!std::exchange(has_followed_, true) && continues) {
-      if (auto may = record_->AskToGoOn(); !may) return tl::unexpected(may.error());
+      if (auto may = record_->AskToGoOn(); !may) return std::unexpected(may.error());
     }
     is_away_ = false;
     job_.console->Say(fmt::format("{} {}. Ctrl-C stops that.",
@@ -178,7 +178,7 @@ class Following {
 
 Result<void> EndImport(const ImportJob& job, Record* record) {
   const auto is_held = HasHeldImport(job);
-  if (!is_held) return tl::unexpected(is_held.error());
+  if (!is_held) return std::unexpected(is_held.error());
   if (*is_held) return EndHeldImport(job);
   if (auto found = record->Find(); !found) return found;
   if (!record->exists()) {
@@ -196,7 +196,7 @@ Result<void> EndImport(const ImportJob& job, Record* record) {
 Result<void> Follow(const ImportJob& job) {
   IgnoreHangups();
   const auto is_held = HasHeldImport(job);
-  if (!is_held) return tl::unexpected(is_held.error());
+  if (!is_held) return std::unexpected(is_held.error());
   if (*is_held) {
     return Error(ErrorCode::kInvalid,
                  "this import began below level 2, and its keys have expiries that lie far ahead: "
@@ -211,7 +211,7 @@ Result<void> Follow(const ImportJob& job) {
 
 Result<void> Detach(const ImportJob& job) {
   Record record(job);
-  return EndImport(job, &record).map([&] {
+  return EndImport(job, &record).transform([&] {
     SayThatImportHasEnded(record, record.leaves_others ? "Ended." : "The keys expire.",
                           job.console);
   });

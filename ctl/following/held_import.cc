@@ -21,7 +21,7 @@ Result<Reply> CallInLastDb(const ImportJob& job, const Command& command) {
 // The name of a held import of another source, if the ring has one.
 Result<std::optional<std::string>> OtherHeldImport(const ImportJob& job) {
   const auto fields = CallInLastDb(job, {"HKEYS", std::string(kRecordPrefix)});
-  if (!fields) return tl::unexpected(fields.error());
+  if (!fields) return std::unexpected(fields.error());
   for (const Reply& field : fields->elements) {
     if (field.text.starts_with(kRecordPrefix) && field.text != FollowerName(job)) {
       return field.text.substr(kRecordPrefix.size());
@@ -45,7 +45,7 @@ Result<Reply> TakeHeldRecord(const ImportJob& job) {
 Result<void> ReleaseDatabases(const ImportJob& job, const std::optional<std::set<uint32_t>>& only,
                               HeldKinds held) {
   const auto info = job.ring->Call(0, {"INFO", "keyspace"});
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   std::set<uint32_t> dbs = only.value_or(std::set<uint32_t>());
   Progress::Total total;
   for (const auto& [db, keys] : KeysByDatabase(info->text)) {
@@ -70,7 +70,7 @@ Result<void> RemoveHeldRecord(const ImportJob& job) {
       .and_then([&](const std::optional<std::string>& other) {
         return CallInLastDb(job, other ? Command{"DEL", key} : Command{"DEL", key, all});
       })
-      .map([](const Reply&) {});
+      .transform([](const Reply&) {});
 }
 
 }  // namespace
@@ -78,12 +78,12 @@ Result<void> RemoveHeldRecord(const ImportJob& job) {
 // A user who may not look at the key has made no such record.
 Result<bool> HasHeldImport(const ImportJob& job) {
   return job.ring->Run(job.ring->last_db(), {{"EXISTS", FollowerName(job)}})
-      .map([](const std::vector<Reply>& replies) { return replies[0].integer != 0; });
+      .transform([](const std::vector<Reply>& replies) { return replies[0].integer != 0; });
 }
 
 Result<void> EndHeldImport(const ImportJob& job) {
   const auto fields = TakeHeldRecord(job);
-  if (!fields) return tl::unexpected(fields.error());
+  if (!fields) return std::unexpected(fields.error());
   WarnOfDoubts(SuspectsIn(*fields), job.console);
   if (ValueOf(*fields, "first").text == "yes") job.console->Warn(std::string(kNoCompleteCopy));
   const std::string& kinds = ValueOf(*fields, "held").text;
@@ -95,7 +95,7 @@ Result<void> EndHeldImport(const ImportJob& job) {
 
 Result<void> ReleaseAllDeadlines(const ImportJob& job) {
   const auto other = OtherHeldImport(job);
-  if (!other) return tl::unexpected(other.error());
+  if (!other) return std::unexpected(other.error());
   if (const std::optional<std::string>& name = *other) return NoSuchImport(*name);
   return ReleaseDatabases(job, std::nullopt, {.keys = true, .fields = true}).and_then([&] {
     return RemoveHeldRecord(job);

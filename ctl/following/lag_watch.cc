@@ -64,14 +64,14 @@ void LagWatch::Watch(const std::stop_token& stop) {
 Result<void> LagWatch::LookAt(Shard* shard) {
   if (shard->server == nullptr) {
     auto opened = Connection::Open(shard->endpoint, kLookTimeoutMs);
-    if (!opened) return tl::unexpected(opened.error());
+    if (!opened) return std::unexpected(opened.error());
     shard->server = *std::move(opened);
   }
   const auto standing = AskStanding(shard->server.get());
   shard->link->set_shuts_down(standing && standing->shuts_down);
   if (!standing) {
     shard->server.reset();
-    return tl::unexpected(standing.error());
+    return std::unexpected(standing.error());
   }
   const std::string name = shard->endpoint.Name();
   if (!std::exchange(shard->fails_over, standing->fails_over) && standing->fails_over) {

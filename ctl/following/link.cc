@@ -58,7 +58,7 @@ Result<void> Link::ReceiveSome() {
     told_ms_ = SteadyMs();
   }
   const auto bytes = source_->PeekFor(kLinkTickMs);
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   const int64_t now_ms = SteadyMs();
   if (bytes->empty()) {
     if (now_ms - heard_ms_ < kSilenceMs) return {};
@@ -82,7 +82,7 @@ Result<bool> Link::Feed(CommandStream* stream) const {
   if (waiting == 0) return false;
   const std::span<char> room = stream->Prepare();
   return spool_->Read(stream->fed() - start_, room.first(std::min(room.size(), waiting)))
-      .map([stream](size_t count) {
+      .transform([stream](size_t count) {
         stream->Commit(count);
         return true;
       });
@@ -95,14 +95,14 @@ Result<void> Link::LookAhead(uint64_t until,
   for (std::vector<StreamCommand> commands; stream.offset() < until; commands.clear()) {
     auto goes_on = stream.Next(&commands);
     if (goes_on == false) goes_on = Feed(&stream);
-    if (!goes_on) return tl::unexpected(goes_on.error());
+    if (!goes_on) return std::unexpected(goes_on.error());
     for (const StreamCommand& command : commands) {
       if (auto seen = look(command); !seen) return seen;
     }
     if (*goes_on) continue;
     SleepMs(1);
     const std::lock_guard lock(mutex_);
-    if (failure_ && stream.fed() == received_) return tl::unexpected(*failure_);
+    if (failure_ && stream.fed() == received_) return std::unexpected(*failure_);
   }
   return {};
 }
@@ -113,7 +113,7 @@ Result<std::vector<StreamCommand>> Link::Read() {
     auto goes_on = stream_.Next(&commands);
     is_dry_ = goes_on == false;
     if (is_dry_) goes_on = Feed(&stream_);
-    if (!goes_on) return tl::unexpected(goes_on.error());
+    if (!goes_on) return std::unexpected(goes_on.error());
     if (!*goes_on) break;
   }
   place_.offset = stream_.offset();

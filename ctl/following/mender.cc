@@ -13,7 +13,7 @@ Result<LoadCounts> LoadFollowed(const ImportJob& job, Record* record, RdbSource 
                                 std::set<DbKey>* doubted) {
   for (const auto& [db, keys] : contents.keys) {
     const auto noted = record->NoteUse(job.choice.Target(db));
-    if (!noted) return tl::unexpected(noted.error());
+    if (!noted) return std::unexpected(noted.error());
   }
   LoadOptions options = job.unknown->With({});
   options.replace = true;
@@ -55,9 +55,9 @@ Result<void> Mender::CheckId(size_t shard, const std::string& id) const {
 
 Result<uint64_t> Mender::OffsetOf(size_t shard) {
   const auto info = Ask(shard, {"INFO", "replication"});
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   const StreamPlace place = PlaceInInfo(info->text).value_or(StreamPlace());
-  return CheckId(shard, place.id).map([&] { return place.offset; });
+  return CheckId(shard, place.id).transform([&] { return place.offset; });
 }
 
 void Mender::MarkDoubted(const DbKey& key) {
@@ -96,7 +96,7 @@ Result<void> Mender::Fetch(size_t shard, uint32_t db, std::span<const std::strin
   auto keys = WithShard(shard, db, [&](Connection* server) {
     return DumpKeysInPlace(server, names, source_.is_cluster());
   });
-  if (!keys) return tl::unexpected(keys.error());
+  if (!keys) return std::unexpected(keys.error());
   for (const DumpedKey& key : *keys) {
     if (auto same = CheckId(shard, key.place.id); !same) return same;
     if (auto may = may_take_(shard, key.place.offset); !may) return may;
@@ -109,7 +109,7 @@ Result<void> Mender::Fetch(size_t shard, uint32_t db, std::span<const std::strin
 Result<void> Mender::Write(uint32_t db, const std::vector<DumpedKey>& keys) {
   const std::string rdb = RdbOfKeys(db, keys);
   const auto contents = CheckContents(SourceOfBytes(rdb), job_.choice.only);
-  if (!contents) return tl::unexpected(contents.error());
+  if (!contents) return std::unexpected(contents.error());
   std::vector<std::string> suspects;
   std::vector<Command> deletions;
   for (const DumpedKey& key : keys) {
@@ -120,7 +120,7 @@ Result<void> Mender::Write(uint32_t db, const std::vector<DumpedKey>& keys) {
   if (auto owned = record_->CheckOwner(); !owned) return owned;
   if (!suspects.empty() && !job_.ring->Purge(target, suspects)) suspects.clear();
   const auto deleted = job_.ring->Run(target, deletions);
-  if (!deleted) return tl::unexpected(deleted.error());
+  if (!deleted) return std::unexpected(deleted.error());
   for (size_t index = 0; index < deletions.size(); ++index) {
     if (!(*deleted)[index].is_error()) continue;
     return Error(ErrorCode::kInvalid,
@@ -130,7 +130,7 @@ Result<void> Mender::Write(uint32_t db, const std::vector<DumpedKey>& keys) {
   std::set<DbKey> doubted;
   const auto loaded = LoadFollowed(
       job_, record_, SourceOfBytes(rdb), *contents, [](const Loader&) {}, &doubted);
-  if (!loaded) return tl::unexpected(loaded.error());
+  if (!loaded) return std::unexpected(loaded.error());
   std::set<DbKey> cleared;
   for (const std::string& name : suspects) {
     if (!doubted.contains({db, name})) cleared.insert({db, name});

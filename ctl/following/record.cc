@@ -53,7 +53,7 @@ void WarnOfDeletedKeys(uint32_t db, std::string_view because, Console* console) 
                   db, because));
 }
 
-tl::unexpected<Status> WrittenByOthers(std::string_view db) {
+std::unexpected<Status> WrittenByOthers(std::string_view db) {
   return Error(kImportIsOver,
                fmt::format("the source needs a new copy, but another client may have written to "
                            "database {} of the ring since the import began. The ring keeps its "
@@ -63,7 +63,7 @@ tl::unexpected<Status> WrittenByOthers(std::string_view db) {
 
 }  // namespace
 
-tl::unexpected<Status> NoSuchImport(const std::string& other) {
+std::unexpected<Status> NoSuchImport(const std::string& other) {
   return Error(ErrorCode::kInvalid, "the ring has no such import, but one from " + other);
 }
 
@@ -92,7 +92,7 @@ Record::Record(const ImportJob& job)
 
 Result<Reply> Record::Call(const std::string& verb, const Command& more) const {
   auto replies = job_.ring->Run(0, {Joined({"DYN.IMPORT", verb, name_}, more)});
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   Reply& reply = replies->front();
   // A repeated END finds no import.
   const bool is_gone = reply.text.starts_with("NOIMPORT");
@@ -107,7 +107,7 @@ Result<Reply> Record::Call(const std::string& verb, const Command& more) const {
 }
 
 Result<void> Record::Run(const std::string& verb, const Command& more) const {
-  return Call(verb, more).map([](const Reply&) {});
+  return Call(verb, more).transform([](const Reply&) {});
 }
 
 void Record::TakeFields(const Reply& fields) {
@@ -139,7 +139,7 @@ Result<void> Record::WriteAnew() {
 }
 
 Result<void> Record::Find() {
-  return job_.ring->Call(0, {"DYN.IMPORT"}).map([this](const Reply& rows) {
+  return job_.ring->Call(0, {"DYN.IMPORT"}).transform([this](const Reply& rows) {
     others_.clear();
     of_others_.clear();
     for (const Reply& row : rows.elements) {
@@ -154,7 +154,7 @@ Result<void> Record::Find() {
 
 Result<void> Record::Begin() {
   job_.ring->WriteAs(name_);
-  return Run("BEGIN", {owner_, job_.source.Name()}).map([this] {
+  return Run("BEGIN", {owner_, job_.source.Name()}).transform([this] {
     exists_ = true;
     heartbeat_.emplace(Command{"DYN.IMPORT", "HEARD", name_, owner_}, job_.ring->Candidates());
   });
@@ -164,7 +164,7 @@ Result<void> Record::TakeOver() {
   if (auto begun = Begin(); !begun) return begun;
   job_.ring->Fence();
   const auto notes = Call("NOTES", {});
-  if (!notes) return tl::unexpected(notes.error());
+  if (!notes) return std::unexpected(notes.error());
   TakeFields(*notes);
   if (auto heard = Hear(); !heard) return heard;
   if (flushed_.empty()) return FieldOf(*notes, "owner") == nullptr ? WriteAnew() : Write();
@@ -174,7 +174,7 @@ Result<void> Record::TakeOver() {
 }
 
 Result<void> Record::Hear() {
-  return Call("HEARD", {owner_}).map([this](const Reply& row) {
+  return Call("HEARD", {owner_}).transform([this](const Reply& row) {
     written_ = DbsInRow(row, "written");
     flushed_ = DbsInRow(row, "flushed");
   });
@@ -201,7 +201,7 @@ Result<void> Record::CheckOwner() {
 // A cache whose nodes have all stopped still knows of the import, but has lost keys and notes.
 Result<void> Record::Save() {
   const auto notes = CheckOwner().and_then([this] { return Call("NOTES", {}); });
-  if (!notes) return tl::unexpected(notes.error());
+  if (!notes) return std::unexpected(notes.error());
   if (heartbeat_) heartbeat_->set_nodes(job_.ring->Candidates());
   if (FieldOf(*notes, "owner") != nullptr) return Write();
   return Error(kImportIsOver,
@@ -222,14 +222,14 @@ Result<bool> Record::DatabaseHasKeys(uint32_t db) const {
 
 Result<void> Record::AskOnce(uint32_t db, const std::string& risk) {
   if (agreed_.contains(db)) return {};
-  return NeedYes(job_, risk).map([&] { agreed_.insert(db); });
+  return NeedYes(job_, risk).transform([&] { agreed_.insert(db); });
 }
 
 Result<void> Record::AskToShare(const std::set<uint32_t>& dbs) {
   for (const uint32_t db : dbs) {
     if (used_.contains(db)) continue;
     const auto has_keys = DatabaseHasKeys(db);
-    if (!has_keys) return tl::unexpected(has_keys.error());
+    if (!has_keys) return std::unexpected(has_keys.error());
     if (!*has_keys) continue;
     auto agreed = job_.mirrors ? job_.console->WarnAndAsk(fmt::format(
                                      "database {} of the ring has keys: --mirror deletes them", db))
@@ -252,7 +252,7 @@ Result<std::set<uint32_t>> Record::DatabasesToMirror(const Arrival& arrival) {
   wanted.insert(arrival.dbs.begin(), arrival.dbs.end());
   const uint32_t usual = job_.choice.Target(job_.choice.only.value_or(0));
   const auto has_keys = Find().and_then([&] { return DatabaseHasKeys(usual); });
-  if (!has_keys) return tl::unexpected(has_keys.error());
+  if (!has_keys) return std::unexpected(has_keys.error());
   if (*has_keys) wanted.insert(usual);
   for (const uint32_t db : of_others_) {
     if (wanted.erase(db) > 0) WarnOfDeletedKeys(db, "has another follower", job_.console);
@@ -272,7 +272,7 @@ Result<bool> Record::IsOwn(uint32_t db) {
   const std::string risk = fmt::format(
       "a new copy overwrites keys in database {} of the ring, where another client has written",
       db);
-  return AskOnce(db, risk).map([] { return false; });
+  return AskOnce(db, risk).transform([] { return false; });
 }
 
 Result<void> Record::CheckSourceHasItsKeys(const Arrival& arrival, uint64_t own_keys) const {
@@ -286,19 +286,19 @@ Result<void> Record::CheckSourceHasItsKeys(const Arrival& arrival, uint64_t own_
 
 Result<std::set<uint32_t>> Record::OwnDatabases(const Arrival& arrival) {
   const auto info = job_.ring->Call(0, {"INFO", "keyspace"});
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   auto present = KeysByDatabase(info->text);
   std::set<uint32_t> own;
   uint64_t own_keys = 0;
   for (const uint32_t db : used_) {
     const auto is_own = IsOwn(db);
-    if (!is_own) return tl::unexpected(is_own.error());
+    if (!is_own) return std::unexpected(is_own.error());
     if (*is_own) own.insert(db);
     if (*is_own) own_keys += present[db];
   }
   return CheckSourceHasItsKeys(arrival, own_keys)
       .and_then([&] { return AskToShare(arrival.dbs); })
-      .map([&] { return own; });
+      .transform([&] { return own; });
 }
 
 Result<void> Record::Empty(const std::set<uint32_t>& dbs) {
@@ -318,7 +318,7 @@ Result<void> Record::Empty(const std::set<uint32_t>& dbs) {
 Result<void> Record::MakeRoom(const Arrival& arrival) {
   if (auto heard = exists_ ? Hear() : Result<void>(); !heard) return heard;
   const auto own = job_.mirrors ? DatabasesToMirror(arrival) : OwnDatabases(arrival);
-  if (!own) return tl::unexpected(own.error());
+  if (!own) return std::unexpected(own.error());
   if (auto begun = heartbeat_ ? Result<void>() : Begin(); !begun) return begun;
   layout = arrival.layout;
   return WriteAnew().and_then([&] { return Empty(*own); });
@@ -329,7 +329,7 @@ Result<void> Record::NoteUse(uint32_t db) {
   if (used_.contains(db)) return {};
   if (!job_.has_yes && !job_.mirrors && !agreed_.contains(db)) {
     const auto had_keys = DatabaseHasKeys(db);
-    if (!had_keys) return tl::unexpected(had_keys.error());
+    if (!had_keys) return std::unexpected(had_keys.error());
     if (*had_keys) return LacksYes(RiskOfSharing(db));
   }
   const auto has_keys = CheckDatabase(db)
@@ -337,7 +337,7 @@ Result<void> Record::NoteUse(uint32_t db) {
                               return Run("USE", {owner_, std::to_string(db)});
                             })
                             .and_then([&] { return DatabaseHasKeys(db); });
-  if (!has_keys) return tl::unexpected(has_keys.error());
+  if (!has_keys) return std::unexpected(has_keys.error());
   if (*has_keys && !agreed_.contains(db)) job_.console->Warn(RiskOfSharing(db));
   if (*has_keys) shared_.insert(db);
   used_.insert(db);
@@ -345,7 +345,7 @@ Result<void> Record::NoteUse(uint32_t db) {
 }
 
 Result<void> Record::End() {
-  return Run("END", {owner_}).and_then([this] { return Find(); }).map([this] {
+  return Run("END", {owner_}).and_then([this] { return Find(); }).transform([this] {
     for (const uint32_t db : used_) {
       if (!of_others_.contains(db)) continue;
       leaves_others = true;

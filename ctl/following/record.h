@@ -34,7 +34,7 @@ inline constexpr ErrorCode kImportIsOver = ErrorCode::kDamaged;
 inline constexpr std::string_view kNoCompleteCopy =
     "the import has no complete copy, so the ring may lack any key of it";
 // The error of a --detach that names the wrong source.
-tl::unexpected<Status> NoSuchImport(const std::string& other);
+std::unexpected<Status> NoSuchImport(const std::string& other);
 
 // These read a record's `fields`, which has names and values in turn.
 std::set<uint32_t> DbsInField(const Reply& fields, std::string_view name);

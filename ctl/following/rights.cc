@@ -60,7 +60,7 @@ Result<std::string> QueueAll(std::string_view list, Connection* server) {
   for (const std::string_view line : SplitAt(list, ",")) {
     server->Send(SplitAt(line, "?| "));
     const auto reply = server->Receive();
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     refusals.Judge(line.substr(0, line.find(' ')), *reply);
   }
   return refusals.Describe(server->endpoint());
@@ -73,9 +73,9 @@ Result<void> FailIfLacking(const std::string& lack) {
 
 Result<void> CheckShard(const Endpoint& shard, std::string_view list) {
   const auto server = Connection::Open(shard);
-  if (!server) return tl::unexpected(server.error());
+  if (!server) return std::unexpected(server.error());
   const auto replies = Pipeline({{"MULTI"}, {"EXEC"}, {"MULTI"}}, server->get());
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   Refusals refusals;
   refusals.Judge("multi", (*replies)[0]);
   refusals.Judge("exec", (*replies)[1]);
@@ -94,14 +94,14 @@ std::string NeedsInRing(const ImportJob& job) {
 
 Result<void> CheckRightsInRing(const ImportJob& job) {
   const auto node = Connection::Open(job.ring->Candidates().front());
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   // Without an open MULTI, the commands would run.
   if (const auto opened = (*node)->Call({"MULTI"}); !opened) {
     job.console->Warn("cannot check the rights in the ring: " + opened.error().message);
     return {};
   }
   const auto warn = [&](std::string_view list, std::string_view loss) {
-    return QueueAll(list, node->get()).map([&](const std::string& lack) {
+    return QueueAll(list, node->get()).transform([&](const std::string& lack) {
       if (!lack.empty()) job.console->Warn(fmt::format("{}: {}", loss, lack));
     });
   };

@@ -41,10 +41,10 @@ class Streaming {
 
   Result<StreamEnd> Run(bool continues) {
     const auto table = mender_.Ask(0, {"COMMAND"});
-    if (!table) return tl::unexpected(table.error());
+    if (!table) return std::unexpected(table.error());
     finder_ = KeyFinder(*table);
     if (continues) {
-      if (auto read = ReadOffsets(&doubt_until_); !read) return tl::unexpected(read.error());
+      if (auto read = ReadOffsets(&doubt_until_); !read) return std::unexpected(read.error());
     }
     const LagWatch lag(source_, links_, job_.console);
     const auto ended = Loop();
@@ -52,9 +52,10 @@ class Streaming {
     // After other errors the ring may not serve, or the record belongs to another follower.
     if (ended || ended.error().code == ErrorCode::kIo ||
         ended.error().code == ErrorCode::kInvalid) {
-      if (auto saved = record_->Save(); !saved) return tl::unexpected(saved.error());
+      if (auto saved = record_->Save(); !saved) return std::unexpected(saved.error());
     }
-    return ended.map([this] { return needs_copy_ ? StreamEnd::kNeedsCopy : StreamEnd::kStopped; });
+    return ended.transform(
+        [this] { return needs_copy_ ? StreamEnd::kNeedsCopy : StreamEnd::kStopped; });
   }
 
  private:
@@ -62,7 +63,7 @@ class Streaming {
     offsets->resize(links_.size());
     for (size_t shard = 0; shard < links_.size(); ++shard) {
       const auto offset = mender_.OffsetOf(shard);
-      if (!offset) return tl::unexpected(offset.error());
+      if (!offset) return std::unexpected(offset.error());
       (*offsets)[shard] = *offset;
     }
     return {};
@@ -72,7 +73,7 @@ class Streaming {
   Result<void> ReadGoals(std::vector<uint64_t>* goals) {
     for (size_t shard = 0; shard < links_.size(); ++shard) {
       const auto last = AwaitCurrent(source_.shards[shard].endpoint, job_.console);
-      if (!last) return tl::unexpected(last.error());
+      if (!last) return std::unexpected(last.error());
       if (auto same = mender_.CheckId(shard, last->id); !same) return same;
       goals->push_back(last->offset);
     }
@@ -83,7 +84,7 @@ class Streaming {
     std::vector<uint64_t> goals;  // after a stop signal
     while (!needs_copy_) {
       const auto has_moved = Turn();
-      if (!has_moved) return tl::unexpected(has_moved.error());
+      if (!has_moved) return std::unexpected(has_moved.error());
       if (StopRequested() && goals.empty()) {
         if (auto read = ReadGoals(&goals); !read) return DrainAfter(read.error());
       }
@@ -124,11 +125,11 @@ class Streaming {
     for (size_t shard = 0; shard < links_.size(); ++shard) {
       for (bool goes_on = true; goes_on && links_[shard]->place().offset < goals[shard];) {
         const auto has_moved = TurnOf(shard);
-        if (!has_moved) return tl::unexpected(has_moved.error());
+        if (!has_moved) return std::unexpected(has_moved.error());
         goes_on = *has_moved;
       }
     }
-    return tl::unexpected(failure);
+    return std::unexpected(failure);
   }
 
   Result<bool> Turn() {
@@ -146,13 +147,13 @@ class Streaming {
     if (needs_copy_) return false;
     Link& link = *links_[shard];
     auto commands = link.Read();
-    if (!commands) return tl::unexpected(commands.error());
+    if (!commands) return std::unexpected(commands.error());
     for (StreamCommand& command : *commands) {
       if (auto taken = Take(shard, std::move(command)); !taken)
-        return tl::unexpected(taken.error());
+        return std::unexpected(taken.error());
       if (needs_copy_) return false;
     }
-    if (auto replayed = Replay(shard); !replayed) return tl::unexpected(replayed.error());
+    if (auto replayed = Replay(shard); !replayed) return std::unexpected(replayed.error());
     SendMessages();
     counts_->commands += commands->size();
     link.Acknowledge();
@@ -192,7 +193,7 @@ class Streaming {
       return {};
     }
     const auto keys = KeysOf(shard, command);
-    if (!keys) return tl::unexpected(keys.error());
+    if (!keys) return std::unexpected(keys.error());
     const bool is_spread = job_.ring->IsSpread(job_.choice.Target(command.db));
     PlanCommand(std::move(command), *keys, is_spread, &steps_, Deadlines::kTrue);
     return {};
@@ -212,7 +213,7 @@ class Streaming {
     Command question = {"COMMAND", "GETKEYS"};
     question.insert(question.end(), command.words.begin(), command.words.end());
     const auto answer = mender_.Ask(shard, question);
-    if (!answer && answer.error().code == ErrorCode::kIo) return tl::unexpected(answer.error());
+    if (!answer && answer.error().code == ErrorCode::kIo) return std::unexpected(answer.error());
     if (!answer || answer->elements.empty()) return Refusal(command, "it has no keys to fetch");
     for (const Reply& key : answer->elements) keys.push_back(key.text);
     return keys;
@@ -237,9 +238,9 @@ class Streaming {
     return words[0] == "flushall" || job_.choice.Takes(flush.db);
   }
 
-  static tl::unexpected<Status> Flushed(const StreamCommand& flush) {
+  static std::unexpected<Status> Flushed(const StreamCommand& flush) {
     const auto refusal = Refusal(flush, "the ring keeps its keys; --mirror lets it follow a flush");
-    return Error(kImportIsOver, refusal.value().message);
+    return Error(kImportIsOver, refusal.error().message);
   }
 
   Result<void> OnFlush(size_t shard, const StreamCommand& command) {
@@ -291,7 +292,7 @@ class Streaming {
       command.words.pop_back();
     }
     const auto replies = job_.ring->Run(0, {RepeatableForm(command.words)});
-    if (!replies) return tl::unexpected(replies.error());
+    if (!replies) return std::unexpected(replies.error());
     const Reply& reply = replies->front();
     // Clients load their scripts again by themselves.
     if (!reply.is_error() || command.words[0] == "script" || reply.text == "ERR Library not found")
@@ -299,7 +300,7 @@ class Streaming {
     return Refusal(command, "the ring answers " + reply.text);
   }
 
-  static tl::unexpected<Status> Refusal(const StreamCommand& command, std::string_view why) {
+  static std::unexpected<Status> Refusal(const StreamCommand& command, std::string_view why) {
     return Error(ErrorCode::kInvalid,
                  fmt::format("the source has run {} at offset {}: {}", UpperCase(command.words[0]),
                              command.offset, why));

@@ -52,7 +52,7 @@ Result<std::unique_ptr<Connection>> Connection::Open(const Endpoint& endpoint,
     failure = opened.error();
     if (connection->is_connected_) break;
   }
-  return tl::unexpected(failure);
+  return std::unexpected(failure);
 }
 
 Result<void> Connection::Dial(const std::string& ip) {
@@ -70,7 +70,7 @@ Result<void> Connection::Dial(const std::string& ip) {
   if (endpoint_.tls == nullptr) return {};
   const bool has_name = ip != endpoint_.host;
   const auto context = endpoint_.tls->ContextFor(endpoint_.host);
-  if (!context) return tl::unexpected(context.error());
+  if (!context) return std::unexpected(context.error());
   stream_->Secure(TlsSession::Dial(*context, "", has_name ? endpoint_.host : ""));
   return Await([this] { return !stream_->securing(); });
 }
@@ -88,7 +88,7 @@ Result<void> Connection::LogIn() {
   if (!reply && endpoint_.tls == nullptr) {
     return Error(ErrorCode::kIo, reply.error().message + " (is this port for TLS?)");
   }
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   // Other errors of PING, such as -LOADING, say nothing against the login.
   if (!reply->is_error() || (!password && !reply->text.starts_with("NOAUTH"))) return {};
   return Error(ErrorCode::kInvalid,
@@ -126,14 +126,14 @@ Result<Reply> Connection::Receive() {
           endpoint_.is_of_ring && reply.is_error() && reply.text.starts_with("MOVED ");
       if (!has_left) return reply;
       failure_ = Status{ErrorCode::kIo, endpoint_.Name() + ": it has left its ring"};
-      return tl::unexpected(*failure_);
+      return std::unexpected(*failure_);
     }
     if (outcome == ReplyParser::Outcome::kError) {
       Fail("it does not speak Redis's protocol: " + parser_.error());
       input_.Consume(input_.size());
     }
     const auto bytes = Peek();
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     parser_.Feed(*bytes);
     Consume(bytes->size());
   }
@@ -150,7 +150,7 @@ Result<Reply> Connection::Call(std::span<const std::string_view> command) {
 Result<std::string> Connection::ReadLine() {
   for (size_t least = 1;;) {
     const auto bytes = Peek(least);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     const size_t end = bytes->find('\n');
     if (end == std::string_view::npos) {
       if (bytes->size() > kMostLineBytes) Fail("it sends a line without an end");
@@ -166,17 +166,17 @@ Result<std::string> Connection::ReadLine() {
 }
 
 Result<std::string_view> Connection::Peek(size_t least) {
-  return Await([&] { return input_.size() >= least; }).map([this] { return input(); });
+  return Await([&] { return input_.size() >= least; }).transform([this] { return input(); });
 }
 
 Result<std::string_view> Connection::PeekFor(int64_t wait_ms) {
   return Turn([this] { return input_.size() > 0; }, std::max<int64_t>(wait_ms, 1))
-      .map([this](bool) { return input(); });
+      .transform([this](bool) { return input(); });
 }
 
 Result<void> Connection::Await(const std::function<bool()>& done) {
   const auto in_time = Turn(done, timeout_ms_);
-  if (!in_time) return tl::unexpected(in_time.error());
+  if (!in_time) return std::unexpected(in_time.error());
   if (*in_time) return {};
   Fail(fmt::format("no answer within {} s", timeout_ms_ / 1000));
   return Await([] { return false; });
@@ -189,7 +189,7 @@ Result<bool> Connection::Turn(const std::function<bool()>& done, int64_t silence
   for (;;) {
     StartWriting();
     if (done()) return true;
-    if (failure_) return tl::unexpected(*failure_);
+    if (failure_) return std::unexpected(*failure_);
     const int64_t left_ms = silence_ms - static_cast<int64_t>(uv_now(&loop_) - active_ms);
     if (silence_ms > 0 && left_ms <= 0) return false;
     // The timer only ends the wait. It repeats, because it may fire before the loop polls.

@@ -12,7 +12,7 @@
 namespace cartwheel::ctl {
 namespace {
 
-tl::unexpected<Status> BadUrl(std::string_view why) {
+std::unexpected<Status> BadUrl(std::string_view why) {
   return Error(
       ErrorCode::kInvalid,
       fmt::format("bad URL: {}; the form is redis://[[user:]password@]host[:port][/db]", why));
@@ -83,7 +83,7 @@ Result<Url> ParseUrl(std::string_view text) {
   text.remove_prefix(scheme.size() + 3);
   if (const size_t at = text.rfind('@'); at != std::string_view::npos) {
     if (auto read = ReadLogin(text.substr(0, at), &url.endpoint); !read) {
-      return tl::unexpected(read.error());
+      return std::unexpected(read.error());
     }
     text.remove_prefix(at + 1);
   }
@@ -93,7 +93,7 @@ Result<Url> ParseUrl(std::string_view text) {
     if (!db || *db > INT32_MAX) return BadUrl("its path is no number of a database");
     url.db = static_cast<uint32_t>(*db);
   }
-  return ReadAddress(text.substr(0, slash), &url.endpoint).map([&] { return url; });
+  return ReadAddress(text.substr(0, slash), &url.endpoint).transform([&] { return url; });
 }
 
 Result<TlsContext> TlsDialler::ContextFor(const std::string& host) {
@@ -117,7 +117,9 @@ Result<Endpoint> WithTls(Endpoint endpoint, const TlsFiles& files) {
     return Error(ErrorCode::kInvalid, "a certificate needs its key: give both or neither");
   }
   endpoint.tls = std::make_shared<TlsDialler>(files);
-  return endpoint.tls->ContextFor(endpoint.host).map([&](const TlsContext&) { return endpoint; });
+  return endpoint.tls->ContextFor(endpoint.host).transform([&](const TlsContext&) {
+    return endpoint;
+  });
 }
 
 }  // namespace cartwheel::ctl

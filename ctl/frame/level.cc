@@ -29,7 +29,7 @@ Result<void> CheckRingLevel(Connection* node) {
     if (members && members->is_error()) return {};
     status = AskOrBeRefused(node, "DYN.STATUS");
   }
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (!TellsLowLevel(*status)) return {};
   return Error(
       kRingIsTooOld,

@@ -34,7 +34,7 @@ bool StopRequested() { return stop_requested; }
 
 void ForgetStopSignal() { stop_requested = false; }
 
-tl::unexpected<Status> Interrupted() {
+std::unexpected<Status> Interrupted() {
   return Error(ErrorCode::kIo, "stopped by a signal before the work was done");
 }
 

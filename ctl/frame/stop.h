@@ -16,7 +16,7 @@ bool StopRequested();
 // For work that follows a job which only a signal ends.
 void ForgetStopSignal();
 // The error of a subcommand that a signal has stopped before its work was done.
-tl::unexpected<Status> Interrupted();
+std::unexpected<Status> Interrupted();
 
 // Milliseconds of a monotonic clock.
 int64_t SteadyMs();

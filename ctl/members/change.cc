@@ -45,7 +45,7 @@ Result<uint64_t> SumOfMovedBytes(const AskedNode& node, Words command) {
     const auto plan = member.id == node.ring.own_id()
                           ? ask(node.connection)
                           : Connection::Open(member.endpoint).and_then(ask);
-    if (!plan) return tl::unexpected(plan.error());
+    if (!plan) return std::unexpected(plan.error());
     bytes += static_cast<uint64_t>(ValueOf(*plan, "own-bytes-moved").integer);
   }
   return bytes;
@@ -66,7 +66,7 @@ uint64_t BytesOfPlan(const AskedNode& node, Words command, const Reply& plan, Co
 Result<void> ShowPlan(const AskedNode& node, Words command, Console* console,
                       std::string_view newcomer) {
   const auto plan = node.ring.Call(node.connection.get(), command);
-  if (!plan) return tl::unexpected(plan.error());
+  if (!plan) return std::unexpected(plan.error());
   TextTable table({"NODE", "PARTITIONS", "AFTERWARDS"});
   std::vector<JsonObject> shares;
   const auto add = [&](std::string_view id, std::string_view name) {
@@ -128,7 +128,7 @@ Result<void> AwaitChange(const Endpoint& observer,
     }
     heard_ms = SteadyMs();
     const Result<bool> done = ring->members.empty() ? false : is_done(*ring);
-    if (!done) return tl::unexpected(done.error());
+    if (!done) return std::unexpected(done.error());
     if (*done && !ring->is_in_motion()) {
       console->result().Add("done", true).Add("elapsed_ms", bar.elapsed_ms());
       console->Say(fmt::format("{}, after {}.", outcome, FormatDuration(bar.elapsed_ms())));

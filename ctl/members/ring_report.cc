@@ -32,14 +32,14 @@ Result<RingReport> AskOnce(Connection* node) {
                  node->endpoint().Name() +
                      " is no node of Cartwheel 0.5.0 or later: name another with -h and -p");
   }
-  if (!health) return tl::unexpected(health.error());
+  if (!health) return std::unexpected(health.error());
   auto status = node->Call({"DYN.STATUS"});
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   RingReport report{{}, *std::move(health), *std::move(status)};
   const Reply& vitals = ValueOf(report.health, "members");
   if (vitals.elements.empty()) return report;
   const auto nodes = node->Call({"DYN.NODES"});
-  if (!nodes) return tl::unexpected(nodes.error());
+  if (!nodes) return std::unexpected(nodes.error());
   const Endpoint& asked = node->endpoint();
   for (const Reply& facts : nodes->elements) {
     const std::string& id = ValueOf(facts, "id").text;
@@ -91,7 +91,7 @@ Result<RingReport> RingReport::AskAgain(const Endpoint& endpoint,
                                         std::unique_ptr<Connection>* node) {
   if (*node == nullptr) {
     auto opened = Connection::Open(endpoint);
-    if (!opened) return tl::unexpected(opened.error());
+    if (!opened) return std::unexpected(opened.error());
     *node = *std::move(opened);
   }
   Result<RingReport> report = Ask(node->get());
@@ -159,7 +159,7 @@ std::string RingReport::WithAddresses(std::string text) const {
 }
 
 Result<Reply> RingReport::Call(Connection* node, std::span<const std::string_view> command) const {
-  return node->Call(command).map_error([this](Status error) {
+  return node->Call(command).transform_error([this](Status error) {
     const bool lacks_nodes = error.message.find(": NOQUORUM") != std::string::npos;
     error.message = WithAddresses(std::move(error.message)) +
                     (lacks_nodes ? " (`cartwheelctl status` shows who is down: start them)" : "");
@@ -169,8 +169,8 @@ Result<Reply> RingReport::Call(Connection* node, std::span<const std::string_vie
 
 Result<AskedNode> AskedNode::Open(const Endpoint& endpoint) {
   auto connection = Connection::Open(endpoint);
-  if (!connection) return tl::unexpected(connection.error());
-  return RingReport::Ask(connection->get()).map([&connection](RingReport report) {
+  if (!connection) return std::unexpected(connection.error());
+  return RingReport::Ask(connection->get()).transform([&connection](RingReport report) {
     return AskedNode{*std::move(connection), std::move(report)};
   });
 }
@@ -192,7 +192,7 @@ Result<AskedNode> AskedNode::OpenInSite(std::string_view site,
     return member.is_alive() && std::ranges::count(leavers, member.id) == 0;
   });
   if (site == ring.own_site() || chosen == members.end()) return OpenMember(endpoint());
-  return Open(chosen->endpoint).map_error([site](Status error) {
+  return Open(chosen->endpoint).transform_error([site](Status error) {
     error.message += fmt::format(" (name a node of site {} with -h and -p)", site);
     return error;
   });

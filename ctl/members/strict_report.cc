@@ -57,7 +57,7 @@ Result<AskedNode> OutwaitElections(AskedNode node) {
   for (int looks = 0; looks < kMostLooks && !StrictProblemsOf(node.ring).empty(); ++looks) {
     SleepMs(kBetweenLooksMs);
     Result<RingReport> ring = RingReport::Ask(node.connection.get());
-    if (!ring) return tl::unexpected(ring.error());
+    if (!ring) return std::unexpected(ring.error());
     node.ring = *std::move(ring);
   }
   return node;

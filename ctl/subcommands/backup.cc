@@ -54,7 +54,7 @@ Result<Fetched> FetchBackup(Connection* ring, std::string_view format, bool forc
                             BackupOutput* file, Progress* progress) {
   uint64_t keys = 0;
   for (Result<Reply> part = BeginBackup(ring, format, forces);;) {
-    if (!part) return tl::unexpected(part.error());
+    if (!part) return std::unexpected(part.error());
     std::vector<Reply>& fields = part->elements;
     if (fields.size() <= kUnresolved) return Error(ErrorCode::kInvalid, "the node's reply is bad");
     const std::string id = std::to_string(fields[kId].integer);
@@ -64,14 +64,14 @@ Result<Fetched> FetchBackup(Connection* ring, std::string_view format, bool forc
     if (!signature.empty() && !StopRequested()) {
       const int64_t behind = fields[kBehind].integer;
       const bool has_unresolved = fields[kUnresolved].integer != 0;
-      return file->Finish(std::move(bytes), signature).map([&](std::string warning) {
+      return file->Finish(std::move(bytes), signature).transform([&](std::string warning) {
         return Fetched{keys, static_cast<uint64_t>(behind), std::move(warning), has_unresolved};
       });
     }
     const Result<void> written = StopRequested() ? Interrupted() : file->Append(std::move(bytes));
     if (!written) {
       (void)ring->Call({"DYN.BACKUP", "END", id});  // or else the node ends it after a minute
-      return tl::unexpected(written.error());
+      return std::unexpected(written.error());
     }
     progress->Update(keys, file->size());
     part = ring->Call({"DYN.BACKUP", "NEXT", id});
@@ -116,12 +116,12 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
     return Error(ErrorCode::kInvalid, "--format is redis or valkey, not " + Quoted(format));
   }
   const auto ring = Connection::Open(invocation.ring);
-  if (!ring) return tl::unexpected(ring.error());
+  if (!ring) return std::unexpected(ring.error());
   const RdbFamily family = format == "redis" ? RdbFamily::kRedis : RdbFamily::kValkey;
   auto file = invocation.Has("FILE")
                   ? BackupOutput::Open(path, family)
                   : BackupOutput::ToCommand(invocation.Text("--to-command"), family);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const bool forces = invocation.Has("--force");
   // A user that may only back up gets no time left. Without a majority, INFO would wait.
   Progress::Total total;
@@ -129,7 +129,7 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
   for (const auto& [db, keys] : KeysByDatabase(info.text)) total.keys += keys;
   Progress progress(console, "backing up", total);
   const auto fetched = FetchBackup(ring->get(), format, forces, &*file, &progress);
-  if (!fetched) return tl::unexpected(fetched.error());
+  if (!fetched) return std::unexpected(fetched.error());
   // A file that may lack whole databases must not count, and the note would wait for disks that
   // hang.
   if (!forces || fetched->partitions_behind == 0) NoteBackupStored(ring->get(), invocation.ring);

@@ -41,7 +41,7 @@ class ConflictLister {
   Result<void> ListOne(uint32_t db) {
     if (db != 0) {
       const auto selected = node_->Call({"SELECT", std::to_string(db)});
-      if (!selected) return tl::unexpected(selected.error());
+      if (!selected) return std::unexpected(selected.error());
     }
     return ListSelected(db);
   }
@@ -66,7 +66,7 @@ class ConflictLister {
       if (StopRequested()) return Interrupted();
       const auto page =
           node_->Call({"DYN.CONFLICTS", cursor, "MATCH", pattern_, "COUNT", kConflictsPerPage});
-      if (!page) return tl::unexpected(page.error());
+      if (!page) return std::unexpected(page.error());
       if (page->elements.size() != 2) {
         return Error(ErrorCode::kInvalid, "the reply to DYN.CONFLICTS has no cursor");
       }
@@ -81,7 +81,7 @@ class ConflictLister {
     for (const Reply& key : keys) node_->Send({"DYN.GET", key.text});
     for (const Reply& key : keys) {
       const auto versions = node_->Receive();
-      if (!versions) return tl::unexpected(versions.error());
+      if (!versions) return std::unexpected(versions.error());
       // Since the page was made, a client may have settled the key, or made a collection of it.
       if (versions->is_error() && !versions->text.starts_with("WRONGTYPE")) {
         return Error(ErrorCode::kInvalid, fmt::format("cannot read {} in database {}: {}",
@@ -110,10 +110,10 @@ class ConflictLister {
 
 Result<void> ListConflicts(const Invocation& invocation, Console* console) {
   const auto number = invocation.Number("--db");
-  if (!number) return tl::unexpected(number.error());
+  if (!number) return std::unexpected(number.error());
   const std::optional<uint32_t> db = *number;
   const auto node = Connection::Open(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   ConflictLister lister(node->get(), invocation.Text("--match", "*"), console);
   console->BeginLongList("conflicts");
   Result<void> listed = db ? lister.ListOne(*db) : lister.ListAll();

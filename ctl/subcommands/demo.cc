@@ -91,7 +91,7 @@ Result<DemoPlan> ReadDemoPlan(const Invocation& invocation) {
   const auto port = invocation.Number("-p", 1, UINT16_MAX - kBusOffset - kMostDemoNodes);
   const auto http_port = invocation.Number("--http-port", 0, UINT16_MAX - kMostDemoNodes);
   for (const auto* const number : {&nodes, &sites, &port, &http_port}) {
-    if (!*number) return tl::unexpected(number->error());
+    if (!*number) return std::unexpected(number->error());
   }
   DemoPlan plan{sites->value_or(1),
                 sites->value_or(1) * nodes->value_or(kDemoReplicas),
@@ -100,13 +100,13 @@ Result<DemoPlan> ReadDemoPlan(const Invocation& invocation) {
                 invocation.Text("--dir", "cartwheel-demo"),
                 {}};
   if (plan.dir.empty()) return Error(ErrorCode::kInvalid, "--dir must not be empty");
-  if (auto fits = CheckDemoSites(plan); !fits) return tl::unexpected(fits.error());
+  if (auto fits = CheckDemoSites(plan); !fits) return std::unexpected(fits.error());
   if (auto known = CheckDemoMode(invocation.Text("--redis-mode", "both")); !known) {
-    return tl::unexpected(known.error());
+    return std::unexpected(known.error());
   }
   if (!invocation.Has("--profile")) return plan;
   auto profile = ReadDemoProfile(invocation.Text("--profile"), plan.nodes);
-  if (!profile) return tl::unexpected(profile.error());
+  if (!profile) return std::unexpected(profile.error());
   plan.profile = *std::move(profile);
   return plan;
 }
@@ -253,7 +253,7 @@ std::string WhyDemoWaits(const Endpoint& endpoint, size_t members) {
 }
 
 // A node that has left its ring ends at every start, so its line explains no failure.
-tl::unexpected<Status> FailureOfStart(const std::vector<std::string>& ends) {
+std::unexpected<Status> FailureOfStart(const std::vector<std::string>& ends) {
   const auto cause = std::ranges::find_if(ends, [](const std::string& line) {
     return line.find("left its ring") == std::string::npos;
   });
@@ -367,7 +367,7 @@ void SayDemoIsReady(const std::list<LocalNode>& nodes, const fs::path& dir, Cons
 
 Result<void> RunDemo(const Invocation& invocation, Console* console) {
   const auto plan = ReadDemoPlan(invocation);
-  if (!plan) return tl::unexpected(plan.error());
+  if (!plan) return std::unexpected(plan.error());
   DemoDirectory dir(plan->dir);
   std::list<LocalNode> nodes;
   // Another demo in this directory also explains taken ports. Those must leave no new directory.

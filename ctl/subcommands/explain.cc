@@ -53,20 +53,20 @@ JsonObject DescribeCopy(const std::string& name, const Reply& copy, TextTable* t
 
 Result<void> ExplainKey(const Invocation& invocation, Console* console) {
   const auto db = invocation.Number("--db");
-  if (!db) return tl::unexpected(db.error());
+  if (!db) return std::unexpected(db.error());
   const auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   const std::string key = invocation.Text("KEY");
   const auto call = [&node](Words command) {
     return node->ring.Call(node->connection.get(), command);
   };
   if (db->value_or(0) != 0) {
     if (auto chosen = call({"SELECT", invocation.Text("--db")}); !chosen)
-      return tl::unexpected(chosen.error());
+      return std::unexpected(chosen.error());
   }
   // It comes first, because any other read repairs what it would show.
   const auto explained = call({"DYN.EXPLAIN", key});
-  if (!explained) return tl::unexpected(explained.error());
+  if (!explained) return std::unexpected(explained.error());
   const std::string type = call({"TYPE", key}).value_or(Reply()).text;
   const std::vector<Reply>& copies = ValueOf(*explained, "replicas").elements;
   const auto id_of = [](const Reply& copy) { return ValueOf(copy, "node").text; };

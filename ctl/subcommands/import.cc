@@ -64,7 +64,7 @@ Result<void> CheckImportOptions(const Invocation& given, bool is_file) {
 // A flag holds over the URL, and both hold over the environment.
 Result<Endpoint> SourceOf(const Invocation& given) {
   const auto url = ParseUrl(given.Text("SOURCE"));
-  if (!url) return tl::unexpected(url.error());
+  if (!url) return std::unexpected(url.error());
   if (url->db) return Error(ErrorCode::kInvalid, "the URL names a database: use --db for that");
   Endpoint source = url->endpoint;
   source.password_variable = kSourcePassword;
@@ -90,7 +90,7 @@ Result<Endpoint> SourceOf(const Invocation& given) {
 
 Result<void> CopyServer(const ImportJob& job) {
   const auto source = Source::Discover(job.source);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   RdbContents expected;
   for (const Source::Shard& shard : source->shards) {
     if (!shard.standing.why_stale.empty()) {
@@ -115,7 +115,7 @@ Result<void> Import(const Invocation& invocation, Console* console) {
                   [&](const ImportJob& job) { return LoadFile(job, from, {}); });
   }
   const auto source = SourceOf(invocation);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   return RunJob(invocation, *source, console, [&](const ImportJob& job) {
     if (invocation.Has("--detach")) return Detach(job);
     if (invocation.Has("--verify-only")) return Verify(job);

@@ -49,7 +49,7 @@ struct Joining {
     const std::string bus =
         fmt::format("{}:{}", ValueOf(facts, "host").text, ValueOf(facts, "bus-port").integer);
     command.emplace_back(bus);
-    return member.ring.Call(fresh.connection.get(), command).map_error([](Status error) {
+    return member.ring.Call(fresh.connection.get(), command).transform_error([](Status error) {
       if (error.message.find("no decision") == std::string::npos) return error;
       error.message +=
           " (the new node's log says why: check its cluster-secret, its cluster-name, and the bus "
@@ -114,7 +114,7 @@ Result<Joining> OpenBoth(const Invocation& invocation) {
   auto endpoint = NamedEndpoint(invocation);
   if (endpoint) endpoint->checks_level = true;
   auto first = endpoint.and_then(AskedNode::Open);
-  if (!first && first.error().code == kRingIsTooOld) return tl::unexpected(first.error());
+  if (!first && first.error().code == kRingIsTooOld) return std::unexpected(first.error());
   if (!endpoint || (!first && first.error().code != ErrorCode::kInvalid)) {
     return Error(first.error().code,
                  first.error().message + " (start the new node, and give its port for clients)");
@@ -122,12 +122,12 @@ Result<Joining> OpenBoth(const Invocation& invocation) {
   auto asked =
       AskedNode::Open(invocation.ring).or_else([&](const Status& why) -> Result<AskedNode> {
         if (why.code != ErrorCode::kInvalid || !first || IsFresh(*first))
-          return tl::unexpected(why);
+          return std::unexpected(why);
         return OpenWithoutUsers(invocation.ring, *first, why);
       });
-  if (!asked) return tl::unexpected(asked.error());
+  if (!asked) return std::unexpected(asked.error());
   auto named = first ? std::move(first) : OpenWithoutUsers(*endpoint, *asked, first.error());
-  if (!named) return tl::unexpected(named.error());
+  if (!named) return std::unexpected(named.error());
   if (asked->ring.WithId(named->ring.own_id()) != nullptr) {
     return Error(ErrorCode::kInvalid, endpoint->Name() + kIsMember);
   }
@@ -173,9 +173,9 @@ Result<void> CheckSameSite(const MemberReport& lost, std::string_view site, std:
 
 Result<void> JoinRing(const Invocation& invocation, Console* console) {
   auto both = OpenBoth(invocation);
-  if (!both) return tl::unexpected(both.error());
+  if (!both) return std::unexpected(both.error());
   const auto near = both->member.OpenInSite(both->FreshSite());
-  if (!near) return tl::unexpected(near.error());
+  if (!near) return std::unexpected(near.error());
   const std::string name = both->fresh_name();
   const Endpoint& ring = both->member.connection->endpoint();
   return ShowJoin(*both, *near, console)
@@ -196,17 +196,17 @@ Result<void> RemoveReplaced(const Invocation& invocation, const Status& refusal,
   const auto node = AskedNode::OpenMember(invocation.ring);
   const auto fresh = NamedEndpoint(invocation).and_then(AskedNode::Open);
   if (!node || !fresh || node->ring.WithId(fresh->ring.own_id()) == nullptr) {
-    return tl::unexpected(refusal);
+    return std::unexpected(refusal);
   }
   const auto old = node->ring.Find(invocation.Text("OLD"));
-  if (!old) return tl::unexpected(old.error());
+  if (!old) return std::unexpected(old.error());
   const MemberReport& lost = **old;
-  if (lost.is_alive()) return tl::unexpected(refusal);
+  if (lost.is_alive()) return std::unexpected(refusal);
   const auto near =
       CheckSameSite(lost, fresh->ring.own_site(), fresh->endpoint().Name()).and_then([&] {
         return node->OpenInSite(lost.site());
       });
-  if (!near) return tl::unexpected(near.error());
+  if (!near) return std::unexpected(near.error());
   const auto is_done = [&](const RingReport& now) { return now.WithId(lost.id) == nullptr; };
   const std::string_view leavers[] = {lost.id};
   WarnOfFewerCopies(*node, leavers, console);
@@ -221,7 +221,7 @@ Result<void> RemoveReplaced(const Invocation& invocation, const Status& refusal,
         return AwaitChange(near->endpoint(), is_done, "Removed " + lost.Name(), invocation,
                            console);
       })
-      .map([console] { console->Say(kRepairNext); });
+      .transform([console] { console->Say(kRepairNext); });
 }
 
 Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
@@ -229,9 +229,9 @@ Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
   if (!both && both.error().message.ends_with(kIsMember)) {
     return RemoveReplaced(invocation, both.error(), console);
   }
-  if (!both) return tl::unexpected(both.error());
+  if (!both) return std::unexpected(both.error());
   const auto old = both->member.ring.Find(invocation.Text("OLD"));
-  if (!old) return tl::unexpected(old.error());
+  if (!old) return std::unexpected(old.error());
   const MemberReport& lost = **old;
   if (lost.is_alive()) {
     return Error(ErrorCode::kInvalid,
@@ -242,9 +242,9 @@ Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
   const auto near = CheckSameSite(lost, both->FreshSite(), both->fresh_name()).and_then([&] {
     return both->member.OpenInSite(lost.site());
   });
-  if (!near) return tl::unexpected(near.error());
+  if (!near) return std::unexpected(near.error());
   const auto is_done = [&](const RingReport& now) {
-    return both->HasJoined(now).map(
+    return both->HasJoined(now).transform(
         [&](bool has) { return has && now.WithId(lost.id) == nullptr; });
   };
   return console
@@ -258,7 +258,7 @@ Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
                            fmt::format("{} has replaced {}", both->fresh_name(), lost.Name()),
                            invocation, console);
       })
-      .map([console] { console->Say(kRepairNext); });
+      .transform([console] { console->Say(kRepairNext); });
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ constexpr Argument kLayoutArguments[] = {
     {"--flush", "", "also if the database has keys: delete them all"},
 };
 
-tl::unexpected<Status> LayoutRefusal(const AskedNode& node, const Status& why) {
+std::unexpected<Status> LayoutRefusal(const AskedNode& node, const Status& why) {
   return Error(why.code, node.ring.WithAddresses(why.message));
 }
 
@@ -71,7 +71,7 @@ Result<void> ChangeLayout(const AskedNode& node, uint32_t db, std::string_view l
 
 Result<void> RunLayout(const Invocation& invocation, Console* console) {
   const auto number = invocation.Number("DB");
-  if (!number) return tl::unexpected(number.error());
+  if (!number) return std::unexpected(number.error());
   const std::optional<uint32_t> db = *number;
   const std::string word = LowerCase(invocation.Text("LAYOUT"));
   const std::string layout = word == "sharded" ? "spread" : word == "unsharded" ? "together" : word;
@@ -79,7 +79,7 @@ Result<void> RunLayout(const Invocation& invocation, Console* console) {
   if ((db || flushes) && layout != "together" && layout != "spread")
     return Error(ErrorCode::kInvalid, "write `layout DB sharded` or `layout DB unsharded`");
   const auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   return db ? ChangeLayout(*node, *db, layout, flushes, console) : ListLayouts(*node, console);
 }
 

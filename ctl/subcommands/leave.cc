@@ -44,10 +44,10 @@ Result<const MemberReport*> TakerOf(const RingReport& ring, const MemberReport& 
 
 Result<void> LeaveRing(const Invocation& invocation, Console* console) {
   const auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   const RingReport& ring = node->ring;
   const auto found = ring.Find(invocation.Text("NODE", ring.own_id()));
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   const MemberReport& leaver = **found;
   if (!leaver.is_alive()) {
     return Error(
@@ -55,10 +55,10 @@ Result<void> LeaveRing(const Invocation& invocation, Console* console) {
         fmt::format("{0} is down: start it, or run `cartwheelctl remove {0}`", leaver.Name()));
   }
   const auto taker = TakerOf(ring, leaver);
-  if (!taker) return tl::unexpected(taker.error());
+  if (!taker) return std::unexpected(taker.error());
   const std::string_view leavers[] = {leaver.id};
   const auto near = node->OpenInSite(leaver.site(), leavers);
-  if (!near) return tl::unexpected(near.error());
+  if (!near) return std::unexpected(near.error());
   const bool is_asked = leaver.id == ring.own_id();
   const Endpoint& endpoint = is_asked ? invocation.ring : leaver.endpoint;
   // The node hands its last copies over after the ring has settled, and only then exits.
@@ -88,7 +88,7 @@ Result<void> LeaveRing(const Invocation& invocation, Console* console) {
 
 Result<void> RemoveMembers(const Invocation& invocation, Console* console) {
   const auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   const bool forces = invocation.Has("--force");
   const std::string given = invocation.Text("NODE");
   std::vector<std::string_view> ids;
@@ -96,7 +96,7 @@ Result<void> RemoveMembers(const Invocation& invocation, Console* console) {
   std::string_view site;  // the one to watch; this node's, if it loses a member
   for (const std::string_view name : SplitAt(given, " ")) {
     const auto member = node->ring.Find(name);
-    if (!member) return tl::unexpected(member.error());
+    if (!member) return std::unexpected(member.error());
     if ((*member)->is_alive() && !forces) {
       return Error(ErrorCode::kInvalid,
                    fmt::format("{0} still runs: use `cartwheelctl leave {0}`", (*member)->Name()));
@@ -107,7 +107,7 @@ Result<void> RemoveMembers(const Invocation& invocation, Console* console) {
   }
   if (ids.empty()) return Error(ErrorCode::kInvalid, "name the members to remove");
   const auto near = node->OpenInSite(site, ids);
-  if (!near) return tl::unexpected(near.error());
+  if (!near) return std::unexpected(near.error());
   if (ids.size() == 1 && !forces && near->ring.own_site() == site) {
     if (auto shown = ShowPlan(*near, {"DYN.PLAN", "REMOVE", ids[0]}, console); !shown) return shown;
   }

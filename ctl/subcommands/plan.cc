@@ -30,7 +30,7 @@ Result<void> PlanChange(const Invocation& invocation, Console* console) {
         "write `plan join [--weight W] [--zone Z]`, `plan leave NODE` or `plan remove NODE`");
   }
   const auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   if (joins) {
     return ShowPlan(*node,
                     {"DYN.PLAN", "JOIN", invocation.Text("--weight", "1"),
@@ -38,7 +38,7 @@ Result<void> PlanChange(const Invocation& invocation, Console* console) {
                     console);
   }
   const auto found = node->ring.Find(invocation.Text("NODE"));
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   const MemberReport& member = **found;
   if (node->ring.IsSilent(member.site())) {
     return Error(
@@ -50,7 +50,7 @@ Result<void> PlanChange(const Invocation& invocation, Console* console) {
       .and_then([&](const AskedNode& near) {
         return ShowPlan(near, {"DYN.PLAN", change, member.id}, console);
       })
-      .map([&] { WarnOfFewerCopies(*node, leavers, console); });
+      .transform([&] { WarnOfFewerCopies(*node, leavers, console); });
 }
 
 }  // namespace

@@ -20,9 +20,9 @@ constexpr Argument kRepairArguments[] = {
 
 Result<uint64_t> RepairAt(const Endpoint& endpoint, const std::function<void()>& waiting) {
   const auto node = Connection::Open(endpoint);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   constexpr std::string_view kCommand[] = {"DYN.REPAIR"};
-  return CallPatiently(node->get(), kCommand, waiting).map([](const Reply& reply) {
+  return CallPatiently(node->get(), kCommand, waiting).transform([](const Reply& reply) {
     return static_cast<uint64_t>(reply.integer);
   });
 }
@@ -37,11 +37,11 @@ void WarnOfSilentSites(const RingReport& ring, Console* console) {
 
 Result<void> RepairRing(const Invocation& invocation, Console* console) {
   const auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   const RingReport& ring = node->ring;
   const Result<const MemberReport*> only =
       invocation.Has("NODE") ? ring.Find(invocation.Text("NODE")) : nullptr;
-  if (!only) return tl::unexpected(only.error());
+  if (!only) return std::unexpected(only.error());
   std::vector<const MemberReport*> chosen;
   std::vector<std::string> down;
   for (const MemberReport& member : ring.members) {
@@ -58,7 +58,7 @@ Result<void> RepairRing(const Invocation& invocation, Console* console) {
     const auto repaired =
         RepairAt(member.id == ring.own_id() ? invocation.ring : member.endpoint,
                  [&] { bar.Update("comparing " + member.Name(), done, chosen.size()); });
-    if (!repaired) return tl::unexpected(repaired.error());
+    if (!repaired) return std::unexpected(repaired.error());
     keys += *repaired;
   }
   console->result()

@@ -169,7 +169,7 @@ Result<void> AwaitCopies(const AskedNode& node, const SiteRequest& request,
   const auto is_done = [&](const RingReport& now) -> Result<bool> {
     if (has_copies(now)) return true;
     const auto decided = RingReport::Ask(node.connection.get());
-    if (!decided) return tl::unexpected(decided.error());
+    if (!decided) return std::unexpected(decided.error());
     if (has_copies(*decided)) return false;
     return Error(ErrorCode::kInvalid, "another change came between: see `cartwheelctl sites`");
   };
@@ -205,9 +205,9 @@ Result<void> ChangeSite(const AskedNode& node, const SiteRequest& request,
 
 Result<void> RunSites(const Invocation& invocation, Console* console) {
   const auto request = ReadSiteRequest(invocation);
-  if (!request) return tl::unexpected(request.error());
+  if (!request) return std::unexpected(request.error());
   const auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   return request->change.empty() ? ListSites(*node, console)
                                  : ChangeSite(*node, *request, invocation, console);
 }

@@ -133,7 +133,7 @@ Result<AskedNode> LookTwiceIfCut(AskedNode node) {
   };
   if (std::ranges::none_of(node.ring.members, is_cut)) return node;
   SleepMs(kFewPingsMs);
-  return RingReport::Ask(node.connection.get()).map([&node](RingReport ring) {
+  return RingReport::Ask(node.connection.get()).transform([&node](RingReport ring) {
     return AskedNode{std::move(node.connection), std::move(ring)};
   });
 }
@@ -302,7 +302,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   asked.checks_level = false;
   const auto node =
       AskedNode::OpenMember(asked).and_then(OutwaitElections).and_then(LookTwiceIfCut);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   const RingReport& ring = node->ring;
   std::vector<JsonObject> members;
   std::ranges::transform(ring.members, std::back_inserter(members), JsonOf);

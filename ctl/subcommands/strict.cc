@@ -63,7 +63,7 @@ Result<void> SwitchDatabase(const AskedNode& node, uint32_t db, bool on, bool fo
 Result<void> MoveStrictHome(const AskedNode& node, uint32_t db, std::string_view name,
                             Console* console) {
   const Result<const MemberReport*> home = node.ring.Find(name);
-  if (!home) return tl::unexpected(home.error());
+  if (!home) return std::unexpected(home.error());
   const std::string number = std::to_string(db);
   const std::vector<std::string_view> command = {"DYN.STRICT", number, "HOME", (*home)->id};
   StepBar bar(console);
@@ -77,7 +77,7 @@ Result<void> MoveStrictHome(const AskedNode& node, uint32_t db, std::string_view
 
 Result<void> RunStrict(const Invocation& invocation, Console* console) {
   const auto number = invocation.Number("DB");
-  if (!number) return tl::unexpected(number.error());
+  if (!number) return std::unexpected(number.error());
   const std::optional<uint32_t> db = *number;
   const std::string mode = LowerCase(invocation.Text("MODE"));
   const bool forces = invocation.Has("--force");
@@ -90,7 +90,7 @@ Result<void> RunStrict(const Invocation& invocation, Console* console) {
         "write `strict DB on` or `strict DB off`, or `strict DB leader NODE` without --force");
   }
   const auto node = AskedNode::OpenMember(invocation.ring).and_then(OutwaitElections);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   if (db && moves) return MoveStrictHome(*node, *db, home, console);
   return db ? SwitchDatabase(*node, *db, mode == "on", forces, console)
             : ListStrict(node->ring, console);

@@ -104,10 +104,10 @@ void ShowLoadUntilStopped(RingReport ring, Endpoint asked, uint32_t seconds, Con
 
 Result<void> RunTop(const Invocation& invocation, Console* console) {
   const auto given = invocation.Number("--seconds", 1, kMostTopSeconds);
-  if (!given) return tl::unexpected(given.error());
+  if (!given) return std::unexpected(given.error());
   const uint32_t seconds = given->value_or(kDefaultTopSeconds);
   auto node = AskedNode::OpenMember(invocation.ring);
-  if (!node) return tl::unexpected(node.error());
+  if (!node) return std::unexpected(node.error());
   node->connection.reset();
   Endpoint asked = invocation.ring;
   asked.checks_level = false;  // each sample would count that as load

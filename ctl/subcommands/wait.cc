@@ -21,7 +21,7 @@ constexpr Argument kWaitArguments[] = {
 
 Result<void> WaitUntilSafe(const Invocation& invocation, Console* console) {
   const auto timeout_s = invocation.Number("--timeout");
-  if (!timeout_s) return tl::unexpected(timeout_s.error());
+  if (!timeout_s) return std::unexpected(timeout_s.error());
   const int64_t most_ms = 1000 * int64_t{timeout_s->value_or(UINT32_MAX)};
   const std::string name = invocation.ring.Name();
   StepBar bar(console);
@@ -33,7 +33,7 @@ Result<void> WaitUntilSafe(const Invocation& invocation, Console* console) {
       const bool may_start =
           ring.error().code == ErrorCode::kIo && bar.elapsed_ms() - heard_ms < kStartingMs;
       if (may_start && !is_late) continue;
-      return tl::unexpected(ring.error());
+      return std::unexpected(ring.error());
     }
     heard_ms = bar.elapsed_ms();
     const std::string& why = ValueOf(ring->health, "not-safe-to-stop").text;

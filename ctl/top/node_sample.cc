@@ -71,7 +71,7 @@ class Sampler {
   }
 
   Result<NodeSample> Finish() {
-    if (failure_) return tl::unexpected(*failure_);
+    if (failure_) return std::unexpected(*failure_);
     return std::move(sample_);
   }
 

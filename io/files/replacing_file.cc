@@ -21,7 +21,7 @@ constexpr uint64_t kMostUnsyncedFileBytes = 8 << 20;
 
 std::string PartialOf(const std::string& path) { return path + ".partial"; }
 
-tl::unexpected<Status> FileFailure(std::string_view verb, const std::string& path) {
+std::unexpected<Status> FileFailure(std::string_view verb, const std::string& path) {
   const int error = errno;
   return Error(error == ENOSPC || error == EDQUOT ? ErrorCode::kFull : ErrorCode::kIo,
                fmt::format("cannot {} {}: {}", verb, path, std::generic_category().message(error)));
@@ -133,7 +133,7 @@ Result<std::string> ReplacingFile::CommitBackup(std::string_view first_bytes) {
         "the new file has {} bytes, under a tenth of the old one's {}: the old file stays as {}",
         size_, old.st_size, previous);
   }
-  return done.and_then([this] { return TakeName(); }).map([&warning] { return warning; });
+  return done.and_then([this] { return TakeName(); }).transform([&warning] { return warning; });
 }
 
 Result<void> ReplacingFile::Complete(std::string_view first_bytes) const {

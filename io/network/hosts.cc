@@ -54,7 +54,7 @@ bool IsWildcard(const std::string& host) {
 
 Result<std::vector<std::string>> LookUpHost(const std::string& host) {
   const auto found = AddressesOfHost(host, 0);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   std::vector<std::string> ips;
   for (const addrinfo* at = found->get(); at != nullptr; at = at->ai_next) {
     const std::string ip = IpOf(at->ai_addr, at->ai_addrlen);

@@ -117,7 +117,7 @@ Result<int> BindPath(const std::string& path, uint32_t mode, const std::string& 
     if (!guarded) {
       close(fd);
       unlink(path.c_str());
-      return tl::unexpected(guarded.error());
+      return std::unexpected(guarded.error());
     }
   }
   const int error = errno;

@@ -24,8 +24,8 @@ constexpr std::pair<std::string_view, uint64_t> kTlsProtocols[] = {{"TLSv1", SSL
                                                                    {"TLSv1.2", SSL_OP_NO_TLSv1_2},
                                                                    {"TLSv1.3", SSL_OP_NO_TLSv1_3}};
 
-tl::unexpected<Status> BadTlsOption(std::string_view name, std::string_view value,
-                                    std::string_view why) {
+std::unexpected<Status> BadTlsOption(std::string_view name, std::string_view value,
+                                     std::string_view why) {
   ERR_clear_error();
   return Error(ErrorCode::kInvalid,
                fmt::format("option '{}': bad value '{}': {}", name, value, why));
@@ -159,7 +159,7 @@ Result<TlsContext> ContextWithFiles(const TlsSettings& settings, const TlsIdenti
   return LoadCertificate(identity, context.get())
       .and_then([&] { return LoadKey(identity, context.get()); })
       .and_then([&] { return LoadAuthorities(settings, need, context.get()); })
-      .map([&] { return context; });
+      .transform([&] { return context; });
 }
 
 Result<TlsContext> WithCiphers(const TlsSettings& settings, TlsContext context) {
@@ -239,11 +239,11 @@ Result<TlsContext> ContextForTool(const TlsSettings& settings, const std::string
   if (loaded && !settings.cert_file.empty())
     loaded = LoadCertificate(IdentityOf(settings), context.get());
   if (loaded && !settings.cert_file.empty()) loaded = LoadKey(IdentityOf(settings), context.get());
-  return loaded.map([&] { return context; });
+  return loaded.transform([&] { return context; });
 }
 
 Result<TlsContext> ContextForPeers(const TlsSettings& settings) {
-  return ContextWithFiles(settings, IdentityOf(settings), "tls-cluster").map(ForTheBus);
+  return ContextWithFiles(settings, IdentityOf(settings), "tls-cluster").transform(ForTheBus);
 }
 
 TlsContext ContextForSecrets() { return ForTheBus(NewContext()); }

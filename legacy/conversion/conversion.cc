@@ -21,7 +21,7 @@ MembershipImage MembershipIn(std::string_view control) {
 }
 
 // A converted node cannot talk to members that still run at the old level, and cannot go back.
-tl::unexpected<Status> NeedsStoppedRing(uint32_t level) {
+std::unexpected<Status> NeedsStoppedRing(uint32_t level) {
   return Error(
       ErrorCode::kInvalid,
       fmt::format("this node's ring is at level {}, and Cartwheel {} serves rings from level {} "
@@ -39,15 +39,15 @@ Result<Conversion> Conversion::Plan(ConversionOptions options, std::string_view 
   conversion.is_of_first_release_ = has_first_control;
   if (has_first_control) {
     auto converted = ConvertFirstControl(control, options.secret);
-    if (!converted) return tl::unexpected(converted.error());
+    if (!converted) return std::unexpected(converted.error());
     control = conversion.control_.emplace(std::move(*converted));
   } else {
     auto raised = RaiseControl(control);
-    if (!raised) return tl::unexpected(raised.error());
+    if (!raised) return std::unexpected(raised.error());
     conversion.old_level_ = raised->ring_level;
     if (raised->image != control) control = conversion.control_.emplace(std::move(raised->image));
   }
-  if (auto known = CheckControl(control); !known) return tl::unexpected(known.error());
+  if (auto known = CheckControl(control); !known) return std::unexpected(known.error());
   const MembershipImage membership = MembershipIn(control);
   if (conversion.old_level_ && !options.ring_has_stopped && MayHavePeers(membership, options.node))
     return NeedsStoppedRing(*conversion.old_level_);
@@ -67,7 +67,7 @@ Result<Conversion> Conversion::Plan(ConversionOptions options, std::string_view 
                                       .has_first_control = has_first_control,
                                       .flushed_before = state.flushed_before,
                                       .log = std::move(options.log)});
-  if (!store) return tl::unexpected(store.error());
+  if (!store) return std::unexpected(store.error());
   conversion.store_ = std::move(*store);
   return conversion;
 }

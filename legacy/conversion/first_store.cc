@@ -13,7 +13,7 @@ constexpr const char* kRecordTables[] = {"data", "hints"};  // in the order of t
 
 Result<LogMark> ReadFirstMark(TreeReader* tree, const std::string& path) {
   const auto stored = tree->Get("meta", "mark");
-  if (!stored) return tl::unexpected(stored.error());
+  if (!stored) return std::unexpected(stored.error());
   if (!stored->has_value()) return LogMark{};
   Reader in(**stored);
   const LogMark mark{in.Fixed64(), in.Fixed64()};
@@ -71,20 +71,20 @@ Result<FirstStore> FirstStore::Open(const std::string& directory, bool recover) 
   FirstStore store;
   const std::string path = directory + "/tree.mdb";
   auto tree = TreeReader::Open(path);
-  if (!tree) return tl::unexpected(tree.error());
+  if (!tree) return std::unexpected(tree.error());
   store.tree_ = std::move(*tree);
   const auto mark = ReadFirstMark(store.tree_.get(), path);
-  if (!mark) return tl::unexpected(mark.error());
+  if (!mark) return std::unexpected(mark.error());
   auto replay = ReadLog(PosixFileSystem(), directory, *mark, recover, [&](const LogRecord& record) {
     store.logged_[record.position] = std::string(record.image);
     return Result<void>();
   });
-  if (!replay) return tl::unexpected(replay.error());
+  if (!replay) return std::unexpected(replay.error());
   store.replay_ = std::move(*replay);
   store.rows_ = store.logged_.size();
   for (const char* const table : kRecordTables) {
     const auto count = store.tree_->Count(table);
-    if (!count) return tl::unexpected(count.error());
+    if (!count) return std::unexpected(count.error());
     store.rows_ += *count;
   }
   return store;

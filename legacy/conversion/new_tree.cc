@@ -12,7 +12,7 @@ constexpr uint64_t kMostBatchBytes = 8 << 20;
 
 Result<NewTree> NewTree::Create(const std::string& path, uint64_t bytes) {
   auto tree = Tree::Open(path, std::bit_ceil(bytes));
-  if (!tree) return tl::unexpected(tree.error());
+  if (!tree) return std::unexpected(tree.error());
   return NewTree(std::move(*tree));
 }
 
@@ -40,7 +40,7 @@ Result<void> NewTree::WriteBatch(std::optional<LogMark> mark) {
     if (auto grown = tree_->Remap(); !grown) return grown;
     outcome = tree_->WriteBatch(batch, {});
   }
-  if (!outcome) return tl::unexpected(outcome.error());
+  if (!outcome) return std::unexpected(outcome.error());
   if (*outcome == Tree::BatchOutcome::kDiskFull) return Error(ErrorCode::kFull, "the disk is full");
   batch_.clear();
   batch_bytes_ = 0;

@@ -44,7 +44,7 @@ Result<RaisedControl> RaiseControl(std::string_view image) {
   Result<ControlImage> control = DecodeControlImage(WithRaisedHead(image, ""), kThisRelease);
   if (image.empty() || !control) return raised;
   Result<MembershipImage> membership = ReadMembershipImage(control->membership);
-  if (!membership) return tl::unexpected(std::move(membership.error()));
+  if (!membership) return std::unexpected(std::move(membership.error()));
   const std::string state = std::exchange(membership->state, RaiseState(membership->state));
   if (state != membership->state) raised.ring_level = OldLevelOf(state);
   membership->acceptor.value = RaiseState(membership->acceptor.value);

@@ -22,8 +22,8 @@ namespace {
 
 constexpr char kLockSuffix[] = "-lock";  // of LMDB's lock file
 
-tl::unexpected<Status> FileError(std::string_view path, std::string_view action,
-                                 const std::error_code& error) {
+std::unexpected<Status> FileError(std::string_view path, std::string_view action,
+                                  const std::error_code& error) {
   return Error(ErrorCode::kIo, fmt::format("{}: {}: {}", path, action, error.message()));
 }
 
@@ -33,14 +33,14 @@ Result<void> RemoveIfThere(const std::string& path) {
 }
 
 // Nothing can skip a damaged page, but the other replicas have its records.
-tl::unexpected<Status> WithWayOut(Status status, std::string_view directory) {
+std::unexpected<Status> WithWayOut(Status status, std::string_view directory) {
   if (status.code == ErrorCode::kCorrupt && status.message.find(kTreeName) != std::string::npos) {
     status.message += fmt::format(
         ": restore it from a copy, or move {} away, so that the node fetches its keys from the "
         "other replicas",
         directory);
   }
-  return tl::unexpected(std::move(status));
+  return std::unexpected(std::move(status));
 }
 
 Image ImageOf(const FirstRecord& record, const Position& key) {
@@ -81,8 +81,8 @@ Result<std::optional<StoreConversion>> StoreConversion::Plan(StoreConversionOpti
   auto store = FirstStore::Open(directory, options.recover);
   if (!store) return WithWayOut(store.error(), directory);
   StoreConversion conversion(std::move(options), std::move(*store), lacks_tree);
-  if (auto done = conversion.Survey(); !done) return tl::unexpected(done.error());
-  if (auto done = conversion.CheckRoom(); !done) return tl::unexpected(done.error());
+  if (auto done = conversion.Survey(); !done) return std::unexpected(done.error());
+  if (auto done = conversion.CheckRoom(); !done) return std::unexpected(done.error());
   return conversion;
 }
 
@@ -119,7 +119,7 @@ Result<StoreConversion::Findings> StoreConversion::ConvertAll(std::string_view a
     return sink(place, record.db, ImageOf(record, key));
   };
   const auto done = store_.ForEach({convert, [&found] { ++found.damaged; }});
-  if (!done) return tl::unexpected(done.error());
+  if (!done) return std::unexpected(done.error());
   return found;
 }
 
@@ -151,7 +151,7 @@ Result<void> StoreConversion::Survey() {
 
 Result<void> StoreConversion::CheckRoom() const {
   const Result<uint64_t> on_disk = options_.free_bytes(options_.directory);
-  if (!on_disk) return tl::unexpected(on_disk.error());
+  if (!on_disk) return std::unexpected(on_disk.error());
   // A killed conversion has left a file, which Run removes first.
   std::error_code missing;
   const uint64_t left_over = std::filesystem::file_size(new_path(), missing);
@@ -166,7 +166,7 @@ Result<void> StoreConversion::CheckRoom() const {
 
 Result<void> StoreConversion::Run() {
   const auto lock = DirectoryLock::Take(options_.directory);
-  if (!lock) return tl::unexpected(lock.error());
+  if (!lock) return std::unexpected(lock.error());
   options_.log(LogLevel::kNotice,
                fmt::format("conversion: writing {} records and {} hints of the first release into "
                            "a new tree of at most {} bytes",
@@ -192,11 +192,11 @@ Result<void> StoreConversion::Run() {
 
 Result<void> StoreConversion::WriteNewTree() const {
   auto tree = NewTree::Create(new_path(), needed_bytes_);
-  if (!tree) return tl::unexpected(tree.error());
+  if (!tree) return std::unexpected(tree.error());
   const auto found = ConvertAll("writing", [&](const Position& place, uint32_t, Image image) {
     return tree->Add(place, std::move(image));
   });
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   if (found->records != findings_.records) {
     return Error(ErrorCode::kCorrupt,
                  options_.directory + ": its records have changed during the conversion");

@@ -417,7 +417,7 @@ MUTANTS = [
     ("the first copy of the control file goes first", "storage/control_file.cc",
      "{uint64_t{place.room}, uint64_t{0}}", "{uint64_t{0}, uint64_t{place.room}}", STORAGE),
     ("an unsynced control file counts as durable", "storage/control_file.cc",
-     "  if (auto done = Put(*bytes); !done) return tl::unexpected(std::move(done.error()));\n",
+     "  if (auto done = Put(*bytes); !done) return std::unexpected(std::move(done.error()));\n",
      "", STORAGE),
     ("a damaged dump is restored", "values/rdb/dumped_value.cc",
      "  if (!IsWholeDump(dump, meter))", "  if (dump.size() < kDumpTailBytes)", VALUES),

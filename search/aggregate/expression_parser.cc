@@ -24,7 +24,7 @@ class ExpressionParser {
   SearchResult<Expression> Parse() {
     Expression whole = Nested(0);
     if (!AtEnd()) Expect("an operator");
-    if (!error_.empty()) return tl::make_unexpected(error_);
+    if (!error_.empty()) return std::unexpected(error_);
     return whole;
   }
 

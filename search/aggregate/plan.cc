@@ -54,7 +54,7 @@ class Planner {
       if (plan_.steps.size() > kMostSteps)
         words_.Fail(fmt::format("an aggregation has at most {} steps", kMostSteps));
     }
-    if (!words_.error().empty()) return tl::make_unexpected(words_.error());
+    if (!words_.error().empty()) return std::unexpected(words_.error());
     // Libraries name a scorer with every aggregation. Without ADDSCORES it would only cost time.
     if (query_ == nullptr || has_scores)
       plan_.search.insert(plan_.search.end(), scoring_.begin(), scoring_.end());
@@ -318,15 +318,15 @@ SearchResult<Plan> PlanAggregation(const SharedDefinition& definition,
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
   if (bytes > kMostPlanBytes || words.size() > kMostPlanWords) {
-    return tl::make_unexpected(
+    return std::unexpected(
         "ERR the aggregation is too long: all its arguments may have 1 MiB, in 8192 words");
   }
   Planner first(*definition, words, nullptr);
   const SearchResult<Plan> draft = first.Parse(false);
-  if (!draft) return tl::make_unexpected(draft.error());
+  if (!draft) return std::unexpected(draft.error());
   const auto request = ParseSearchRequest(
       definition, std::vector<std::string_view>(draft->search.begin(), draft->search.end()));
-  if (!request) return tl::make_unexpected(request.error());
+  if (!request) return std::unexpected(request.error());
   SearchResult<Plan> plan =
       Planner(*definition, words, request->query.get()).Parse(first.adds_scores());
   if (plan) {
@@ -340,9 +340,8 @@ SearchResult<Plan> PlanAggregation(const SharedDefinition& definition,
 // Clients compare the words of these errors.
 SearchResult<Plan> PlanTagValues(const IndexDefinition& definition, std::string_view field) {
   const std::optional<size_t> found = definition.FindField(field);
-  if (!found) return tl::make_unexpected("No such field");
-  if (definition.fields[*found].type != FieldType::kTag)
-    return tl::make_unexpected("Not a tag field");
+  if (!found) return std::unexpected("No such field");
+  if (definition.fields[*found].type != FieldType::kTag) return std::unexpected("Not a tag field");
   Plan plan;
   plan.search = {"*", "RETURN", "1", std::string(field)};
   plan.lists_tags = true;

@@ -34,12 +34,12 @@ void Saver::Write() {
 void Saver::WriteInThread() {
   if (outcome_ && !file_) {
     outcome_ = ReplacingFile::Create(path_, shares_disk_ ? kSpareDiskBytes : kSpareControlBytes)
-                   .map([this](auto&& file) { file_ = std::forward<decltype(file)>(file); });
+                   .transform([this](auto&& file) { file_ = std::forward<decltype(file)>(file); });
   }
   if (outcome_) outcome_ = file_->Append(part_.bytes);
   const bool is_last = !part_.signature.empty();
   if (outcome_ && is_last) {
-    outcome_ = file_->CommitBackup(part_.signature).map([this](std::string warning) {
+    outcome_ = file_->CommitBackup(part_.signature).transform([this](std::string warning) {
       warning_ = std::move(warning);
     });
   }
@@ -57,7 +57,7 @@ void Saver::OnWritten() {
   if (!outcome_ && outcome_.error().code == ErrorCode::kFull) {
     outcome_.error().message += "; ask another node, or use `cartwheelctl backup`";
   }
-  std::exchange(saved_, nullptr)(outcome_.map([this] { return sum_; }));
+  std::exchange(saved_, nullptr)(outcome_.transform([this] { return sum_; }));
 }
 
 void Saver::OnAnswer(Answer& answer) {
@@ -65,7 +65,7 @@ void Saver::OnAnswer(Answer& answer) {
     sum_ = {sum_.keys + part->keys, part->partitions_behind};
     part_ = std::move(*part);
   } else if (auto* const failure = std::get_if<Status>(&answer.result)) {
-    outcome_ = tl::unexpected(std::move(*failure));
+    outcome_ = std::unexpected(std::move(*failure));
   } else {
     outcome_ = Error(ErrorCode::kBusy, "this node is in no ring");
   }

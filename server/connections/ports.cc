@@ -20,7 +20,7 @@ Result<void> Ports::Bind(const Options& options) {
   const auto bind = [&options](uint16_t port, std::string_view name, std::vector<int>* into) {
     if (port == 0) return Result<void>();
     return BindAll(options.bind, port, name, options.tcp_backlog)
-        .map([into](std::vector<int> bound) { *into = std::move(bound); });
+        .transform([into](std::vector<int> bound) { *into = std::move(bound); });
   };
   if (Result<void> bound = bind(options.port, "port", &client_descriptors_); !bound) return bound;
   if (auto bound = bind(options.tls_port, "tls-port", &tls_descriptors_); !bound) return bound;
@@ -34,7 +34,7 @@ Result<void> Ports::Bind(const Options& options) {
   if (!options.unixsocket.empty()) {
     const Result<int> bound =
         BindPath(options.unixsocket, options.unixsocket_mode, options.unixsocket_group, backlog_);
-    if (!bound) return tl::unexpected(bound.error());
+    if (!bound) return std::unexpected(bound.error());
     unix_descriptor_ = *bound;
     unix_path_ = options.unixsocket;
   }
@@ -43,7 +43,7 @@ Result<void> Ports::Bind(const Options& options) {
 
 Result<void> Ports::BindBus(const Options& options) {
   Result<std::vector<int>> bus = BindAll(options.bind, options.bus_port, "bus-port", kBusBacklog);
-  if (!bus) return tl::unexpected(std::move(bus.error()));
+  if (!bus) return std::unexpected(std::move(bus.error()));
   bus_descriptors_ = std::move(*bus);
   return {};
 }

@@ -38,7 +38,7 @@ Result<void> CommandReplay::Run(StreamCommand command, const std::vector<std::st
     if (auto sent = Send(step.words, offset, step.effect); !sent) return sent;
     if (step.kind != PlannedStep::Kind::kMove) continue;
     const auto popped = Collect(0);
-    if (!popped) return tl::unexpected(popped.error());
+    if (!popped) return std::unexpected(popped.error());
     if (auto sent = Send({step.push, step.keys[1].name, popped->text}, offset); !sent) return sent;
   }
   return {};
@@ -48,7 +48,7 @@ Result<void> CommandReplay::Send(const OwnedCommand& words, uint64_t offset, Eff
   if (sent_.size() >= kMostReplayedAtOnce || sent_bytes_ >= kMostReplayedBytes) {
     sent_bytes_ = 0;
     // The other half keeps the node busy while the next commands are read.
-    if (auto taken = Collect(sent_.size() / 2); !taken) return tl::unexpected(taken.error());
+    if (auto taken = Collect(sent_.size() / 2); !taken) return std::unexpected(taken.error());
   }
   client_->Send(words);
   sent_.push_back({words[0], offset, effect});
@@ -63,12 +63,12 @@ Result<Reply> CommandReplay::Collect(size_t left) {
     if (!reply) break;
     const Sent& sent = sent_.front();
     if (const Reply* const refusal = RefusalIn(*reply)) {
-      return tl::unexpected(ReplayFailure(sent.name, sent.offset, refusal->text));
+      return std::unexpected(ReplayFailure(sent.name, sent.offset, refusal->text));
     }
     const ReplayEffect effect = sent.effect.Judge(*reply);
     if (effect == ReplayEffect::kLost) {
-      return tl::unexpected(ReplayFailure(sent.name, sent.offset,
-                                          "it has no effect here, so its write would be lost"));
+      return std::unexpected(ReplayFailure(sent.name, sent.offset,
+                                           "it has no effect here, so its write would be lost"));
     }
     if (effect == ReplayEffect::kIdle && first_idle_.empty()) {
       first_idle_ = fmt::format("{}, which ends at offset {}", UpperCase(sent.name), sent.offset);

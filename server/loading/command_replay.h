@@ -31,7 +31,7 @@ class CommandReplay {
   Result<void> Run(StreamCommand command, const std::vector<std::string>& keys);
   // Waits for all replies.
   Result<void> Finish() {
-    return Collect(0).map([](const Reply&) {});
+    return Collect(0).transform([](const Reply&) {});
   }
 
   HeldKinds held() const { return held_; }

@@ -71,10 +71,10 @@ class FileLoad {
 
   Result<void> Add(const std::string& path, bool is_last) {
     auto file = InputFile::Open(path);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     Part& part = parts_.emplace_back(Part{*std::move(file)});
     stamp_ = Hash64(fmt::format("{} {}", part.file->size(), part.file->modified_s()), stamp_);
-    return Check(&part, is_last).map_error(Naming(part));
+    return Check(&part, is_last).transform_error(Naming(part));
   }
 
   Result<void> Check(Part* part, bool is_last) {
@@ -82,7 +82,7 @@ class FileLoad {
       const auto contents = CheckContents(part->file->Bytes(), std::nullopt, [&](uint64_t offset) {
         return NoteProgress("checking", *part, offset);
       });
-      if (!contents) return tl::unexpected(contents.error());
+      if (!contents) return std::unexpected(contents.error());
       for (const auto& [db, keys] : contents->keys) {
         if (db < job_.databases) continue;
         return Error(ErrorCode::kInvalid, fmt::format("it has keys in database {}, and `databases` "
@@ -96,9 +96,9 @@ class FileLoad {
     if (job_.is_snapshot) return {};
     const auto end = ReadCommands("checking", *part, [this](const StreamCommand& command) {
       ++commands_;
-      return KeysOf(command).map([](const auto&) {});
+      return KeysOf(command).transform([](const auto&) {});
     });
-    if (!end) return tl::unexpected(end.error());
+    if (!end) return std::unexpected(end.error());
     part->end = *end;
     if (*end == part->file->size()) return {};
     // A crash of Redis leaves such an end, and no client has heard of that write.
@@ -112,7 +112,7 @@ class FileLoad {
   Result<std::vector<std::string>> KeysOf(const StreamCommand& command) const {
     if (const IndexChange change = IndexChangeOf(command.words); change != IndexChange::kNone) {
       if (change != IndexChange::kDeletesKeys) return {};
-      return tl::unexpected(
+      return std::unexpected(
           ReplayFailure(command.words[0], command.offset, "it deletes the keys of a search index"));
     }
     auto keys = job_.keys_of(command.words);
@@ -120,7 +120,7 @@ class FileLoad {
     const std::string why = keys ? fmt::format("it is for database {}, and `databases` is {}",
                                                command.db, job_.databases)
                                  : keys.error().message;
-    return tl::unexpected(ReplayFailure(command.words[0], command.offset, why));
+    return std::unexpected(ReplayFailure(command.words[0], command.offset, why));
   }
 
   // Returns the end of the last whole command or transaction.
@@ -129,15 +129,15 @@ class FileLoad {
     const RdbSource source = part.file->Bytes();
     for (std::vector<StreamCommand> commands;; commands.clear()) {
       const auto has_read = stream.Next(&commands);
-      if (!has_read) return tl::unexpected(has_read.error());
+      if (!has_read) return std::unexpected(has_read.error());
       for (StreamCommand& command : commands) {
-        if (auto taken = take(std::move(command)); !taken) return tl::unexpected(taken.error());
+        if (auto taken = take(std::move(command)); !taken) return std::unexpected(taken.error());
       }
       if (*has_read) continue;
       const auto count = NoteProgress(doing, part, stream.offset()).and_then([&] {
         return source.read(stream.fed(), stream.Prepare());
       });
-      if (!count || *count == 0) return count.map([&](size_t) { return stream.offset(); });
+      if (!count || *count == 0) return count.transform([&](size_t) { return stream.offset(); });
       stream.Commit(*count);
     }
   }
@@ -155,14 +155,14 @@ class FileLoad {
         return client_.Call({"FUNCTION", "FLUSH"});
       });
     }
-    return ready.map([] { return RdbPlace(); });
+    return ready.transform([] { return RdbPlace(); });
   }
 
   Result<void> WriteAll(RdbPlace from) {
     for (const Part& part : parts_) {
       auto written = part.rdb_bytes > 0 ? WriteKeys(part, std::exchange(from, {})) : Result<void>();
       if (written && part.end > part.rdb_bytes) written = Replay(part);
-      if (!written) return written.map_error(Naming(part));
+      if (!written) return written.transform_error(Naming(part));
     }
     return {};
   }
@@ -197,7 +197,7 @@ class FileLoad {
     const int64_t now_ms = WallUs() / 1000;
     for (;;) {
       const auto words = loader->Next(now_ms);
-      if (!words) return tl::unexpected(words.error());
+      if (!words) return std::unexpected(words.error());
       if (words->empty()) break;
       client_.Send(*words);
     }

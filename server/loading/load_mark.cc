@@ -23,7 +23,7 @@ Result<std::optional<LoadMark>> LoadMark::Read(const std::string& directory) {
   std::error_code error;
   if (!std::filesystem::exists(path, error) && !error) return std::nullopt;
   const auto file = InputFile::Open(path);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if ((*file)->size() == 0) return LoadMark();
   std::array<char, 100> text{};
   const auto words = SplitAt({text.data(), (*file)->Bytes().read(0, text).value_or(0)}, " ");
@@ -35,7 +35,7 @@ Result<std::optional<LoadMark>> LoadMark::Read(const std::string& directory) {
 
 Result<void> LoadMark::Write(const std::string& directory) const {
   const auto file = ReplacingFile::Create(PathOfMark(directory));
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return (*file)->Commit(stamp.empty() ? ""
                                        : fmt::format("{} {} {}", place.offset, place.db, stamp));
 }

@@ -39,7 +39,7 @@ Result<std::vector<Reply>> OwnClient::Run(const std::vector<OwnedCommand>& comma
   std::vector<Reply> replies;
   while (replies.size() < commands.size()) {
     auto reply = Receive();
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     replies.push_back(*std::move(reply));
   }
   return replies;
@@ -48,7 +48,7 @@ Result<std::vector<Reply>> OwnClient::Run(const std::vector<OwnedCommand>& comma
 Result<void> OwnClient::Call(const OwnedCommand& command) {
   Send(command);
   const auto reply = Receive();
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   if (reply->is_error()) return Error(ErrorCode::kInvalid, command[0] + " fails: " + reply->text);
   return {};
 }

@@ -42,9 +42,9 @@ const OptionRow* OptionOf(std::string_view line, Options* trial) {
   return row;
 }
 
-tl::unexpected<Status> Failed() { return Error(ErrorCode::kIo, std::strerror(errno)); }
+std::unexpected<Status> Failed() { return Error(ErrorCode::kIo, std::strerror(errno)); }
 
-tl::unexpected<Status> FileTooLarge() {
+std::unexpected<Status> FileTooLarge() {
   return Error(ErrorCode::kIo, fmt::format("it has more than {} MB", kMostTextFileBytes >> 20));
 }
 
@@ -165,7 +165,7 @@ std::string RewriteConfig(std::string_view text, const Options& options) {
 Result<void> RewriteConfigFile(const std::string& path, const Options& options) {
   struct stat before {};
   const Result<std::string> text = ReadRegular(path, &before);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   return Replace(path, RewriteConfig(*text, options), before);
 }
 

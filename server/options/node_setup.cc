@@ -79,7 +79,7 @@ Result<TlsContexts> MakeTlsContexts(const Options& options) {
   Result<void> made;
   const auto make = [&](auto maker, TlsContext* into) {
     if (made)
-      made = maker(settings).map([into](TlsContext context) { *into = std::move(context); });
+      made = maker(settings).transform([into](TlsContext context) { *into = std::move(context); });
   };
   if (options.tls_port != 0) make(ContextForClients, &contexts.clients);
   if (options.tls_cluster) {
@@ -92,7 +92,7 @@ Result<TlsContexts> MakeTlsContexts(const Options& options) {
         options.NeedsCertificates() ? ClientCertificates::kOptional : ClientCertificates::kNo;
     make(ContextForClients, &contexts.browsers);
   }
-  return made.map([&contexts] { return contexts; });
+  return made.transform([&contexts] { return contexts; });
 }
 
 }  // namespace cartwheel

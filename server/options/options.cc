@@ -250,7 +250,7 @@ Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   reader.ReadFlags(arguments);
   if (is_whole) reader.Finish();
   if (const Result<void> verdict = reader.Verdict(); !verdict) {
-    return tl::unexpected(verdict.error());
+    return std::unexpected(verdict.error());
   }
   result.notes = reader.notes();
   result.warnings = reader.warnings();
@@ -292,7 +292,7 @@ Result<void> CheckSeedsAreOwn(Options options) {
   CompleteOptions(&options);
   for (const Address& seed : options.seeds) {
     if (IsOwnSeed(options, seed)) continue;
-    return tl::unexpected(
+    return std::unexpected(
         RingNeedsBus(options, fmt::format("the seed {} is another node", ToString(seed))));
   }
   return {};

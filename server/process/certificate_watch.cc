@@ -45,7 +45,7 @@ ssl_ctx_st* ContextWithOwnCertificate(const TlsContexts& contexts) {
 
 Result<void> CertificateWatch::Read() {
   const std::string stamp = StampOfTlsFiles(server_.options);
-  return MakeTlsContexts(server_.options).map([&](TlsContexts made) {
+  return MakeTlsContexts(server_.options).transform([&](TlsContexts made) {
     loaded_ = stamp;
     Use(std::move(made));
   });

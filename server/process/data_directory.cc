@@ -25,7 +25,7 @@
 namespace cartwheel {
 namespace {
 
-tl::unexpected<Status> FailedAt(const std::string& path, std::string_view what) {
+std::unexpected<Status> FailedAt(const std::string& path, std::string_view what) {
   const char* const why = std::strerror(errno);
   return Error(ErrorCode::kIo, fmt::format("{}: {}: {}", path, what, why));
 }
@@ -53,15 +53,15 @@ Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
       return ImageAfterLoss(directory->loss_, survivor.image, directory->id(), WallUs() / 1000);
     });
   }
-  if (!control) return tl::unexpected(std::move(control.error()));
+  if (!control) return std::unexpected(std::move(control.error()));
   const std::string store = options.engine == EngineKind::kLmdb ? options.dir + "/store" : "";
   const std::string secret = options.cluster_secrets.empty() ? "" : options.cluster_secrets.front();
   auto conversion = legacy::Conversion::Plan(
       {store, secret, directory->id(), options.recover, options.convert, LogText}, *control);
-  if (!conversion) return tl::unexpected(std::move(conversion.error()));
+  if (!conversion) return std::unexpected(std::move(conversion.error()));
   // After the conversion, the earlier release could no longer serve the directory.
   if (options.KeepsBusClosed() && conversion->members() > 1) {
-    return tl::unexpected(RingNeedsBus(options, conversion->members()));
+    return std::unexpected(RingNeedsBus(options, conversion->members()));
   }
   if (options.IsStandalone() && conversion->is_of_first_release() && conversion->members() > 0) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
@@ -69,7 +69,7 @@ Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
   Result<void> done =
       directory->loss_.empty() ? directory->Claim() : directory->ClaimAfterLoss(*control);
   if (done) done = conversion->Run(std::bind_front(&DataDirectory::WriteControl, &*directory));
-  if (!done) return tl::unexpected(std::move(done.error()));
+  if (!done) return std::unexpected(std::move(done.error()));
   return directory;
 }
 
@@ -82,22 +82,22 @@ Result<DataDirectory> DataDirectory::Open(std::string path, bool recovers) {
   }
   DataDirectory directory(std::move(path));
   Result<void> locked = directory.Lock(false);
-  if (!locked) return tl::unexpected(std::move(locked.error()));
+  if (!locked) return std::unexpected(std::move(locked.error()));
   Result<std::string> stored = directory.file_.Peek();
   if (!stored && stored.error().code == ErrorCode::kCorrupt) {
-    if (!recovers) return tl::unexpected(LostControlFile(stored.error().message));
+    if (!recovers) return std::unexpected(LostControlFile(stored.error().message));
     directory.loss_ = stored.error().message;
     directory.file_.AcceptLoss();
     stored = directory.file_.Peek();
   }
-  if (!stored) return tl::unexpected(stored.error());
+  if (!stored) return std::unexpected(stored.error());
   directory.Take(*stored);
   return directory;
 }
 
 Result<void> DataDirectory::Claim() {
   if (auto locked = Lock(true); !locked) return locked;
-  return file_.Read().map([this](const std::string& stored) { Take(stored); });
+  return file_.Read().transform([this](const std::string& stored) { Take(stored); });
 }
 
 Result<void> DataDirectory::ClaimAfterLoss(const std::string& image) {
@@ -192,8 +192,8 @@ void DataDirectory::StoreFact(std::string_view file, bool holds) const {
   if (IsThere(path_, file) == holds || !IsThere(path_, "store")) return;
   FileSystem* const files = PosixFileSystem();
   const std::string path = fmt::format("{}/{}", path_, file);
-  Result<void> done =
-      holds ? files->Open(path, OpenMode::kCreate).map([](const auto&) {}) : files->Remove(path);
+  Result<void> done = holds ? files->Open(path, OpenMode::kCreate).transform([](const auto&) {})
+                            : files->Remove(path);
   if (done) done = files->SyncDirectory(path_ + "/store");
   if (!done) LogText(LogLevel::kWarning, done.error().message);
 }

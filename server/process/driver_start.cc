@@ -63,7 +63,7 @@ Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line, Service* 
     for (const std::string& warning : warnings) LogText(LogLevel::kWarning, warning);
     return driver->StartNode();
   });
-  if (!started) return tl::unexpected(started.error());
+  if (!started) return std::unexpected(started.error());
   driver->Listen();
   driver->StartHandles();
   return driver;
@@ -92,7 +92,7 @@ Result<void> Driver::ChooseHost() {
   const std::string stored = StoredHost(directory_->control(), directory_->id());
   for (int tries = 0;; ++tries) {
     auto host = ChooseOwnHost(options.announce_host, options.bind, options.seeds, stored);
-    if (!host) return tl::unexpected(std::move(host.error()));
+    if (!host) return std::unexpected(std::move(host.error()));
     options.announce_host = *std::move(host);
     if (!options.announce_host.empty()) return {};
     if (tries % 10 == 0) {
@@ -107,13 +107,13 @@ Result<void> Driver::ChooseHost() {
 
 Result<void> Driver::StartNode() {
   Result<DataDirectory> directory = DataDirectory::Prepare(server_.options);
-  if (!directory) return tl::unexpected(std::move(directory.error()));
+  if (!directory) return std::unexpected(std::move(directory.error()));
   directory_.emplace(std::move(*directory));
   if (Result<void> chosen = ChooseHost(); !chosen) return chosen;
 
   Result<OpenedEngine> opened =
       OpenEngine(server_.options, &*directory_, [this] { waker_.Wake(); });
-  if (!opened) return tl::unexpected(std::move(opened.error()));
+  if (!opened) return std::unexpected(std::move(opened.error()));
   engine_ = std::move(opened->engine);
   memory_engine_ = opened->memory;
   if (directory_->control().empty()) {
@@ -125,7 +125,7 @@ Result<void> Driver::StartNode() {
   const bool had_ring = !StoredHost(directory_->control(), directory_->id()).empty();
   Result<std::unique_ptr<FirstLoad>> load =
       FirstLoad::Plan(server_.options, had_ring, directory_->control());
-  if (!load) return tl::unexpected(std::move(load.error()));
+  if (!load) return std::unexpected(std::move(load.error()));
   first_load_ = std::move(*load);
   server_.loads = first_load_ != nullptr;
 
@@ -141,7 +141,7 @@ Result<void> Driver::StartNode() {
   }
   Result<std::unique_ptr<Node>> node =
       Node::Start(std::move(setup), engine_.get(), directory_->control(), server_.now, &effects_);
-  if (!node) return tl::unexpected(std::move(node.error()));
+  if (!node) return std::unexpected(std::move(node.error()));
   node_ = std::move(*node);
   node_->services().scripts->set_cpu_clock(ThreadCpuUs);
   node_->Tell(Loads{server_.loads});
@@ -368,9 +368,9 @@ bool Driver::IsAlone() const {
 Result<void> Driver::CheckAlone(const Options& options) const {
   const size_t members = node_->cluster().whole_state().members.size();
   if (IsAlone()) return {};
-  return tl::unexpected(members > 1
-                            ? RingNeedsBus(options, members)
-                            : RingNeedsBus(options, "this node is joining or leaving a ring"));
+  return std::unexpected(members > 1
+                             ? RingNeedsBus(options, members)
+                             : RingNeedsBus(options, "this node is joining or leaving a ring"));
 }
 
 void Driver::CloseBus(const Options& options) {
@@ -394,7 +394,7 @@ Result<void> Driver::OpenOrCloseBus(const Options& changed) {
   // A larger ring needs its bus. Bus::OnUp admits only the members there.
   const bool closes = changed.KeepsBusClosed() || (server_.users.DistrustBus(changed) && IsAlone());
   if (closes == server_.bus_is_closed) return {};
-  if (closes) return CheckAlone(changed).map([&] { CloseBus(changed); });
+  if (closes) return CheckAlone(changed).transform([&] { CloseBus(changed); });
   if (server_.stops) return {};
   if (Result<void> bound = ports_.BindBus(changed); !bound) return bound;
   server_.bus_is_closed = false;

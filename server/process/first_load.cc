@@ -62,7 +62,7 @@ Result<std::vector<std::string>> KeysOfReplayed(const OwnedCommand& command) {
 Result<std::unique_ptr<FirstLoad>> FirstLoad::Plan(const Options& options, bool had_ring,
                                                    std::string_view control) {
   const auto mark = LoadMark::Read(options.dir);
-  if (!mark) return tl::unexpected(mark.error());
+  if (!mark) return std::unexpected(mark.error());
   const bool is_reload = had_ring && !*mark && !options.save_points.empty() && WasAlone(control);
   const std::optional<RedisFiles> files =
       is_reload ? FindLastSaved(options) : FindRedisFiles(options, options.dir);
@@ -72,7 +72,7 @@ Result<std::unique_ptr<FirstLoad>> FirstLoad::Plan(const Options& options, bool 
                              "gone: put them back, or start with an empty directory",
                              options.dir));
   }
-  if (!files && *mark) return LoadMark::Remove(options.dir).map([] { return nullptr; });
+  if (!files && *mark) return LoadMark::Remove(options.dir).transform([] { return nullptr; });
   if (!files) {
     // Redis's default is the working directory.
     const auto near =
@@ -94,14 +94,14 @@ Result<std::unique_ptr<FirstLoad>> FirstLoad::Plan(const Options& options, bool 
   job.log = LogText;
   job.is_reload = is_reload;
   const Result<void> marked = is_reload ? Result<void>() : job.mark.Write(options.dir);
-  if (!marked) return tl::unexpected(marked.error());
+  if (!marked) return std::unexpected(marked.error());
   return std::make_unique<FirstLoad>(*files, std::move(job));
 }
 
 // The mark goes last. Until then it makes a load begin anew.
 Result<void> FirstLoad::Discard(const std::string& directory) {
   const Result<DataDirectory> lock = DataDirectory::Open(directory);
-  if (!lock) return tl::unexpected(lock.error());
+  if (!lock) return std::unexpected(lock.error());
   if (auto marked = LoadMark{"discarded", {}}.Write(directory); !marked) return marked;
   const std::filesystem::path root(directory);
   std::error_code error;
@@ -132,13 +132,13 @@ FirstLoad::~FirstLoad() {
 
 Result<bool> FirstLoad::GoOn(const ClusterState& ring, const std::function<void(int)>& serve,
                              const std::function<void()>& wake) {
-  if (thread_.joinable()) return has_ended_ ? outcome_.map([] { return true; }) : false;
+  if (thread_.joinable()) return has_ended_ ? outcome_.transform([] { return true; }) : false;
   if (ring.members.size() > 1) {
     LogNotLoaded(files_, "this node joins a ring");
-    return LoadMark::Remove(job_.directory).map([] { return true; });
+    return LoadMark::Remove(job_.directory).transform([] { return true; });
   }
   auto paths = PathsOf(files_);
-  if (!paths) return tl::unexpected(paths.error());
+  if (!paths) return std::unexpected(paths.error());
   job_.paths = *std::move(paths);
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {

@@ -49,7 +49,7 @@ Result<uint64_t> LatestMarkIn(const StorageEngine& engine, const KeyPlacement& k
     return false;
   };
   const Result<void> scanned = engine.Scan({}, kLastPosition, visit);
-  if (!scanned) return tl::unexpected(scanned.error());
+  if (!scanned) return std::unexpected(scanned.error());
   if (!misplaced.empty()) return Error(ErrorCode::kInvalid, std::move(misplaced));
   return latest;
 }
@@ -99,9 +99,9 @@ Status LostControlFile(std::string_view loss) {
 Result<std::string> ImageAfterLoss(std::string_view loss, std::string_view survivor, NodeId id,
                                    int64_t wall_ms) {
   Result<ControlImage> image = DecodeControlImage(survivor, kThisRelease);
-  if (!image) return tl::unexpected(std::move(image.error()));
+  if (!image) return std::unexpected(std::move(image.error()));
   Result<MembershipImage> membership = DecodeMembershipImage(image->membership);
-  if (!membership) return tl::unexpected(std::move(membership.error()));
+  if (!membership) return std::unexpected(std::move(membership.error()));
   if (MayHavePeers(*membership, id)) {
     return Error(
         ErrorCode::kCorrupt,
@@ -135,7 +135,7 @@ Result<void> RecoverIdentity(const Options& options, const StorageEngine& engine
   const auto refuse = [&loss](std::string_view why) {
     return Error(ErrorCode::kCorrupt, fmt::format("{}. {}", loss, why));
   };
-  if (!options.recover && !facts.has_peers) return tl::unexpected(LostControlFile(loss));
+  if (!options.recover && !facts.has_peers) return std::unexpected(LostControlFile(loss));
   if (const std::string why = WhyNotRecovered(options, facts); !why.empty()) return refuse(why);
 
   const NodeOptions node = MakeNodeOptions(options, directory->id(), false);

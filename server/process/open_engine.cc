@@ -40,7 +40,7 @@ void LogReplay(const ReplayReport& replay) {
 // counting under them, and after a loss it would mint a dot twice.
 Result<void> RaiseBirths(uint64_t bound, DataDirectory* directory) {
   Result<ControlImage> image = DecodeControlImage(directory->control(), kThisRelease);
-  if (!image) return tl::unexpected(std::move(image.error()));
+  if (!image) return std::unexpected(std::move(image.error()));
   if (directory->control().empty() || image->births >= bound) return {};
   image->births = bound;
   return directory->WriteControl(EncodeControlImage(*image));
@@ -65,13 +65,13 @@ Result<OpenedEngine> OpenDurable(const Options& options, DataDirectory* director
   };
   Result<std::unique_ptr<LmdbEngine>> engine = LmdbEngine::Open(std::move(lmdb));
   if (!engine && engine.error().code == ErrorCode::kFull) return no_room(engine.error().message);
-  if (!engine) return tl::unexpected(std::move(engine.error()));
+  if (!engine) return std::unexpected(std::move(engine.error()));
   if (!is_known && (*engine)->Full() && (*engine)->stats().records == 0) {
     return no_room("No space left on device: a new node needs 200 MB");
   }
   LogReplay((*engine)->replay());
   if (auto done = RaiseBirths((*engine)->noted_control().births, directory); !done) {
-    return tl::unexpected(std::move(done.error()));
+    return std::unexpected(std::move(done.error()));
   }
   std::string may_have_lost = (*engine)->may_have_lost();
   return OpenedEngine{std::move(*engine), nullptr, std::move(may_have_lost)};
@@ -96,7 +96,7 @@ Result<void> FollowControl(StorageEngine* engine, const DataDirectory& directory
   auto* durable = dynamic_cast<LmdbEngine*>(engine);
   if (durable == nullptr) return {};
   const Result<ControlImage> image = DecodeControlImage(directory.control(), kThisRelease);
-  if (!image) return tl::unexpected(image.error());
+  if (!image) return std::unexpected(image.error());
   durable->NoteControl({directory.control_version(), image->births});
   return {};
 }

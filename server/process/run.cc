@@ -43,12 +43,12 @@ int OnlyCheck(CommandLine command_line) {
 Result<int> Serve(const CommandLine& command_line, Service* service) {
   while (true) {
     Result<std::unique_ptr<Driver>> driver = Driver::Open(command_line, service);
-    if (!driver) return tl::unexpected(std::move(driver.error()));
+    if (!driver) return std::unexpected(std::move(driver.error()));
     const int status = (*driver)->Run();
     if (!(*driver)->begins_anew()) return status;
     driver->reset();
     const Result<void> discarded = FirstLoad::Discard(command_line.options.dir);
-    if (!discarded) return tl::unexpected(discarded.error());
+    if (!discarded) return std::unexpected(discarded.error());
     Signals::EndAtOnce();
   }
 }

@@ -70,12 +70,12 @@ Result<void> Users::Follow(Session* current) {
   if (version_ == ring.version()) return {};
   Result<void> fits;
   if (ring.state() >= RingUsers::State::kLacking && std::exchange(must_reset_, false)) {
-    fits = CheckUsersOfOptions().map([this] { ResetRing(); });
+    fits = CheckUsersOfOptions().transform([this] { ResetRing(); });
   }
   const bool was_unsettled = !std::exchange(are_settled_, ring.state() == RingUsers::State::kKnown);
   if (fits && are_settled_ && was_unsettled && options_->HasUsers()) {
     if (ring.table().empty()) {
-      fits = CheckUsersOfOptions().map([&] { ring.Seed(of_options_); });
+      fits = CheckUsersOfOptions().transform([&] { ring.Seed(of_options_); });
     } else {
       LogDifferences(RulesOfRing());
     }

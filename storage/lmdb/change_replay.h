@@ -25,7 +25,7 @@ class ChangeReplay {
     if (!logged) return {};
     const Position& position = logged->position;
     auto loaded = Load(position);
-    if (!loaded) return tl::unexpected(loaded.error());
+    if (!loaded) return std::unexpected(loaded.error());
     behind_.insert(position);
     if (!*loaded) return {};
     OpenRecord& next = **loaded;
@@ -34,7 +34,8 @@ class ChangeReplay {
     if (next.version_hash == VersionAfter(logged->change)) behind_.erase(position);
     if (!applies) return {};
     if (layers_->FindOpen(position) == nullptr)
-      return layers_->Set(position, next.Encode(), DueOf(next.object), 0, {}).map([](bool) {});
+      return layers_->Set(position, next.Encode(), DueOf(next.object), 0, {}).transform([](bool) {
+      });
     layers_->SetOpen(position, std::move(next));
     return {};
   }
@@ -50,7 +51,7 @@ class ChangeReplay {
     if (const OpenRecord* const open = layers_->FindOpen(position)) return *open;
     auto found = layers_->Find(position, true);
     if (found && found->has_value() && (*found)->unread) found = layers_->Find(position, false);
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     if (!found->has_value() || (*found)->damaged) return std::nullopt;
     if ((*found)->is_open) return *layers_->FindOpen(position);
     std::optional<OpenRecord> record = DecodeOpenRecord((*found)->image);

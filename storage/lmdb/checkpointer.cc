@@ -27,7 +27,7 @@ size_t RecordsInBatch(const CheckpointerOptions& options, const DiskReserve& res
   return reserve.full() ? (options.batch_records + 3) / 4 : options.batch_records;
 }
 
-tl::unexpected<Status> Stopped() { return Error(ErrorCode::kIo, "the checkpoint was stopped"); }
+std::unexpected<Status> Stopped() { return Error(ErrorCode::kIo, "the checkpoint was stopped"); }
 
 }  // namespace
 
@@ -148,7 +148,7 @@ void Checkpointer::Fail(Result<void> failure) {
 // If the map or the disk is full, the step waits for a checkpoint to make room.
 Result<void> Checkpointer::IndexSome() {
   const auto outcome = tree_->IndexSome();
-  if (!outcome) return tl::unexpected(outcome.error());
+  if (!outcome) return std::unexpected(outcome.error());
   index_lacks_room_ = *outcome != Tree::BatchOutcome::kDone;
   indexed_ = true;
   options_.wake();
@@ -180,10 +180,10 @@ bool Checkpointer::WantsShrink() {
 
 Result<bool> Checkpointer::ShrinkSome() {
   const auto step = tree_->ShrinkSome();
-  if (!step) return tl::unexpected(step.error());
+  if (!step) return std::unexpected(step.error());
   if (*step == Tree::ShrinkStep::kFailed) copy_failed_ = Clock::now();
   if (*step != Tree::ShrinkStep::kNeedsRemap) return *step == Tree::ShrinkStep::kLags;
-  if (auto done = WaitForRemap(); !done) return tl::unexpected(done.error());
+  if (auto done = WaitForRemap(); !done) return std::unexpected(done.error());
   tree_->EndShrinking();
   ++shrinks_;
   return false;
@@ -196,7 +196,7 @@ Result<void> Checkpointer::CompressSome() {
       reserve_->full() ? false : tree_->CompressRested(options_.rest_time, &compress_from_);
   if (goes_on == false)
     compress_due_ = Clock::now() + Clock::duration(options_.rest_time) / kPassesInRestTime;
-  return goes_on.map([](bool) {});
+  return goes_on.transform([](bool) {});
 }
 
 void Checkpointer::AddProgress(double share) {
@@ -208,12 +208,12 @@ Result<void> Checkpointer::Tend() {
   if (auto done = CompressSome(); !done) return done;
   if (tree_->HasLoosePages() && !(sweep_waits_ && tree_->IsShrinking())) {
     const auto swept = SweepSome();
-    if (swept != 0U) return swept.map([](size_t) {});
+    if (swept != 0U) return swept.transform([](size_t) {});
   }
   if (!tree_->IsIndexed() && reserve_->made()) {
     if (auto done = IndexSome(); !done) return done;
   }
-  return WantsShrink() ? ShrinkSome().map([](bool) {}) : Result<void>();
+  return WantsShrink() ? ShrinkSome().transform([](bool) {}) : Result<void>();
 }
 
 Result<void> Checkpointer::KeepPace() {
@@ -221,13 +221,13 @@ Result<void> Checkpointer::KeepPace() {
   may_be_sparse_ = true;
   for (size_t left = std::exchange(written_pages_, 0); left > 0 && !sweep_waits_;) {
     const auto swept = SweepSome();
-    if (!swept) return tl::unexpected(swept.error());
+    if (!swept) return std::unexpected(swept.error());
     left -= std::min(left, *swept);
   }
   if (auto done = CompressSome(); !done) return done;
   Result<bool> lags = WantsShrink();
   while (lags == true) lags = ShrinkSome();
-  return lags.map([](bool) {});
+  return lags.transform([](bool) {});
 }
 
 Result<void> Checkpointer::WritePages(const CheckpointJob& job) {
@@ -284,7 +284,7 @@ Result<void> Checkpointer::MakeSpare(const SegmentPlan& plan, const LogMark& mar
       spare_ = std::move(*segment);
       return {};
     }
-    if (segment.error().code != ErrorCode::kFull) return tl::unexpected(segment.error());
+    if (segment.error().code != ErrorCode::kFull) return std::unexpected(segment.error());
     // The tree has the old segments' records, and the spare needs their room now.
     auto done = std::exchange(removed, true) ? WaitForRoom() : RemoveSegments(mark);
     if (!done) return done;
@@ -333,7 +333,7 @@ Result<void> Checkpointer::WriteOne(const std::function<Result<Tree::BatchOutcom
       if (stop_) return Stopped();
     }
     const auto outcome = write();
-    if (!outcome) return tl::unexpected(outcome.error());
+    if (!outcome) return std::unexpected(outcome.error());
     Result<void> done;
     switch (*outcome) {
       case Tree::BatchOutcome::kDone: return {};
@@ -382,7 +382,7 @@ Result<void> Checkpointer::RemoveSegments(const LogMark& mark) {
   lock.unlock();
   memory.reset();
   auto names = options_.files->List(options_.directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   for (const std::string& name : *names) {
     const auto number = SegmentNumber(name);
     if (!number.has_value() || *number >= mark.segment) continue;

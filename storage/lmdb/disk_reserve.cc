@@ -18,7 +18,7 @@ uint64_t FreeDiskBytes(const std::string& directory) {
 Result<void> DiskReserve::Restore(uint64_t free_in_tree) {
   const std::lock_guard<std::mutex> lock(mutex_);
   auto file = files_->Open(path(), OpenMode::kCreate);
-  Result<void> done = file ? (*file)->Allocate(bytes_) : tl::unexpected(file.error());
+  Result<void> done = file ? (*file)->Allocate(bytes_) : std::unexpected(file.error());
   if (!done && done.error().code != ErrorCode::kFull) return done;
   made_ = done.has_value();
   full_ = !made_ && free_in_tree < EnoughInTree();

@@ -36,9 +36,9 @@ HighWater::~HighWater() {
 Result<void> HighWater::Read() {
   if (::access(path_.c_str(), F_OK) != 0 && errno == ENOENT) return {};
   auto file = PosixFileSystem()->Open(path_, OpenMode::kExisting);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto bytes = (*file)->ReadAll();
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   is_damaged_ = bytes->size() < sizeof(Words) || !bytes->starts_with(BytesOfWords(kHighWaterMagic));
   if (is_damaged_) return {};
   bytes->copy(reinterpret_cast<char*>(&unmapped_), sizeof(Words));
@@ -62,12 +62,12 @@ Result<void> HighWater::Begin(uint64_t sequence) {
 Result<void> HighWater::Create() {
   const std::string draft = path_ + ".new";
   auto file = PosixFileSystem()->Open(draft, OpenMode::kCreate);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (auto done = (*file)->Write(0, BytesOfWords(unmapped_)); !done) return done;
   if (auto done = (*file)->Sync(); !done) return done;
   if (std::rename(draft.c_str(), path_.c_str()) != 0) return SystemError(draft, "cannot rename");
   file = PosixFileSystem()->Open(path_, OpenMode::kExisting);  // so that errors name it
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   file_ = std::move(*file);
   return PosixFileSystem()->SyncDirectory(directory_);
 }

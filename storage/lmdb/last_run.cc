@@ -58,25 +58,25 @@ std::string ReadBootId() {
 
 Result<std::optional<LastRun>> ReadLastRun(FileSystem* files, const std::string& directory) {
   const auto names = files->List(directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   if (std::find(names->begin(), names->end(), kName) == names->end()) return std::nullopt;
   auto file = files->Open(PathIn(directory), OpenMode::kExisting);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto bytes = (*file)->ReadAll();
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   const auto identity = (*file)->Identity();
-  if (!identity) return tl::unexpected(identity.error());
+  if (!identity) return std::unexpected(identity.error());
   return DecodeLastRun(*bytes, *identity);
 }
 
 Result<void> WriteLastRun(FileSystem* files, const std::string& directory, const LastRun& run) {
   const auto names = files->List(directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   const bool exists = std::find(names->begin(), names->end(), kName) != names->end();
   auto file = files->Open(PathIn(directory), exists ? OpenMode::kExisting : OpenMode::kCreate);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto identity = (*file)->Identity();
-  if (!identity) return tl::unexpected(identity.error());
+  if (!identity) return std::unexpected(identity.error());
   if (auto done = (*file)->Write(0, EncodeLastRun(run, identity->inode)); !done) return done;
   if (auto done = (*file)->Sync(); !done) return done;
   return exists ? Result<void>() : files->SyncDirectory(directory);
@@ -93,7 +93,7 @@ std::string WhatMayBeLost(const LastRun& run, std::string_view boot_now) {
 
 Result<void> RunNotes::Judge(bool has_run, bool tree_is_new) {
   const auto last = ReadLastRun(files_, directory_);
-  if (!last) return tl::unexpected(last.error());
+  if (!last) return std::unexpected(last.error());
   if (last->has_value()) {
     may_have_lost_ = WhatMayBeLost(**last, run_.boot);
     if (tree_is_new) return NoteLoss("tree.mdb is gone");

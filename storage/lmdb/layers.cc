@@ -24,7 +24,7 @@ Result<void> Layers::Load(Tree* tree) {
   tree_ = tree;
   if (auto done = tree_->LoadLeaves(&leaves_); !done) return done;
   const auto records = tree_->CountRecords();
-  if (!records) return tl::unexpected(records.error());
+  if (!records) return std::unexpected(records.error());
   records_ = *records;
   next_page_ = tree_->next_page();
   began_indexed_ = tree_->IsIndexed();
@@ -73,7 +73,7 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
     return Found{*copy, 0};
   }
   auto stored = tree_->Get(position, peek ? kPeekedBytes : SIZE_MAX);
-  if (!stored) return tl::unexpected(stored.error());
+  if (!stored) return std::unexpected(stored.error());
   const std::string_view image = stored->value_or(std::string_view());
   if (peek && image.size() > kPeekedBytes) {
     memo_.reset();
@@ -219,7 +219,7 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, const
     const Source source = image.empty() ? Source::kTree : Source::kCopies;
     auto found = Locate(position, source, true);
     if (found && !memo_.has_value()) found = Locate(position, source);
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     UncountExpiry(*memo_);
   }
   recent_.Forget(position);
@@ -308,7 +308,7 @@ template <typename Visit>
 Result<void> Layers::ScanImages(const Position& first, const Position& last,
                                 const Visit& visit) const {
   auto tree = tree_->Seek(first, last);
-  if (!tree) return tl::unexpected(tree.error());
+  if (!tree) return std::unexpected(tree.error());
   Tree::Cursor& stored = **tree;
   auto fresh = active_->Seek(first, last.slot);
   std::optional<ObjectBuffer::Cursor> old;

@@ -67,7 +67,7 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, const D
   const auto was_damaged = layers_.Set(position, image, due, sequence, std::move(adopted));
   if (!was_damaged) {
     // Without the old record the leaf sums would stay wrong, so Flush must fail.
-    if (state_) state_ = tl::unexpected(was_damaged.error());
+    if (state_) state_ = std::unexpected(was_damaged.error());
     return;
   }
   if (!*was_damaged) return layers_.leaves()->Refine(*this);

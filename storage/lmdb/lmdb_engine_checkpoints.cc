@@ -66,7 +66,7 @@ Result<void> LmdbEngine::CheckpointNow() {
     active_since_ = Clock::now() - bounds_.age;
     if (auto done = WriteLog().and_then([this] { return MoveCheckpoint(); }); !done) return done;
     const auto finished = FinishCheckpoint(Clock::duration::zero());
-    if (!finished) return tl::unexpected(finished.error());
+    if (!finished) return std::unexpected(finished.error());
   } while (HasNews() && !Full());
   return {};
 }
@@ -204,8 +204,8 @@ Result<bool> LmdbEngine::FinishCheckpoint(Clock::duration patience) {
   double progress = 0;
   checkpointer_->set_late(true);
   while (checkpoints_now()) {
-    if (auto done = Failure(); !done) return tl::unexpected(done.error());
-    if (auto done = ServeCheckpointer(); !done) return tl::unexpected(done.error());
+    if (auto done = Failure(); !done) return std::unexpected(done.error());
+    if (auto done = ServeCheckpointer(); !done) return std::unexpected(done.error());
     const auto phase = checkpointer_->phase();
     if (std::exchange(progress, checkpointer_->progress()) != progress) moved = Clock::now();
     if (reserve_->full() && Clock::now() - moved >= patience) return false;

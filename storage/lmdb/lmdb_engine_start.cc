@@ -42,12 +42,12 @@ std::string WhatReplayLost(const ReplayReport& report, const ChangeReplay& chang
 // A segment is made with its header and with spare room. So one that ends in a record was cut.
 Result<bool> IsSegmentWhole(FileSystem* files, const std::string& directory, uint64_t number) {
   const auto names = files->List(directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   if (std::ranges::count(*names, SegmentName(number)) == 0) return false;
   const auto file = files->Open(directory + "/" + SegmentName(number), OpenMode::kExisting);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto bytes = (*file)->Map();
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   return DecodeSegmentHeader(*bytes) && bytes->view().ends_with(std::string(kLogHeadBytes, '\0'));
 }
 
@@ -57,7 +57,7 @@ Result<std::unique_ptr<LmdbEngine>> LmdbEngine::Open(LmdbOptions options) {
   std::unique_ptr<LmdbEngine> engine(new LmdbEngine(std::move(options)));
   if (auto done = engine->Start(); !done) {
     engine->closed_ = true;
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   }
   return engine;
 }
@@ -70,10 +70,10 @@ LmdbEngine::~LmdbEngine() {
 Result<void> LmdbEngine::Start() {
   if (auto done = MakeDirectory(options_.dir); !done) return done;
   auto lock = DirectoryLock::Take(options_.dir);
-  if (!lock) return tl::unexpected(lock.error());
+  if (!lock) return std::unexpected(lock.error());
   lock_.emplace(std::move(*lock));
   auto tree = Tree::Open(options_.dir + "/" + kTreeName, options_.map_bytes);
-  if (!tree) return tl::unexpected(tree.error());
+  if (!tree) return std::unexpected(tree.error());
   tree_ = std::move(*tree);
   tree_->SetCompression(options_.compression);
   swept_flushes_ = tree_->swept_flushes();
@@ -81,7 +81,7 @@ Result<void> LmdbEngine::Start() {
   rewritten_bytes_ = tree_->RewrittenBytes();
   RenewBounds();
   const auto mark = tree_->LoadMark();
-  if (!mark) return tl::unexpected(mark.error());
+  if (!mark) return std::unexpected(mark.error());
   reserve_ = std::make_unique<DiskReserve>(options_.files, options_.dir, options_.reserve_bytes);
   if (auto done = reserve_->Restore(tree_->FreeBytes()); !done) return done;
   if (auto done = RaiseLayout(); !done) return done;
@@ -97,7 +97,7 @@ Result<void> LmdbEngine::RaiseLayout() {
   tree_->EndTurn();
   while (tree_->layout() != kTreeLayout) {
     const auto outcome = tree_->RaiseLayout();
-    if (!outcome) return tl::unexpected(outcome.error());
+    if (!outcome) return std::unexpected(outcome.error());
     if (*outcome == Tree::BatchOutcome::kMapFull) {
       if (auto grown = tree_->Remap(); !grown) return grown;
     } else if (*outcome == Tree::BatchOutcome::kDiskFull) {
@@ -124,7 +124,7 @@ Result<void> LmdbEngine::JudgeFiles(const LogMark& mark) {
   const uint64_t segment = high_water_.NeededSegment();
   if (segment == 0 || segment < mark.segment) return {};
   const auto is_whole = IsSegmentWhole(options_.files, options_.dir, segment);
-  if (!is_whole) return tl::unexpected(is_whole.error());
+  if (!is_whole) return std::unexpected(is_whole.error());
   if (*is_whole) return {};
   return run_notes_.NoteLoss("store/" + SegmentName(segment) + " is gone or cut short");
 }
@@ -154,7 +154,7 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
     return state_;
   });
   tree_->EndTurn();
-  if (!log) return tl::unexpected(log.error());
+  if (!log) return std::unexpected(log.error());
   log_ = std::move(*log);
   base_ = written_ = log_->last_sequence();
   large_.emplace(base_, options_.part_bytes);
@@ -183,7 +183,7 @@ Result<void> LmdbEngine::SaveReplayed(const LogMark& mark) {
   layers_.EndTurn();
   frozen_last_ = mark.sequence;
   checkpointer_->Start(Freeze(mark));
-  return FinishCheckpoint(kFullDiskPatience).map([](bool) {});
+  return FinishCheckpoint(kFullDiskPatience).transform([](bool) {});
 }
 
 void LmdbEngine::MakeCheckpointer() {
@@ -216,7 +216,7 @@ Result<void> LmdbEngine::StartThreads() {
   if (!must_wait) return {};
   // On a full disk the node still starts, and serves reads.
   const auto finished = FinishCheckpoint(kFullDiskPatience);
-  return finished ? Result<void>() : tl::unexpected(finished.error());
+  return finished ? Result<void>() : std::unexpected(finished.error());
 }
 
 Result<void> LmdbEngine::Close() {
@@ -246,7 +246,7 @@ Result<void> LmdbEngine::CheckpointAll() {
     StartCheckpoint({log_->last_sequence(), log_->segment() + 2}, false);
     finished = FinishCheckpoint(kFullDiskPatience);
   }
-  return finished.map([](bool) {});
+  return finished.transform([](bool) {});
 }
 
 }  // namespace cartwheel

@@ -16,7 +16,7 @@
 
 namespace cartwheel {
 
-tl::unexpected<Status> SystemError(const std::string& path, const char* action) {
+std::unexpected<Status> SystemError(const std::string& path, const char* action) {
   const int error = errno;
   const ErrorCode code = error == ENOSPC || error == EDQUOT ? ErrorCode::kFull : ErrorCode::kIo;
   return Error(code, path + ": " + action + ": " + std::strerror(error));
@@ -61,7 +61,7 @@ class PosixFile final : public File {
     Bytes bytes(Bytes::Block(map, [zeros, size](const char*) { ::munmap(zeros, size); }), size);
     for (size_t at = 0; at < size; at += kMappedPartBytes) {
       const auto done = MapPart(at, std::min(kMappedPartBytes, size - at), map + at);
-      if (!done) return tl::unexpected(done.error());
+      if (!done) return std::unexpected(done.error());
     }
     return bytes;
   }
@@ -120,7 +120,7 @@ class PosixFile final : public File {
   Result<void> MapPart(size_t offset, size_t size, char* to) {
     static constexpr std::array<char, 4096> kZeros{};
     const auto part = ReadPart(offset, size);
-    if (!part) return tl::unexpected(part.error());
+    if (!part) return std::unexpected(part.error());
     std::vector<size_t> filled;
     for (size_t at = 0; at < part->size(); at += kZeros.size()) {
       if (part->compare(at, kZeros.size(), kZeros.data(), kZeros.size()) != 0) filled.push_back(at);

@@ -11,6 +11,6 @@ namespace cartwheel {
 FileSystem* PosixFileSystem();
 
 // errno as the error of a File.
-tl::unexpected<Status> SystemError(const std::string& path, const char* action);
+std::unexpected<Status> SystemError(const std::string& path, const char* action);
 
 }  // namespace cartwheel

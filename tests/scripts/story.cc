@@ -342,7 +342,7 @@ class Stage : public WorldObserver {
       if (verb == "set") return ClientOp{0, std::move(put)};
       const std::string& name = line.options.at("ctx");
       auto context = DecodeToken(kSecret, At(key.bytes), name == "none" ? "" : tokens_.at(name));
-      if (!context) return tl::unexpected(context.error());
+      if (!context) return std::unexpected(context.error());
       put.context = *std::move(context);
       return ClientOp{0, std::move(put)};
     }

@@ -76,7 +76,7 @@ Result<void> HashTemplates::Read(RdbInput* input, uint64_t most_bytes) {
     return names.ReadPlain(in);
   });
   if (!taken) {
-    return tl::unexpected(names.is_too_large() ? TooManyNames(most_bytes) : taken.error());
+    return std::unexpected(names.is_too_large() ? TooManyNames(most_bytes) : taken.error());
   }
   // A reader that resumes may meet a template again.
   if (names_.insert_or_assign(id, names.Take()).second) bytes_ += names.bytes();

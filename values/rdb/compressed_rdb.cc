@@ -45,7 +45,7 @@ Result<size_t> CompressedRdb::Fill(std::span<char> room) {
   while (!room.empty() && !has_ended_) {
     const size_t left = room.size();
     const auto ended = expander_.Expand(&unread_, &room);
-    if (!ended) return tl::unexpected(ended.error());
+    if (!ended) return std::unexpected(ended.error());
     has_ended_ = *ended;
     // The expander may hold bytes back, so it needs more only if it has given none.
     if (has_ended_ || !unread_.empty() || room.size() < left) continue;
@@ -66,7 +66,7 @@ Result<size_t> CompressedRdb::Fill(std::span<char> room) {
 
 Result<void> CompressedRdb::Finish(uint64_t rdb_bytes) {
   std::array<char, 1> room{};
-  if (auto more = Fill(room); !more) return tl::unexpected(more.error());
+  if (auto more = Fill(room); !more) return std::unexpected(more.error());
   if (expanded_bytes_ == rdb_bytes) return {};
   return Error(ErrorCode::kCorrupt, "the compressed frame has more bytes behind the RDB");
 }

@@ -16,10 +16,10 @@ constexpr uint64_t kElementBytes = 16;
 // Restoring this many bytes of a stream costs as much work as one element.
 constexpr uint64_t kStreamElementBytes = 64;
 
-tl::unexpected<Status> TooLarge() {
+std::unexpected<Status> TooLarge() {
   return Error(ErrorCode::kTooMany, "the dumped value is too large");
 }
-tl::unexpected<Status> BadFormat() { return Error(ErrorCode::kInvalid, "no value of ours"); }
+std::unexpected<Status> BadFormat() { return Error(ErrorCode::kInvalid, "no value of ours"); }
 
 // A dump has no templates.
 Result<void> WalkCompact(uint8_t type, uint64_t most_bytes, DumpReader* in, VisitElement visit) {

@@ -41,7 +41,8 @@ bool PassArrayElement(DumpReader* in) {
 
 Result<void> SkipItems(RdbInput* input, uint64_t count, bool (*pass)(DumpReader*)) {
   Result<void> passed = input->Expect(count);
-  for (; passed && count > 0; --count) passed = input->Take(pass).map([](std::string_view) {});
+  for (; passed && count > 0; --count)
+    passed = input->Take(pass).transform([](std::string_view) {});
   return passed;
 }
 
@@ -51,7 +52,7 @@ Result<void> SkipModuleFields(RdbInput* input) {
       tag = in->Count();
       return PassModuleField(tag, in);
     });
-    if (!taken) return tl::unexpected(taken.error());
+    if (!taken) return std::unexpected(taken.error());
   }
   return {};
 }
@@ -76,7 +77,7 @@ Result<std::vector<std::string>> FindIndexNames(RdbInput* input) {
       if (tag == 5) text = in->String(&room).substr(0, kMostNameBytes);
       return tag == 2 || tag == 5 || PassModuleField(tag, in);
     });
-    if (!taken) return tl::unexpected(taken.error());
+    if (!taken) return std::unexpected(taken.error());
     if (at == 1) count = number;
     if (tag != 5) {
       if (numbers.size() < 3) numbers.push_back(number);
@@ -101,7 +102,7 @@ Result<void> SkipArray(RdbInput* input) {
     if (has_next == 1) in->Count();
     return has_next <= 1;
   });
-  if (!head) return tl::unexpected(head.error());
+  if (!head) return std::unexpected(head.error());
   return SkipItems(input, elements, PassArrayElement);
 }
 
@@ -112,7 +113,7 @@ bool PassField(DumpReader* in) {
 
 Result<void> SkipPathHash(RdbInput* input) {
   const auto paths = input->TakeOne(&DumpReader::Count);
-  if (!paths) return tl::unexpected(paths.error());
+  if (!paths) return std::unexpected(paths.error());
   Result<void> passed = input->Expect(*paths);
   for (uint64_t left = *paths; passed && left > 0; --left) {
     passed =
@@ -129,14 +130,14 @@ Result<std::vector<std::string>> SkipModuleNote(RdbInput* input) {
   return input->TakeOne(&DumpReader::Count).and_then([input](uint64_t id) {
     const auto is = [id](std::string_view name) { return id == ModuleId(name, id & 1023); };
     if (is("ft_index0")) return FindIndexNames(input);
-    return SkipModuleFields(input).map(
+    return SkipModuleFields(input).transform(
         [&] { return std::vector<std::string>(is("Vk-Search") ? 1 : 0); });
   });
 }
 
 Result<void> SkipKeyNotes(RdbInput* input) {
   const auto classes = input->TakeOne(&DumpReader::Count);
-  if (!classes) return tl::unexpected(classes.error());
+  if (!classes) return std::unexpected(classes.error());
   for (uint64_t left = *classes; left > 0; --left) {
     auto passed = input->TakeOne(&DumpReader::Fixed32).and_then([input](uint32_t) {
       return SkipModuleFields(input);
@@ -172,7 +173,7 @@ std::optional<std::string> ForeignTypeOf(std::string_view dump, uint64_t most_by
 
 Result<ForeignValue> NameForeignValue(RdbFamily family, uint8_t type, RdbInput* input) {
   if (type == kEarlyModuleType) {
-    return input->TakeOne(&DumpReader::Count).map([type](uint64_t id) {
+    return input->TakeOne(&DumpReader::Count).transform([type](uint64_t id) {
       return ForeignValue{type, DescribeModule(id)};
     });
   }

@@ -11,7 +11,7 @@ namespace {
 
 constexpr uint64_t kLeastReadBytes = 256 << 10;
 
-tl::unexpected<Status> CutShort(uint64_t size, uint64_t count, std::string_view things) {
+std::unexpected<Status> CutShort(uint64_t size, uint64_t count, std::string_view things) {
   return Error(ErrorCode::kCorrupt,
                fmt::format("the file is cut short, or a length is damaged: it ends after {} bytes, "
                            "and has no room for {} {}",
@@ -75,7 +75,7 @@ Result<void> RdbInput::Grow(const DumpReader& failed) {
     buffer_.resize(std::min(most, std::max({2 * have, have + kLeastReadBytes, sure})));
     const auto got = source_.read(begin_ + have, std::span(buffer_).subspan(have));
     buffer_.resize(have + got.value_or(0));
-    if (!got) return tl::unexpected(got.error());
+    if (!got) return std::unexpected(got.error());
     if (*got == 0) return CutShort(begin_ + have, failed.wanted(), "more bytes");
   }
   return {};

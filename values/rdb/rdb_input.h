@@ -45,7 +45,7 @@ class RdbInput {
         at_ += taken.size();
         return taken;
       }
-      if (auto grown = Grow(in); !grown) return tl::unexpected(std::move(grown).error());
+      if (auto grown = Grow(in); !grown) return std::unexpected(std::move(grown).error());
     }
   }
   // Reads one thing with a method of DumpReader.
@@ -56,7 +56,7 @@ class RdbInput {
       value = (in->*read)();
       return true;
     });
-    if (!taken) return tl::unexpected(taken.error());
+    if (!taken) return std::unexpected(taken.error());
     return value;
   }
   // Fails if the rest of the file is too short for this many items.

@@ -35,14 +35,14 @@ Result<void> TakeString(RdbInput* input, std::string* text) {
     if (read.data() != text->data()) text->assign(read);
     return true;
   });
-  if (!taken) return tl::unexpected(taken.error());
+  if (!taken) return std::unexpected(taken.error());
   return {};
 }
 
 Result<void> SkipCounts(RdbInput* input, uint64_t counts) {
   for (; counts > 0; --counts) {
     if (auto count = input->TakeOne(&DumpReader::Count); !count) {
-      return tl::unexpected(count.error());
+      return std::unexpected(count.error());
     }
   }
   return {};
@@ -57,7 +57,7 @@ Result<void> SkipSlotImport(RdbInput* input) {
       });
 }
 
-tl::unexpected<Status> Unsupported(std::string_view what) {
+std::unexpected<Status> Unsupported(std::string_view what) {
   return Error(ErrorCode::kInvalid, fmt::format("Cartwheel cannot load {}", what));
 }
 
@@ -78,7 +78,7 @@ Result<void> RdbReader::Next(RdbEntry* entry) {
     if (read) return {};
     failure_ = Located(std::move(read).error());
   }
-  return tl::unexpected(*failure_);
+  return std::unexpected(*failure_);
 }
 
 Status RdbReader::Located(Status status) const {
@@ -101,19 +101,20 @@ Result<void> RdbReader::OpenIfCompressed() {
     if (!ahead.ok()) *in = ahead;
     return true;
   });
-  if (!peeked && peeked.error().code != ErrorCode::kCorrupt) return tl::unexpected(peeked.error());
+  if (!peeked && peeked.error().code != ErrorCode::kCorrupt) return std::unexpected(peeked.error());
   if (!envelope.starts_with(kCompressedRdbMagic)) return {};
-  return CompressedRdb::Open(envelope, file_).map([this](std::unique_ptr<CompressedRdb> opened) {
-    compressed_ = std::move(opened);
-    input_ =
-        RdbInput({std::bind_front(&CompressedRdb::Read, compressed_.get())}, limits_.most_bytes);
-  });
+  return CompressedRdb::Open(envelope, file_)
+      .transform([this](std::unique_ptr<CompressedRdb> opened) {
+        compressed_ = std::move(opened);
+        input_ = RdbInput({std::bind_front(&CompressedRdb::Read, compressed_.get())},
+                          limits_.most_bytes);
+      });
 }
 
 Result<void> RdbReader::ReadHeader() {
   const auto header = input_.Take([](DumpReader* in) { return !in->Raw(kHeaderBytes).empty(); });
   if (!header && (compressed_ || header.error().code != ErrorCode::kCorrupt))
-    return tl::unexpected(header.error());
+    return std::unexpected(header.error());
   const auto of_redis = VersionAfter("REDIS", header.value_or(""));
   const auto version = of_redis ? of_redis : VersionAfter("VALKEY", header.value_or(""));
   family_ = of_redis ? RdbFamily::kRedis : RdbFamily::kValkey;
@@ -168,19 +169,19 @@ Result<void> RdbReader::ReadOpcode(uint8_t opcode, RdbEntry* entry) {
       Complete(RdbEntry::Kind::kLibrary, entry);
       return TakeString(&input_, &entry->text);
     case kRdbExpiryMs:
-      return input_.TakeOne(&DumpReader::Fixed64).map([&](uint64_t ms) {
+      return input_.TakeOne(&DumpReader::Fixed64).transform([&](uint64_t ms) {
         expire(static_cast<int64_t>(ms));
       });
     case kRdbExpirySeconds:
-      return input_.TakeOne(&DumpReader::Fixed32).map([&](uint32_t seconds) {
+      return input_.TakeOne(&DumpReader::Fixed32).transform([&](uint32_t seconds) {
         expire(int64_t{1000} * static_cast<int32_t>(seconds));
       });
-    case kRdbFrequency: return input_.TakeOne(&DumpReader::Byte).map([](uint8_t) {});
+    case kRdbFrequency: return input_.TakeOne(&DumpReader::Byte).transform([](uint8_t) {});
     case kRdbIdle: return SkipCounts(&input_, 1);
     case kRdbResize: return SkipCounts(&input_, 2);
     case kRdbSlotInfo: return SkipCounts(&input_, 3);
     case kRdbModuleAux:
-      return SkipModuleNote(&input_).map([&](std::vector<std::string> indexes) {
+      return SkipModuleNote(&input_).transform([&](std::vector<std::string> indexes) {
         if (!indexes.empty()) Complete(RdbEntry::Kind::kForeignIndexes, entry);
         entry->indexes = std::move(indexes);
       });
@@ -208,7 +209,7 @@ void RdbReader::Complete(RdbEntry::Kind kind, RdbEntry* entry) {
 
 Result<void> RdbReader::ReadDatabase() {
   const auto db = input_.TakeOne(&DumpReader::Count);
-  if (!db) return tl::unexpected(db.error());
+  if (!db) return std::unexpected(db.error());
   if (*db > INT32_MAX) return Error(ErrorCode::kCorrupt, "a database's number is damaged");
   db_ = static_cast<uint32_t>(*db);
   return {};
@@ -265,7 +266,7 @@ Result<void> RdbReader::ReadModuleKey(RdbEntry* entry) {
     value = *std::move(read);
     return true;
   });
-  if (!taken) return tl::unexpected(taken.error());
+  if (!taken) return std::unexpected(taken.error());
   if (!value.foreign.empty()) return ReadForeignKey({kDumpedModule, value.foreign, true}, entry);
   cutter_.emplace(std::move(value), limits_);
   return {};
@@ -322,7 +323,7 @@ Result<void> RdbReader::ReadChecksum() {
   if (version_ < kFirstWithChecksum) return {};
   const uint64_t sum = input_.Checksum();
   const auto stated = input_.TakeOne(&DumpReader::Fixed64);
-  if (!stated) return tl::unexpected(stated.error());
+  if (!stated) return std::unexpected(stated.error());
   if (*stated == 0 || *stated == sum || from_.offset != 0) return {};
   return Error(ErrorCode::kCorrupt,
                fmt::format("the checksum is wrong: the file says {:016x}, its bytes give {:016x}",
@@ -344,7 +345,7 @@ Result<uint64_t> CheckRdb(RdbSource source, const OnRdbEntry& on_entry, RdbLimit
   do {
     auto read = reader.Next(&entry);
     if (read && on_entry) read = on_entry(entry, reader.offset());
-    if (!read) return tl::unexpected(std::move(read).error());
+    if (!read) return std::unexpected(std::move(read).error());
   } while (entry.kind != RdbEntry::Kind::kEnd);
   return reader.offset();
 }

@@ -45,7 +45,7 @@ Result<void> ValueCutter::Next(RdbInput* input, const HashTemplates& templates, 
       head_ = ReadItemsHead(form_, in);
       return true;
     });
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     if (auto fits = input->Expect(head_.items); !fits) return fits;
   }
   return form_.type == DumpedType::kStream ? CutStream(input, part) : CutElements(input, part);
@@ -57,7 +57,7 @@ Result<void> ValueCutter::CutString(RdbInput* input, ValuePart* part) const {
     in->String(&room);
     return true;
   });
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   DumpWriter out(form_.stored);
   out.Reserve(bytes->size());
   out.Raw(*bytes);
@@ -95,7 +95,7 @@ Result<void> ValueCutter::CutElements(RdbInput* input, ValuePart* part) {
   for (; head_.items > 0 && tally.bytes < limits_.part_bytes; --head_.items) {
     const uint64_t known = tally.elements;
     const auto item = input->Take([&](DumpReader* in) { return WalkItem(form_, head, in, visit); });
-    if (!item) return tl::unexpected(item.error());
+    if (!item) return std::unexpected(item.error());
     if (tally.elements == known) continue;
     items.append(*item);
     ++head.items;
@@ -132,7 +132,7 @@ Result<void> ValueCutter::CutCompactHash(RdbInput* input, const HashTemplates& t
   while (!hash.done() && tally.bytes < limits_.part_bytes) {
     const auto item =
         input->Take([&](DumpReader* in) { return hash.WalkItem(templates, in, visit); });
-    if (!item) return tl::unexpected(hash.failure().value_or(item.error()));
+    if (!item) return std::unexpected(hash.failure().value_or(item.error()));
   }
   part->end = position_ += tally.elements;
   part->is_last = hash.done();
@@ -151,7 +151,7 @@ Result<void> ValueCutter::CutStream(RdbInput* input, ValuePart* part) {
       tail_ = ReadStreamTail(form_.stored, position_, in);
       return tail_.has_value();
     });
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
   }
   piece.last = tail_ ? tail_->last : last_entry_.value_or(StreamId());
   piece.added = tail_ ? tail_->added : position_;
@@ -176,7 +176,7 @@ Result<void> ValueCutter::ReadEntries(RdbInput* input, DumpedStream* piece) {
       bytes += node_bytes.value_or(0);
       return node_bytes && (entries.empty() || last_entry_ < entries.front().id);
     });
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
   }
   if (!entries.empty()) last_entry_ = entries.back().id;
   position_ += entries.size();

@@ -61,7 +61,7 @@ Result<void> MayWish(const OwnRing& ring, const Wish& wish) {
     });
   }
   const Result<ClusterState> next = WithWish(ring, wish, 0, 0);
-  if (!next) return tl::unexpected(next.error());
+  if (!next) return std::unexpected(next.error());
   return {};
 }
 

@@ -76,7 +76,7 @@ bool Home::Join(const NodeStep& step, Operation* op, Round::Entry&& entry) {
       refusal.outcome.reply = "malformed program";
     } else if (is_sealed) {
       refusal.status = ProgramStatus::kBusy;
-      refusal.outcome.reply = LocalWrites::Sealed().value().message;
+      refusal.outcome.reply = LocalWrites::Sealed().error().message;
     } else {
       refusal.status = ProgramStatus::kScattered;
     }

@@ -67,7 +67,8 @@ Result<uint64_t> Unstored::Store(NodeContext* context, const Now& now) {
   for (size_t i = 0; i < writes_.size(); ++i) {
     const Result<uint64_t> stored =
         context->local_writes.StoreOwn(KeyOf(i), EncodedOf(i), &writes_[i], now);
-    if (after) after = stored.map([&](uint64_t sequence) { return std::max(*after, sequence); });
+    if (after)
+      after = stored.transform([&](uint64_t sequence) { return std::max(*after, sequence); });
   }
   writes_.Clear();
   return after;

@@ -65,7 +65,7 @@ Result<VersionHead> Confirmation::HeadHere(const KeyRef& key, const Operation& o
   if (op.hint_for == 0) return context_->replica.Head(key);
   StoredVersion kept;
   auto loaded = context_->replica.LoadKept(key, context_->ring->Replicas(key.position.slot), &kept);
-  if (!loaded) return tl::unexpected(std::move(loaded.error()));
+  if (!loaded) return std::unexpected(std::move(loaded.error()));
   return kept;
 }
 

@@ -48,7 +48,7 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   for (size_t i = 0; i < round.places.size() && !context_->state->strict.empty(); ++i) {
     if (!context_->state->IsStrict(round.KeyAt(i).db)) continue;
     const Key key = round.KeyAt(i).Copy();
-    return OnUnreadable(step, op, key, LocalWrites::OnlyByBatch().value());
+    return OnUnreadable(step, op, key, LocalWrites::OnlyByBatch().error());
   }
   if (round.is_batched() && MayWakeClients(round)) round.Unfold();
   if (RoundVerdict verdict = checks_.Admit(step, op); !verdict.goes_on()) return verdict;

@@ -14,11 +14,11 @@ namespace {
 
 constexpr int64_t kSwitchPollUs = 5000;
 
-tl::unexpected<Status> NoSwitch(std::string why) {
+std::unexpected<Status> NoSwitch(std::string why) {
   return Error(ErrorCode::kInvalid, std::move(why));
 }
 
-tl::unexpected<Status> NeedsMember(NodeId node) {
+std::unexpected<Status> NeedsMember(NodeId node) {
   return NoSwitch(fmt::format(
       "a switch needs all members, and node {} is down: start it, or take it out with DYN.REMOVE",
       FormatNodeId(node)));
@@ -35,7 +35,7 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const StrictOperation
     return std::deque<Stage>{ForceCheck::kMayHelp, StrictMode::kOn};
   }
   if (const auto may = MaySwitchStrict(state, operation.db); !may)
-    return tl::unexpected(may.error());
+    return std::unexpected(may.error());
   if (mode == StrictMode::kOff && !operation.on) return std::deque<Stage>();
   if (operation.on)
     return std::deque<Stage>{kPrepare, StrictMode::kHeld, kEndWork, kHandOver,
@@ -53,7 +53,7 @@ Result<std::deque<SwitchDriver::Stage>> SwitchDriver::Plan(const LayoutOperation
   const ClusterState& state = context_->whole();
   if (state.settings.keys.together.Contains(db) == together && !flushes) return std::deque<Stage>();
   if (const auto may = MayChangeLayout(state, db, together); !may)
-    return tl::unexpected(may.error());
+    return std::unexpected(may.error());
   // The first search only spares the clients of a database in use a pause.
   std::deque<Stage> stages{kTellMode, kFindKey, kClose,   kDrain,
                            kSendOn,   kSeal,    kFindKey, together ? kTogether : kSpread,
@@ -211,7 +211,9 @@ Result<bool> SwitchDriver::Judge(SwitchStep asked) {
     // FORCE also drops siblings, so their error comes before one that asks for FORCE.
     if (keys == 0 && operation.on && !operation.force) {
       const ClusterState& whole = context_->whole();
-      return HasCopiesForStrict(whole, VotingSiteOf(whole, operation.db)).map([] { return true; });
+      return HasCopiesForStrict(whole, VotingSiteOf(whole, operation.db)).transform([] {
+        return true;
+      });
     }
     if (keys == 0 || operation.force) return true;
     if (!operation.on) {
@@ -309,7 +311,7 @@ void SwitchDriver::Work(const NodeStep& step, AskSelf ask_self, Check check_forc
                                  : check != nullptr
                                      ? check_force(switch_->db, *check, &switch_->wait)
                                      : Survey(step, std::get<SwitchStep>(stage), ask_self);
-    if (!is_over) return End(step, tl::unexpected(is_over.error()));
+    if (!is_over) return End(step, std::unexpected(is_over.error()));
     if (!*is_over) return;
     if (stage == Stage(ForceCheck::kMayHelp) && context_->epoch() != switch_->epoch)
       return End(step, NoSwitch("another change of the ring came between: try again"));

@@ -19,7 +19,7 @@ class JsonPathParser {
  public:
   explicit JsonPathParser(std::string_view text) : text_(text), rest_(text) {}
 
-  tl::expected<JsonPath, std::string> Run() {
+  std::expected<JsonPath, std::string> Run() {
     if (text_.size() > kMostBytes) Fail("at most 65536 bytes");
     JsonPath path;
     if (!IsLegacyPath(text_)) {
@@ -29,7 +29,7 @@ class JsonPathParser {
     }
     Segments(&path.segments);
     if (!rest_.empty()) Fail("'.' or '['");
-    if (!error_.empty()) return tl::make_unexpected(std::move(error_));
+    if (!error_.empty()) return std::unexpected(std::move(error_));
     return path;
   }
 
@@ -227,7 +227,7 @@ bool JsonPath::IsSingular() const {
   });
 }
 
-tl::expected<JsonPath, std::string> ParseJsonPath(std::string_view text) {
+std::expected<JsonPath, std::string> ParseJsonPath(std::string_view text) {
   if (IsRootPath(text)) return JsonPath();
   return JsonPathParser(text).Run();
 }

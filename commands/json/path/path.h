@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace cartwheel {
@@ -66,6 +66,6 @@ constexpr bool IsLegacyPath(std::string_view text) {
   return text != "$" && !text.starts_with("$.") && !text.starts_with("$[");
 }
 // The error is a whole line.
-tl::expected<JsonPath, std::string> ParseJsonPath(std::string_view text);
+std::expected<JsonPath, std::string> ParseJsonPath(std::string_view text);
 
 }  // namespace cartwheel

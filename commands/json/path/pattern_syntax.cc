@@ -35,10 +35,10 @@ class PatternRewriter : private PatternReader {
   PatternRewriter(std::string_view pattern, CountedGroups groups)
       : PatternReader(pattern), counted_(groups) {}
 
-  tl::expected<RewrittenPattern, PatternFault> Run() {
+  std::expected<RewrittenPattern, PatternFault> Run() {
     while (!rest().empty()) Item();
     if (!groups_.empty()) Fail("missing )");
-    if (fault()) return tl::make_unexpected(*fault());
+    if (fault()) return std::unexpected(*fault());
     Here();
     return std::move(out_);
   }
@@ -269,8 +269,8 @@ class PatternRewriter : private PatternReader {
 
 }  // namespace
 
-tl::expected<RewrittenPattern, PatternFault> RewritePattern(std::string_view pattern,
-                                                            CountedGroups groups) {
+std::expected<RewrittenPattern, PatternFault> RewritePattern(std::string_view pattern,
+                                                             CountedGroups groups) {
   return PatternRewriter(pattern, groups).Run();
 }
 

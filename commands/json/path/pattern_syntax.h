@@ -7,9 +7,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace cartwheel {
@@ -42,7 +42,7 @@ struct PatternFault {
 };
 
 // PCRE2 finds the unknown names of scripts.
-tl::expected<RewrittenPattern, PatternFault> RewritePattern(std::string_view pattern,
-                                                            CountedGroups groups);
+std::expected<RewrittenPattern, PatternFault> RewritePattern(std::string_view pattern,
+                                                             CountedGroups groups);
 
 }  // namespace cartwheel

@@ -195,13 +195,13 @@ class JsonCompactor {
 
 }  // namespace
 
-tl::expected<CompactText, std::string> ParseJson(std::string_view text, WorkMeter* meter) {
+std::expected<CompactText, std::string> ParseJson(std::string_view text, WorkMeter* meter) {
   JsonCompactor compactor(text, meter);
   if (CheckJsonInPieces(text, meter) && compactor.Run()) return compactor.Take();
   std::string line = WhyNoJson(text, meter);
   // A library refuses a right text only for lack of memory.
   if (line.empty()) line = "OOM not enough memory to parse this JSON";
-  return tl::make_unexpected(std::move(line));
+  return std::unexpected(std::move(line));
 }
 
 }  // namespace cartwheel

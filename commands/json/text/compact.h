@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "base/work_meter.h"
 
@@ -22,6 +22,6 @@ struct CompactText {
 };
 
 // The error is a whole line. The meter may pause, and may be nullptr.
-tl::expected<CompactText, std::string> ParseJson(std::string_view text, WorkMeter* meter);
+std::expected<CompactText, std::string> ParseJson(std::string_view text, WorkMeter* meter);
 
 }  // namespace cartwheel

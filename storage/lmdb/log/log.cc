@@ -23,17 +23,17 @@ constexpr uint64_t kSlackPart = 32;
 Result<Segment> MakeSegment(const SegmentPlan& plan) {
   const std::string path = plan.directory + "/" + SegmentName(plan.number);
   auto file = plan.files->Open(path, OpenMode::kCreate);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (auto done = (*file)->Allocate(plan.bytes); !done) {
     // The file may have got a part of its room, which other files need now.
     if (done.error().code == ErrorCode::kFull) (void)plan.files->Remove(path);
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   }
   const std::string header = EncodeSegmentHeader({plan.number, plan.salt});
-  if (auto done = (*file)->Write(0, header); !done) return tl::unexpected(done.error());
-  if (auto done = (*file)->Sync(); !done) return tl::unexpected(done.error());
+  if (auto done = (*file)->Write(0, header); !done) return std::unexpected(done.error());
+  if (auto done = (*file)->Sync(); !done) return std::unexpected(done.error());
   if (auto done = plan.files->SyncDirectory(plan.directory); !done) {
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   }
   return Segment{plan.number, plan.bytes, std::move(*file)};
 }
@@ -41,12 +41,12 @@ Result<Segment> MakeSegment(const SegmentPlan& plan) {
 Result<std::unique_ptr<Log>> Log::Open(LogOptions options, const LogMark& mark,
                                        const LogVisitor& visit) {
   auto report = ReplayLog(options.files, options.directory, mark, options.recover, visit);
-  if (!report) return tl::unexpected(report.error());
+  if (!report) return std::unexpected(report.error());
   std::unique_ptr<Log> log(new Log(std::move(options), std::move(*report)));
   log->active_.number = log->report_.last_segment + 1;
   const auto begun = log->BeginSegment();
   log->full_ = !begun && begun.error().code == ErrorCode::kFull;
-  if (!begun && !log->full_) return tl::unexpected(begun.error());
+  if (!begun && !log->full_) return std::unexpected(begun.error());
   return log;
 }
 
@@ -57,7 +57,7 @@ Result<void> Log::BeginSegment() {
     options_.make_room();
     segment = MakeSegment(plan);
   }
-  if (!segment) return tl::unexpected(segment.error());
+  if (!segment) return std::unexpected(segment.error());
   active_ = std::move(*segment);
   return {};
 }

@@ -86,10 +86,10 @@ class Replay {
 };
 
 Result<ReplayReport> Replay::Run() {
-  if (auto done = ListSegments(); !done) return tl::unexpected(done.error());
-  if (auto done = FindSalt(); !done) return tl::unexpected(done.error());
+  if (auto done = ListSegments(); !done) return std::unexpected(done.error());
+  if (auto done = FindSalt(); !done) return std::unexpected(done.error());
   while (place_.index < numbers_.size() && !cut_.has_value()) {
-    if (auto done = ReadSegment(); !done) return tl::unexpected(done.error());
+    if (auto done = ReadSegment(); !done) return std::unexpected(done.error());
   }
   // Nothing has left the node that depends on an unfinished group.
   if (group_) {
@@ -103,7 +103,7 @@ Result<ReplayReport> Replay::Run() {
 
 Result<void> Replay::ListSegments() {
   auto names = files_->List(directory_);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   report_.last_segment = mark_.segment;
   for (const std::string& name : *names) {
     const auto number = SegmentNumber(name);
@@ -125,9 +125,9 @@ Result<void> Replay::Load(size_t index) {
   if (group_) group_->segments.push_back(std::move(bytes_));
   bytes_ = Bytes();
   auto file = files_->Open(PathOf(index), OpenMode::kExisting);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   auto bytes = (*file)->Map();
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   bytes_ = std::move(*bytes);
   loaded_ = index;
   return {};
@@ -278,7 +278,7 @@ Result<void> Replay::CutAndSync() {
   for (size_t index = 0; index < numbers_.size(); ++index) {
     if (!holds_records_[index]) continue;
     auto file = files_->Open(PathOf(index), OpenMode::kExisting);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     if (cut_.has_value() && cut_->index == index) {
       if (auto done = (*file)->Truncate(cut_->offset); !done) return done;
     }
@@ -295,17 +295,17 @@ Result<ReplayReport> ReplayLog(FileSystem* files, const std::string& directory, 
   Replay replay(files, directory, mark, recover, visit);
   auto report = replay.Run();
   if (!report) return report;
-  if (auto done = replay.CutAndSync(); !done) return tl::unexpected(done.error());
+  if (auto done = replay.CutAndSync(); !done) return std::unexpected(done.error());
   return report;
 }
 
 Result<void> SyncLog(FileSystem* files, const std::string& directory) {
   const auto names = files->List(directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   for (const std::string& name : *names) {
     if (!SegmentNumber(name)) continue;
     const auto file = files->Open(directory + "/" + name, OpenMode::kExisting);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     if (auto done = (*file)->Sync(); !done) return done;
   }
   return {};

@@ -55,14 +55,14 @@ Result<void> LogSyncer::WaitSynced(uint64_t sequence) {
   wanted_ = std::max(wanted_, sequence);
   changed_.notify_all();
   changed_.wait(lock, [&] { return synced_ >= sequence || failed_; });
-  if (failed_) return tl::unexpected(failure_);
+  if (failed_) return std::unexpected(failure_);
   return {};
 }
 
 Result<void> LogSyncer::state() {
   if (!failed_.load(std::memory_order_relaxed)) return {};
   const std::lock_guard<std::mutex> lock(mutex_);
-  return tl::unexpected(failure_);
+  return std::unexpected(failure_);
 }
 
 bool LogSyncer::Due() const {

@@ -170,7 +170,7 @@ Result<bool> Tree::CompressRested(std::chrono::seconds rest_time, RowName* from)
     }
     return error == 0 ? plain.Finish() : error;
   });
-  return outcome.map([&](BatchOutcome end) { return end == BatchOutcome::kDone && next; });
+  return outcome.transform([&](BatchOutcome end) { return end == BatchOutcome::kDone && next; });
 }
 
 }  // namespace cartwheel

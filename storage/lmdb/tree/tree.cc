@@ -27,7 +27,7 @@ Result<void> ReserveLockFile(const std::string& path) {
   struct stat info;
   if (::stat(path.c_str(), &info) == 0 && info.st_size > 0) return {};
   const auto file = PosixFileSystem()->Open(path, OpenMode::kCreate);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return (*file)->Allocate(kLockBytes);
 }
 
@@ -133,7 +133,7 @@ int OpenTreeEnvironment(const std::string& path, uint64_t map_bytes, MDB_env** e
   return mdb_env_open(*env, path.c_str(), MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD, 0600);
 }
 
-tl::unexpected<Status> TreeError(const std::string& path, const char* action, int error) {
+std::unexpected<Status> TreeError(const std::string& path, const char* action, int error) {
   ErrorCode code = ErrorCode::kIo;
   if (error == ENOSPC || error == EDQUOT) code = ErrorCode::kFull;
   if (error == MDB_INVALID || error == MDB_CORRUPTED || error == MDB_PAGE_NOTFOUND ||
@@ -169,7 +169,7 @@ Result<void> CheckNotLater(const std::string& path, uint64_t format) {
   return {};
 }
 
-tl::unexpected<Status> Tree::Handles::Fail(const char* action, int error) const {
+std::unexpected<Status> Tree::Handles::Fail(const char* action, int error) const {
   return TreeError(path, action, error);
 }
 
@@ -257,8 +257,8 @@ Tree::~Tree() = default;
 Result<std::unique_ptr<Tree>> Tree::Open(const std::string& path, uint64_t map_bytes) {
   auto handles = std::make_unique<Handles>();
   handles->path = path;
-  if (auto done = handles->OpenEnvironment(map_bytes); !done) return tl::unexpected(done.error());
-  if (auto done = handles->OpenDatabases(); !done) return tl::unexpected(done.error());
+  if (auto done = handles->OpenEnvironment(map_bytes); !done) return std::unexpected(done.error());
+  if (auto done = handles->OpenDatabases(); !done) return std::unexpected(done.error());
   return std::unique_ptr<Tree>(new Tree(std::move(handles)));
 }
 
@@ -285,7 +285,7 @@ void Tree::EndTurn() {
 }
 
 Result<std::optional<std::string_view>> Tree::Get(const Position& position, size_t wanted) {
-  if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
+  if (auto done = BeginRead(); !done) return std::unexpected(done.error());
   PositionKey encoded(position);
   MDB_val key = encoded.value();
   MDB_val value;
@@ -367,7 +367,7 @@ Result<void> Tree::Remap() {
 }
 
 Result<LogMark> Tree::LoadMark() {
-  if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
+  if (auto done = BeginRead(); !done) return std::unexpected(done.error());
   MDB_val key = ValueOf(kMarkKey);
   MDB_val value;
   const int error = Guarded([&] { return mdb_get(handles_->read, handles_->meta, &key, &value); });
@@ -401,7 +401,7 @@ Result<void> Tree::LoadLeaves(LeafTable* leaves) {
 }
 
 Result<uint64_t> Tree::CountRecords() {
-  if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
+  if (auto done = BeginRead(); !done) return std::unexpected(done.error());
   MDB_stat stat;
   const int error = mdb_stat(handles_->read, handles_->data, &stat);
   if (error != 0) return handles_->Fail("cannot read", error);
@@ -440,7 +440,7 @@ uint64_t Tree::FreeBytes() const {
 }
 
 Result<std::unique_ptr<Tree::Cursor>> Tree::Seek(const Position& first, const Position& last) {
-  if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
+  if (auto done = BeginRead(); !done) return std::unexpected(done.error());
   MDB_cursor* opened = nullptr;
   const int error = mdb_cursor_open(handles_->read, handles_->DatabaseOf(first), &opened);
   if (error != 0) return handles_->Fail("cannot read", error);
@@ -448,7 +448,7 @@ Result<std::unique_ptr<Tree::Cursor>> Tree::Seek(const Position& first, const Po
   PositionKey key(first);
   cursor->last_ = last;
   if (auto done = cursor->Move(MDB_SET_RANGE, {key.bytes, kPositionBytes}); !done) {
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   }
   return cursor;
 }

@@ -27,7 +27,7 @@ inline constexpr std::string_view kMarkKey = "mark";
 // LMDB has no code of its own for a page that cannot be read or makes no sense.
 inline constexpr int kBadPage = MDB_CORRUPTED;
 
-tl::unexpected<Status> TreeError(const std::string& path, const char* action, int error);
+std::unexpected<Status> TreeError(const std::string& path, const char* action, int error);
 // Lets Guarded catch the faults and the assertions of this environment.
 void GuardPages(MDB_env* env);
 // Refuses a cut file: reading a page beyond its end would end the process with a signal.
@@ -165,7 +165,7 @@ struct Tree::Handles {
   }
   bool compresses() const { return wants_compression; }
   MDB_dbi DatabaseOf(const Position& position) const { return IsHint(position) ? hints : data; }
-  tl::unexpected<Status> Fail(const char* action, int error) const;
+  std::unexpected<Status> Fail(const char* action, int error) const;
   // Calls `use` in a read transaction of its own. Returns 0, or LMDB's error.
   int WithCursor(MDB_dbi table, const std::function<void(MDB_cursor*)>& use) const;
   int Commit(MDB_txn* txn) const;

@@ -161,7 +161,7 @@ Result<size_t> Tree::SweepPages(const FilesInUse& in_use) {
       }
       return failed;
     });
-    if (!outcome) return tl::unexpected(outcome.error());
+    if (!outcome) return std::unexpected(outcome.error());
     if (*outcome != BatchOutcome::kDone) return 0;
   }
   tree.has_loose = has_more || budget == 0;

@@ -24,7 +24,7 @@ Result<std::unique_ptr<TreeReader>> TreeReader::Open(const std::string& path) {
   error = mdb_env_open(reader->env_, path.c_str(), MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK, 0);
   if (error != 0) return TreeError(path, "cannot open", error);
   if (auto whole = CheckLength(reader->env_, path, info.st_size); !whole) {
-    return tl::unexpected(whole.error());
+    return std::unexpected(whole.error());
   }
   error = mdb_txn_begin(reader->env_, nullptr, MDB_RDONLY, &reader->txn_);
   if (error != 0) return TreeError(path, "cannot open", error);
@@ -64,7 +64,7 @@ Result<uint64_t> TreeReader::Count(const char* table) {
 
 Result<void> TreeReader::ForEach(const char* table, const Visitor& visit) {
   const Result<uint64_t> count = Count(table);
-  if (!count) return tl::unexpected(count.error());
+  if (!count) return std::unexpected(count.error());
   if (*count == 0) return {};
   MDB_dbi opened = 0;
   MDB_cursor* cursor = nullptr;

@@ -89,7 +89,7 @@ class RingBackup : public testing::Test {
         ring_.Run(1);
       }
       if (const auto* failure = std::get_if<Status>(&answers[id].result)) {
-        return tl::unexpected(*failure);
+        return std::unexpected(*failure);
       }
       const BackupAnswer& part = std::get<BackupAnswer>(answers[id].result);
       file += part.bytes;
@@ -113,7 +113,7 @@ class RingBackup : public testing::Test {
       }
       return {};
     };
-    return CheckRdb(SourceOfBytes(file), add).map([&keys](uint64_t) { return keys; });
+    return CheckRdb(SourceOfBytes(file), add).transform([&keys](uint64_t) { return keys; });
   }
 
   const Key bank_ = {1, "0"};  // its database stays together

@@ -28,11 +28,11 @@ Result<JournalKeys> JournalKeysIn(std::string_view file) {
       return Error(ErrorCode::kInvalid, "a key comes twice");
     if (entry.db != kMainDb || !entry.name.starts_with(kJournalKey)) return {};
     auto value = DumpedValue::Read(entry.part.dump, UINT64_MAX);
-    if (!value) return tl::unexpected(value.error());
+    if (!value) return std::unexpected(value.error());
     keys[entry.name] += value->text();
     return {};
   };
-  return CheckRdb(SourceOfBytes(file), add).map([&keys](uint64_t) { return keys; });
+  return CheckRdb(SourceOfBytes(file), add).transform([&keys](uint64_t) { return keys; });
 }
 
 }  // namespace

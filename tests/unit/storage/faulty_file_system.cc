@@ -7,7 +7,7 @@
 namespace cartwheel {
 namespace {
 
-tl::unexpected<Status> Dead(const std::string& path) {
+std::unexpected<Status> Dead(const std::string& path) {
   return Error(ErrorCode::kIo, path + ": injected failure");
 }
 

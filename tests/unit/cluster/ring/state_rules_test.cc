@@ -19,7 +19,7 @@ Result<void> Judge(const ClusterState& known, const ClusterState& sent, int64_t 
   std::string bytes;
   EncodeState(sent, &bytes);
   const Result<ClusterState> state = DecodeState(bytes);
-  if (!state) return tl::unexpected(state.error());
+  if (!state) return std::unexpected(state.error());
   return CheckFollows(known, *state, latest_ms);
 }
 

@@ -12,7 +12,7 @@ namespace {
 Result<DataDirectory> OpenAndClaim(std::string path) {
   Result<DataDirectory> directory = DataDirectory::Open(std::move(path));
   if (!directory) return directory;
-  if (const auto claimed = directory->Claim(); !claimed) return tl::unexpected(claimed.error());
+  if (const auto claimed = directory->Claim(); !claimed) return std::unexpected(claimed.error());
   return directory;
 }
 

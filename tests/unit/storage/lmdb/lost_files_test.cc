@@ -38,11 +38,11 @@ class LostFilesTest : public LmdbEngineTest {
     engine_.reset();
     control_.emplace(PosixFileSystem(), options_.dir, kControlRoom);
     const auto image = control_->Read();
-    if (!image) return tl::unexpected(image.error());
+    if (!image) return std::unexpected(image.error());
     image_ = *image;
     options_.control_version = control_->number();
     auto engine = LmdbEngine::Open(options_);
-    if (!engine) return tl::unexpected(engine.error());
+    if (!engine) return std::unexpected(engine.error());
     engine_ = std::move(*engine);
     return {};
   }
