@@ -1,7 +1,13 @@
 cmake_minimum_required(VERSION 4.4)
 project(cartwheel LANGUAGES C CXX)
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  # clang would take the C++ library of the distribution's GCC, which may be too old.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc
+                  COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
+  string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_folder}")
+elseif(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
   message(FATAL_ERROR "Cartwheel needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is "
           "${CMAKE_CXX_COMPILER_VERSION}. Name another in CXX, and remove ${CMAKE_BINARY_DIR}.")
 endif()

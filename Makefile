@@ -1,4 +1,5 @@
-# The entry points of this repository. A fresh Debian 12 or 13 needs only `make run` and `make test`.
+# The entry points of this repository. With GCC 16 and CMake 4.4, a fresh Debian 12 or 13 needs only
+# `make run` and `make test`.
 SYSTEM := $(shell uname -s)
 ifneq ($(SYSTEM),Linux)
 $(error Cartwheel builds only on Linux, and this is $(subst Darwin,macOS,$(SYSTEM)). Run it with Docker Compose: see deploy/compose.yaml)
@@ -181,9 +182,9 @@ instructions:
 # CMake forgets all options when a directory's compiler changes, so such a directory must go.
 asan:
 	@scripts/install-deps
-	@grep -qs '^CMAKE_CXX_COMPILER:.*clang' build-asan/CMakeCache.txt || rm -rf build-asan
-	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++ \
-	  -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_FLAGS_RELWITHDEBINFO='-O1 -g1 -DNDEBUG' \
+	@grep -qs '^CMAKE_CXX_COMPILER:.*clang++-22' build-asan/CMakeCache.txt || rm -rf build-asan
+	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++-22 \
+	  -DCMAKE_C_COMPILER=clang-22 -DCMAKE_CXX_FLAGS_RELWITHDEBINFO='-O1 -g1 -DNDEBUG' \
 	  -DSANITIZE=address,undefined > /dev/null
 	@exec scripts/run-parts --again '$(AGAIN)' asan build-asan -LE 'soak|rules'
 
@@ -199,13 +200,13 @@ tsan:
 # Compiles each file by itself, so that it must include the headers that it needs.
 clang:
 	@scripts/install-deps
-	@$(CONFIGURE_STRICT) -B build-clang -DCMAKE_UNITY_BUILD=OFF -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_C_COMPILER=clang > /dev/null
+	@$(CONFIGURE_STRICT) -B build-clang -DCMAKE_UNITY_BUILD=OFF -DCMAKE_CXX_COMPILER=clang++-22 -DCMAKE_C_COMPILER=clang-22 > /dev/null
 	@exec scripts/run-tests build-clang -L 'unit|script'
 
 fuzz:
 	@scripts/install-deps
-	@$(CONFIGURE_STRICT) -B build-fuzz -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++ \
-	  -DCMAKE_C_COMPILER=clang -DSANITIZE=address,undefined -DFUZZERS=ON > /dev/null
+	@$(CONFIGURE_STRICT) -B build-fuzz -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++-22 \
+	  -DCMAKE_C_COMPILER=clang-22 -DSANITIZE=address,undefined -DFUZZERS=ON > /dev/null
 	@exec scripts/fuzz build-fuzz $(FUZZ_SECONDS)
 
 # A thousand kills, new seeds of the simulator, new schedules of faults, and the process tests.

@@ -58,7 +58,7 @@ class Tidy(PlantedTree):
         self.write(name, text)
         path = self.root / name
         self.database.append({"file": str(path), "command": f"/usr/bin/c++ -I{self.root} -Wall "
-                              f"-Werror -std=c++20 -fno-gcse -include /no/pch -o a.o -c {path}"})
+                              f"-Werror -std=c++23 -fno-gcse -include /no/pch -o a.o -c {path}"})
         self.write("build/compile_commands.json", json.dumps(self.database))
 
     def library(self, name, files):
@@ -158,9 +158,10 @@ class Tidy(PlantedTree):
 
     def test_a_clang_tidy_that_dies_silently_fails(self):
         self.source("base/new.cc", CLEAN)
-        self.write("bin/clang-tidy", '#!/bin/sh\n[ "$1" = --version ]\n')
-        (self.root / "bin/clang-tidy").chmod(0o755)
-        self.tidy(1, "1 could not be checked", env={"PATH": str(self.root / "bin")})
+        self.write("bin/clang-tidy-22", '#!/bin/sh\n[ "$1" = --version ]\n')
+        (self.root / "bin/clang-tidy-22").chmod(0o755)
+        path = f"{self.root / 'bin'}:{os.environ['PATH']}"
+        self.tidy(1, "1 could not be checked", env={"PATH": path})
 
     def test_a_broken_configuration_fails(self):
         self.source("base/new.cc", CLEAN)
