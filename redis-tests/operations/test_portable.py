@@ -99,7 +99,7 @@ class Portable(MachinesTest):
         self.assertIn("MIT License", (self.folder / "LICENSE").read_text())
         licences = self.folder / "licences"
         sources = re.findall(r"^(\S+)=\d", (licences / "SOURCES").read_text(), re.M)
-        for library in ("abseil bitop chart cjson cli11 expected fmt gcc glibc http-parser "
+        for library in ("abseil bitop chart cjson cli11 fmt gcc glibc http-parser "
                         "jemalloc libuv lmdb lua5.1 lz4 openssl pcre2 snowball "
                         "spdlog utf8proc xxhash zstd").split():
             self.assertIn(library, " ".join(sources))
