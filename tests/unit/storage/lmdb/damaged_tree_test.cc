@@ -85,7 +85,6 @@ TEST(DamagedTree, IsReadWithoutASignalAndWithoutWrongBytes) {
   const std::string whole = MakeTree(path);
   ASSERT_GT(whole.size(), 100'000U);
   Tally seen;
-  int refused = 0;
   for (size_t at = 0; at < whole.size(); at += kStep) {
     SCOPED_TRACE(at);
     std::string bytes = whole;
@@ -93,12 +92,9 @@ TEST(DamagedTree, IsReadWithoutASignalAndWithoutWrongBytes) {
     std::filesystem::remove(path + "-lock");
     std::ofstream(path, std::ios::binary | std::ios::trunc) << bytes;
     const auto tree = Tree::Open(path, 1 << 24);
-    if (!tree) {
-      ++refused;
-      continue;
-    }
+    if (!tree) continue;
     LeafTable leaves;
-    if (!(*tree)->LoadLeaves(&leaves) || !(*tree)->LoadMark()) ++refused;
+    if ((*tree)->LoadLeaves(&leaves)) (void)(*tree)->LoadMark();
     ReadAll(tree->get(), &seen);
   }
   EXPECT_EQ(seen.wrong, 0);
