@@ -279,10 +279,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Edit& edit, const Vi
 }
 
 // Another write may have come since the round has run. This version then merges with it.
-[[gnu::flatten, gnu::noinline]] Result<uint64_t> Replica::StoreOwn(const KeyRef& key,
-                                                                   std::string_view encoded,
-                                                                   OwnWrite* write,
-                                                                   const View& view) {
+Result<uint64_t> Replica::StoreOwn(const KeyRef& key, std::string_view encoded, OwnWrite* write,
+                                   const View& view) {
   Object& object = write->object;
   if (IsEdit(encoded)) {
     Edit edit;
