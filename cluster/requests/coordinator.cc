@@ -274,7 +274,9 @@ void Coordinator::FinishWaits(const NodeStep& step) {
     if (context_->holds.has_waiters()) {
       for (const uint64_t id : context_->holds.TakeWaiters()) OnKeysFreed(step, id);
     }
-    if (driver_.has_freed_slots()) {
+    if (waker_.MayLookAgain()) {
+      waker_.LookAgain(step);
+    } else if (driver_.has_freed_slots()) {
       driver_.AskFreedSlots(step);
     } else if (local.has_changed()) {
       for (const Key& key : local.TakeChanged()) waker_.Look(step, key, true, 0);

@@ -129,6 +129,12 @@ void ClientWaker::Look(const NodeStep& step, const Key& key, bool changed, uint6
     return;
   }
   const KeyRef ref = context_->Locate(key.db, key.bytes);
+  if (context_->holds.IsHeld(ref.position)) {
+    CODE_PROBE(context_, "programs/vote-delays-wake");
+    if (held_.empty()) seen_releases_ = context_->holds.releases();
+    held_.emplace_back(key, woken_by);
+    return;
+  }
   const uint16_t slot = ref.position.slot;
   StoredVersion version;
   const auto loaded =
@@ -146,6 +152,10 @@ void ClientWaker::Look(const NodeStep& step, const Key& key, bool changed, uint6
     if (type == KeyType::kStream) return WakeGroups(step, key, &elements);
     WakeFor(step, key, type, elements.Count(), woken_by);
   });
+}
+
+void ClientWaker::LookAgain(const NodeStep& step) {
+  for (const auto& [key, woken_by] : std::exchange(held_, {})) Look(step, key, false, woken_by);
 }
 
 void ClientWaker::TakeBack(const NodeStep& step, const TicketId& id, uint64_t woken_by) {

@@ -44,6 +44,11 @@ class ClientWaker {
   // Wakes the clients that the stored key can serve. `changed`: the key may have changed, so
   // clients that wait for any change are woken, too. `woken_by`: see WokenClient::woken_by.
   void Look(const NodeStep& step, const Key& key, bool changed, uint64_t woken_by);
+  // While peers vote, the store lacks the round's writes. So Look waits for the key's hold to end.
+  bool MayLookAgain() const {
+    return !held_.empty() && context_->holds.releases() != seen_releases_;
+  }
+  void LookAgain(const NodeStep& step);
   // The woken client has taken nothing. Removes its ticket, and wakes other clients for its keys.
   void TakeBack(const NodeStep& step, const TicketId& id, uint64_t woken_by);
   // Keys may have been flushed. Lists the keys for Look if clients wait for any change, or for a
@@ -70,6 +75,8 @@ class ClientWaker {
   Gates* gates_;
   WaitTasks* tasks_;
   Alarms<TicketId> retries_;
+  std::vector<std::pair<Key, uint64_t>> held_;  // with `woken_by`
+  uint64_t seen_releases_ = 0;
 };
 
 }  // namespace cartwheel
