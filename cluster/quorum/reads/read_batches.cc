@@ -225,7 +225,11 @@ bool ReadBatches::TryAnswer(const NodeStep& step, const Batch& batch, const Read
     if (read.hits != 0) ++context_->counters.reads_by_siblings[0];
   } else {
     Object& object = AddReadAnswer(step, read.client, read.sequence).object;
-    if (read.hash != 0 && !DecodeIntactObject(batch.ObjectOf(read), &object)) {
+    const auto is_unsettled = [&] {
+      return context_->AwaitsSecondVersion(object, step.now) &&
+             context_->WantsMajority(read.position.slot, context_->ring->w());
+    };
+    if (read.hash != 0 && (!DecodeIntactObject(batch.ObjectOf(read), &object) || is_unsettled())) {
       step.effects->answers.pop_back();
       return false;
     }
