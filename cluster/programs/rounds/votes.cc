@@ -9,23 +9,11 @@
 #include "cluster/links/offers.h"
 #include "cluster/messages/written.h"
 #include "cluster/programs/in_place/script_output.h"
+#include "cluster/programs/shared/electorate.h"
 #include "cluster/quorum/operations/candidates.h"
 #include "cluster/quorum/writes/holder_waits.h"
 
 namespace cartwheel {
-namespace {
-
-// The slot's other replicas for which `is` holds.
-template <typename Is>
-NodeList PeersOf(const NodeContext& context, uint16_t slot, const Is& is) {
-  NodeList peers;
-  for (const NodeId node : context.ring->Replicas(slot)) {
-    if (node != context.self() && is(node)) peers.push_back(node);
-  }
-  return peers;
-}
-
-}  // namespace
 
 bool Votes::IsOpen(const Operation& op, NodeId peer) {
   const RoundBallot& ballot = RoundOf(op).ballot;
@@ -58,13 +46,13 @@ void Votes::Begin(const NodeStep& step, Operation* op) {
   operations_->AllowTransfer(op, round.writes.size());
   operations_->EnterStage(step, op, Stage::kVoting);
   context_->holds.Hold(round.slots, &round.ballot.unstored.places());
-  round.ballot.needed = static_cast<uint8_t>(context_->MajorityOf(op->slot()) - 1);
-  round.ballot.claims = round.ballot.needed > 1 && !round.writes.empty();
+  const Electorate voters(*context_, op->slot());
+  round.ballot.is_wide = voters.IsWide();
+  round.ballot.claims = round.ballot.is_wide && !round.writes.empty();
   const Liveness& liveness = context_->liveness;
-  NodeList peers =
-      PeersOf(*context_, op->slot(), [&](NodeId node) { return liveness.IsPrompt(node); });
-  if (peers.size() < round.ballot.needed)
-    peers = PeersOf(*context_, op->slot(), [&](NodeId node) { return liveness.IsAlive(node); });
+  NodeList peers = voters.Peers([&](NodeId node) { return liveness.IsPrompt(node); });
+  if (round.ballot.is_wide ? !voters.AreEnough(peers) : peers.empty())
+    peers = voters.Peers([&](NodeId node) { return liveness.IsAlive(node); });
   Ask(step, op, peers);
 }
 
@@ -155,7 +143,7 @@ Tally Votes::OnTimeout(const NodeStep& step, Operation* op) {
 }
 
 bool Votes::AskOthers(const NodeStep& step, Operation* op) {
-  const NodeList others = PeersOf(*context_, op->slot(), [&](NodeId node) {
+  const NodeList others = Electorate(*context_, op->slot()).Peers([&](NodeId node) {
     return op->FindAsked(node) == nullptr && context_->liveness.IsAlive(node);
   });
   if (!others.empty()) Ask(step, op, others);
@@ -170,13 +158,16 @@ Tally Votes::AddYes(const NodeStep& step, Operation* op, NodeId from, const Vote
   } else {
     ballot.yeses.push_back({from, std::string(yes.lacked), std::string(yes.holders)});
   }
-  return !ballot.claims && ballot.yeses.size() >= ballot.needed ? Win(step, op) : Count(step, op);
+  if (!ballot.is_wide) return Win(step, op);
+  const bool has_won =
+      !ballot.claims && Electorate(*context_, op->slot()).AreEnough(ballot.Agreeing());
+  return has_won ? Win(step, op) : Count(step, op);
 }
 
 // The round has not won so far.
 Tally Votes::Count(const NodeStep& step, Operation* op) {
   const Round& round = RoundOf(*op);
-  if (round.ballot.needed > 1) return CountWide(step, op);
+  if (round.ballot.is_wide) return CountWide(step, op);
   const Liveness& liveness = context_->liveness;
   size_t open = 0;
   size_t lost = 0;

@@ -1,40 +1,46 @@
-// Votes, where the home and one peer are no majority
-// (docs/internals/votes.md#more-than-three-replicas).
-#include <algorithm>
-
+// Votes, where the home and one peer may be no majority (docs/internals/votes.md#wide-votes).
 #include "cluster/programs/rounds/votes.h"
+#include "cluster/programs/shared/electorate.h"
 
 namespace cartwheel {
 
 Tally Votes::CountWide(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   RoundBallot& ballot = round.ballot;
-  size_t silent = 0;
-  size_t lost = 0;
+  const Electorate voters(*context_, op->slot());
+  const NodeList agreeing = ballot.Agreeing();
+  NodeList hoped = agreeing;  // and those that may still agree
+  bool has_lost = false;
   for (const Asked& asked : op->asked) {
     if (!IsOpen(*op, asked.node)) continue;
-    if (!op->HasFailed(asked.node) && context_->liveness.IsPrompt(asked.node)) return Tally::kOpen;
-    ++(op->HasFailed(asked.node) ? lost : silent);
+    if (op->HasFailed(asked.node)) {
+      has_lost = true;
+    } else if (context_->liveness.IsPrompt(asked.node)) {
+      return Tally::kOpen;
+    } else {
+      hoped.push_back(asked.node);
+    }
   }
-  const bool has_enough = ballot.yeses.size() >= ballot.needed;
-  // While the home waited for a silent peer, the first claims may have ended.
-  if (ballot.claims && (ballot.met_news || (has_enough && silent != 0 && ballot.losses == 0)))
-    return LoseClaims(step, op);
-  if (has_enough) {
-    NodeList peers;
-    for (const RoundBallot::Yes& yes : ballot.yeses) peers.push_back(yes.from);
+  if (ballot.claims && ballot.met_news) return LoseClaims(step, op);
+  if (voters.AreEnough(agreeing)) {
+    if (!ballot.claims) return Win(step, op);
+    // While the home waited for a silent peer, the first claims may have ended.
+    if (hoped != agreeing && ballot.losses == 0) return LoseClaims(step, op);
+    CODE_PROBE_IF(context_, "programs/vote-in-both-placements", context_->ring->in_motion());
     ballot.claims = false;
     ballot.yeses.clear();
     ballot.refusers.clear();
     operations_->Renumber(op);
-    operations_->EnterStage(step, op, Stage::kVoting);
-    Ask(step, op, peers);
+    op->asked.clear();
+    op->failed.clear();
+    operations_->Prolong(step, op);
+    Ask(step, op, agreeing);
     return Tally::kOpen;
   }
   const bool may_be_stored =
-      !ballot.claims && !round.writes.empty() && ballot.yeses.size() + silent + lost != 0;
+      !ballot.claims && !round.writes.empty() && (has_lost || !hoped.empty());
   if ((may_be_stored || ballot.refusers.empty()) &&
-      (AskOthers(step, op) || ballot.yeses.size() + silent >= ballot.needed))
+      (AskOthers(step, op) || voters.AreEnough(hoped)))
     return Tally::kOpen;
   if (may_be_stored) return GiveUp(step, op);
   return ballot.claims ? LoseClaims(step, op) : Lose(step, op);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/programs/shared/electorate.h"
+
 namespace cartwheel {
 
 void AnswerInquiry(NodeContext* context, const NodeStep& step, NodeId from,
@@ -15,8 +17,8 @@ void AnswerInquiry(NodeContext* context, const NodeStep& step, NodeId from,
 void HandOnRounds(NodeContext* context, const NodeStep& step, NodeId inquirer,
                   std::string_view names) {
   for (const Witness::Batch& batch : context->witness.BatchesOf(names)) {
-    // With more replicas, one yes does not show that the round has won.
-    if (context->MajorityOf(batch.slot) > 2) continue;
+    // There one yes does not show that the round has won.
+    if (Electorate(*context, batch.slot).IsWide()) continue;
     for (const NodeId node : context->ring->Replicas(batch.slot)) {
       if (node == context->self() || node == batch.home) continue;
       step.Request(node, HandedRound{context->epoch(), context->StampOf(step.now), batch.slot,

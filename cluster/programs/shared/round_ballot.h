@@ -33,7 +33,7 @@ struct RoundBallot {
   bool has_versions = false;  // Confirmation::NoteVersions has looked at its keys
   uint8_t losses = 0;
   // Of the present vote:
-  uint8_t needed = 1;     // yeses
+  bool is_wide = false;   // one yes may be too few
   bool claims = false;    // the peers are asked only to keep the keys free
   bool met_news = false;  // a peer has a write or a denial that the round must heed
   std::vector<Yes> yeses;
@@ -44,6 +44,11 @@ struct RoundBallot {
   ProgramOutcome said;     // the log lines of its scripts
   std::unique_ptr<Void> voiding;
 
+  NodeList Agreeing() const {
+    NodeList peers;
+    for (const Yes& yes : yeses) peers.push_back(yes.from);
+    return peers;
+  }
   void EndVote() {
     unstored.Discard();
     refusers.clear();

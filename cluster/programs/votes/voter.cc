@@ -85,9 +85,13 @@ Vote Voter::Judge(const NodeStep& step, NodeId from, const VoteRequest& request,
     CODE_PROBE_IF(context_, "programs/vote-name-denied", !denied->empty());
     if (!denied->empty()) return Vote::kDenied;
   }
-  // The home may lack a flush, and have built on a flushed value.
-  if (request.placement < context_->placement() || request.epoch < context_->epoch())
-    return Vote::kUnable;
+  // The home may lack a flush, and have built on a flushed value. A claim has passed this check,
+  // and other peers may store its round now.
+  const bool is_outdated =
+      request.placement < context_->placement() || request.epoch < context_->epoch();
+  const bool has_claimed = !request.only_claims && !places_.empty() &&
+                           context_->holds.IsClaimedAgainst(context_->self(), places_[0]);
+  if (is_outdated && !has_claimed) return Vote::kUnable;
   if (request.only_claims && !context_->holds.MayReserve()) return Vote::kUnable;
   for (const Position& place : places_) {
     if (!request.is_confirmed && context_->IsBehind(place.slot)) return Vote::kUnable;

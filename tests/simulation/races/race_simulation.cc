@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 
 #include "tests/simulation/races/racers.h"
@@ -40,6 +41,7 @@ class RaceRun : public SeedRun {
   void Isolate(int node, int64_t until_us);
   void DelayLink(int node, int64_t until_us);
   void JoinOrLeave(int node, int64_t until_us);
+  void RaceUntilSwitch();
   void RaceFor(int64_t us);
   void AwaitRacers();
   Checker::Counts PlayPhases() override;
@@ -96,7 +98,7 @@ void RaceRun::Kill(int node, int64_t until_us) {
 }
 
 void RaceRun::Isolate(int node, int64_t until_us) {
-  for (int peer = 0; peer < world_.founders(); ++peer) {
+  for (int peer = 0; peer < world_.size(); ++peer) {
     if (peer == node) continue;
     world_.network().Clog(node, peer, until_us);
     world_.network().Clog(peer, node, until_us);
@@ -124,6 +126,20 @@ void RaceRun::RaceFor(int64_t us) {
   ActFor(us, [this] { racers_.BeginRace(); });
 }
 
+// Until the first node knows that reads use the next placement.
+void RaceRun::RaceUntilSwitch() {
+  JoinOrLeave(0, 0);
+  const auto has_switched = [this](int node) {
+    return world_.IsUp(node) && world_.node(node).cluster().ring().phase() == MotionPhase::kSwitch;
+  };
+  const int64_t until_us = world_.now_us() + 3 * kSecond;
+  while (world_.now_us() < until_us &&
+         std::ranges::none_of(std::views::iota(0, world_.founders()), has_switched)) {
+    if (random_.Chance(1, 4)) racers_.BeginRace();
+    Pass(kMs / 4);
+  }
+}
+
 void RaceRun::AwaitRacers() {
   const auto obstacle = [this] {
     return racers_.IsIdle() ? Finding() : "a request has got no answer";
@@ -137,9 +153,12 @@ Checker::Counts RaceRun::PlayPhases() {
   Pass(10 * kSecond);
   Repeat(options_.seconds * kSecond, [this] {
     RaceFor(100 * kMs);
+    const bool moves =
+        !options_.strict && (lap_ & 32) != 0 && trouble_.strike != &RaceRun::JoinOrLeave;
+    if (moves) RaceUntilSwitch();
     // A fault does most harm to the requests that are under way.
     for (int race = 0; race < 200; ++race) racers_.BeginRace();
-    Pass(Within(20 * kMs));
+    Pass(Within(moves ? kMs : 20 * kMs));
     const int node = static_cast<int>(random_.Below(world_.founders()));
     (this->*trouble_.strike)(node, world_.now_us() + trouble_.us);
     RaceFor(trouble_.us + 700 * kMs);

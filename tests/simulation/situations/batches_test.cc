@@ -308,8 +308,7 @@ TEST_F(Batches, AReplicaThatMissedAWriteMergesTheNextEdit) {
     ring_.Run(60'000);
     EXPECT_EQ(copy_at(node, &object), copy_at(home_, &object));
   }
-  // The home asks one of the two. If that one lags, all get the whole hash.
-  EXPECT_EQ(edits, 2);
+  EXPECT_EQ(edits, 4);  // each time, both peers vote on the edit
   EXPECT_EQ(Ask({{"hlen", "key"}}), "5");
 }
 

@@ -27,7 +27,7 @@ void CheckFramesOfLevel5(Frames* frames) {
                 MissesRequest{.stamp = kSent, .returns_leases = true});
   frames->Check("MissesResponse.relayed",
                 MissesResponse{kSent, 1, "notes", 2, "lapses", "keys", 3, true, "relayed"});
-  frames->Check("VoteRequest", VoteRequest{kId, kOfState, 3, kSent, 300, true, false, true, false,
+  frames->Check("VoteRequest", VoteRequest{kId, kOfState, 3, kSent, 300, true, false, true, true,
                                            400, "names", "bases", "receipts", "pops", "writes"});
   frames->Check("VoteResponse",
                 VoteResponse{kId, Vote::kDenied, 3, 300, "lacked", "denied", "holders"});
