@@ -75,7 +75,7 @@ MUTANTS = [
     ("a peer confirms a version that it has not stored", BATCHES,
      "head->sequence > reached.stored", "false", CLUSTER),
     ("a batched read does not wait until its copy is stored", BATCHES,
-     "read.client, read.sequence).object;\n    if", "read.client, 0).object;\n    if",
+     "read.client, read.sequence).object;\n    const", "read.client, 0).object;\n    const",
      CLUSTER),
     ("retried writes are shown as two siblings", "cluster/quorum/operations/client_answers.h",
      "    UniteTwins(object);\n", "",

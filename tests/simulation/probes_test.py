@@ -109,7 +109,8 @@ class Scripts(unittest.TestCase):
                          "--probes").stdout
         counts = counts_in(output)
         seeds = int(re.search(r"simulation: (\d+) seeds", output)[1])
-        self.assertEqual({counts[mode] for mode in modes}, {2 * seeds})
+        counts["--races"] -= counts["--no-strict"]  # it is played in both kinds of database
+        self.assertEqual({counts[mode] for mode in [*modes, "--no-strict"]}, {2 * seeds})
         self.assertIn("never", counts)
         self.assertIn("--probes", counts)
 

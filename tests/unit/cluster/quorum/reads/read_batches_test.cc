@@ -58,6 +58,12 @@ class ReadBatchesTest : public testing::Test {
   void Respond(int64_t ms, std::string_view same) {
     coordinator_.reads().OnSameResponse(At(ms), peer_, {request_, context_.placement(), same});
   }
+  // The peer answers the merge of the last step.
+  void StoreAtPeer(int64_t ms) {
+    uint64_t request = 0;
+    ForEachSent<MergeRequest>([&](NodeId, const MergeRequest& sent) { request = sent.request; });
+    coordinator_.OnMergeResponse(At(ms), peer_, {.request = request, .stored = true});
+  }
   // This node is the peer of a batch. Returns its response's bytes.
   std::string AskPeer(const std::vector<std::pair<std::string, uint64_t>>& versions) {
     std::string keys;
@@ -156,7 +162,7 @@ TEST_F(ReadBatchesTest, AKeyThatDiffersKeepsItsCopyAndAwaitsItsOwnResponse) {
   coordinator_.OnReadResponse(At(1001), peer_, {.request = request_ + 1});
   EXPECT_TRUE(effects_.answers.empty()) << "only this node has what the read shows";
   EXPECT_EQ(ReceiversOf<MergeRequest>(), std::vector{peer_});
-  coordinator_.OnMergeResponse(At(1002), peer_, {.request = request_ + 1, .stored = true});
+  StoreAtPeer(1002);
   EXPECT_EQ(ValueOf(0), "first");
   EXPECT_EQ(context_.counters.operations_in_flight, 0U);
 }
@@ -165,7 +171,7 @@ TEST_F(ReadBatchesTest, AKeysOwnResponseMayComeFirst) {
   Store("b", "value");
   Get(1, {"a", "b"});
   coordinator_.OnReadResponse(At(2), peer_, {.request = request_ + 1});
-  coordinator_.OnMergeResponse(At(2), peer_, {.request = request_ + 1, .stored = true});
+  StoreAtPeer(2);
   EXPECT_EQ(ValueOf(0), "value");
   Respond(3, {"\1\0", 2});
   EXPECT_EQ(ValueOf(0), "nothing");
