@@ -78,6 +78,11 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
     ++context_->counters.mints_passed_on;
     node = other;
   }
+  // A vote without an end must not stop writes.
+  if (node == context_->self() && context_->holds.Delays(op->position) &&
+      step.now.mono_us - op->started_us > 2 * context_->timeouts.HedgeUs()) {
+    if (const NodeId next = NextCandidate(*context_, *op, false, node); next != 0) node = next;
+  }
   if (node == 0) {
     const bool all_full = std::all_of(op->asked.begin(), op->asked.end(),
                                       [](const Asked& asked) { return asked.full; });
@@ -99,7 +104,8 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
   key.hint_for = hint_for;
   if (!context_->holds.Delays(key.place())) return MintHere(step, op, key);
   CODE_PROBE(context_, "quorum/vote-own-mint-awaits-vote");
-  HoldWrite(step, op);
+  operations_->Renumber(op);
+  operations_->AwaitSlices(step, op, Slicer::kRetryUs);
   context_->holds.AddWaiter(op->id);
 }
 
