@@ -131,11 +131,12 @@ bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, NodeId from
       op->cache->Offer(index, std::move(object));
       continue;
     }
-    RoundOf(*op).ballot.unstored.NoteSeen(key.position, object.context);
+    const CausalContext seen = RoundOf(*op).is_voted ? object.context : CausalContext();
     const uint64_t theirs = Pulls::HashOf(key.position, bytes, object);
     const uint64_t applied = context_->replica.disk().sequences().applied;
     const auto mine = context_->local_writes.Merge(key, std::move(object), step.now);
     if (!mine) return false;
+    if (!seen.empty()) RoundOf(*op).ballot.unstored.NoteSeen(key.position, seen);
     const auto is_late_news = [&] {
       return mine->sequence > applied && op->read.Enough() && !op->cache &&
              context_->homes.MayOverlap(step.now.mono_us);
