@@ -8,6 +8,7 @@
 #include "cluster/links/offers.h"
 #include "cluster/links/pulls.h"
 #include "cluster/messages/asked_key.h"
+#include "cluster/programs/votes/element_voids.h"
 #include "commands/programs.h"
 
 namespace cartwheel {
@@ -23,6 +24,29 @@ std::string VoidReceipts(const Round& round) {
   return receipts;
 }
 
+// Whether a fallback or another site may have a write of the slot that no replica here has seen.
+bool MayMergeUnvoted(const NodeContext& context, uint16_t slot) {
+  return context.other_sites != nullptr || context.ring->in_motion() ||
+         context.ring->PreferenceList(slot).size() > context.ring->Replicas(slot).size();
+}
+
+// COPY knows every type. Returns false if it would stop the node for long.
+bool CopyOver(const NodeContext& context, const Now& now, const Workspace::Entry& from,
+              Workspace* workspace, Workspace::Entry* to) {
+  constexpr uint64_t kMostShortPrograms = 20;
+  workspace->Write(to, {});
+  to->had_value = true;
+  ProgramCall call;
+  call.imports = true;
+  call.commands.push_back(
+      {to->key.db, FindProgram("copy"), {"copy", from.key.bytes, to->key.bytes}});
+  ProgramOutcome outcome;
+  const ProgramSettings& settings = context.options.programs;
+  *workspace->meter() = WorkMeter(kMostShortPrograms * settings.inline_work);
+  return RunCall(call, settings, now.wall_ms, workspace, &outcome) &&
+         !outcome.reply.starts_with('-');
+}
+
 }  // namespace
 
 class Voids::Host final : public WriteHost {
@@ -34,9 +58,13 @@ class Voids::Host final : public WriteHost {
   Rope* writes() override { return &voiding_->writes; }
   Unstored* unstored() override { return &voiding_->unstored; }
   void OnWrite(const KeyRef&, uint64_t) override {}
-  std::string StandIn(const KeyRef& key, Events*, const Object& object) override {
-    return std::string(context_->offers.Takes(object) ? context_->offers.Add(key, object, now_)
-                                                      : "");
+  // The whole object has the doubtful dots, too.
+  std::string StandIn(const KeyRef& key, Events* events, const Object& object) override {
+    if (context_->offers.Takes(object)) return std::string(context_->offers.Add(key, object, now_));
+    Object whole = object;
+    if (!whole.elements || RunInterruptible([&whole] { whole.elements->Unpage(); }))
+      events->delta = std::move(whole);
+    return {};
   }
 
   NodeContext* context_;
@@ -132,15 +160,16 @@ bool Voids::HasDotsOf(const Unstored& doubtful) {
   return false;
 }
 
-// COPY knows every type. Its source is the present value, under a name that exists only here. Its
-// destination has the doubtful write, too. Returns false if that would stop the node for long.
+// The workspace has the present value under a name that exists only here. The key itself has the
+// doubtful write, too. Returns false if no void is safe and quick.
 bool Voids::Write(const NodeStep& step, Operation* op, size_t index) {
-  constexpr uint64_t kMostShortPrograms = 20;
   RoundBallot& ballot = RoundOf(*op).ballot;
   const KeyRef key = ballot.unstored.KeyOf(index);
   StoredVersion present;
   if (!context_->replica.Load(key, &present)) return false;
   ballot.voiding->unstored.NoteBase(key, present.hash, present.object.context);
+  // They may still lack their root.
+  const bool has_elements = present.object.elements && !present.object.elements->empty();
   StoredVersion doubted = present;
   doubted.mark = ballot.unstored.MarkOf(index);
   if (!TryMergeInto(&doubted.object, ballot.unstored.DeltaOf(index))) return false;
@@ -152,20 +181,17 @@ bool Voids::Write(const NodeStep& step, Operation* op, size_t index) {
   Workspace workspace;
   Workspace::Entry* const written = &workspace.Add({key.db, key.bytes}, view);
   copies->Fill(key.position, std::move(doubted), written);
-  copies->Fill({}, std::move(present), &workspace.Add({key.db, source}, view));
+  Workspace::Entry* const old = &workspace.Add({key.db, source}, view);
+  copies->Fill({}, std::move(present), old);
   Runner::Equip(context_, copies, nullptr, &workspace);
   workspace.Begin();
-  workspace.Write(written, {});
-  written->had_value = true;
-  ProgramCall call;
-  call.imports = true;
-  call.commands.push_back({key.db, FindProgram("copy"), {"copy", source, key.bytes}});
-  ProgramOutcome outcome;
-  const ProgramSettings& settings = context_->options.programs;
-  *workspace.meter() = WorkMeter(kMostShortPrograms * settings.inline_work);
-  if (!RunCall(call, settings, step.now.wall_ms, &workspace, &outcome) ||
-      outcome.reply.starts_with('-'))
+  const bool is_collection = has_elements && old->type() != KeyType::kString;
+  if (is_collection && RestoreElements(&workspace, old, written)) {
+    CODE_PROBE(context_, "programs/vote-elements-restored");
+  } else if ((is_collection && MayMergeUnvoted(*context_, key.position.slot)) ||
+             !CopyOver(*context_, step.now, *old, &workspace, written)) {
     return false;
+  }
   Host host(context_, step.now, ballot.voiding.get());
   runner_.StoreCopies(step, *copies, &workspace, &host);
   return true;

@@ -68,6 +68,7 @@ inline constexpr std::string_view kProbeNames[] = {
     "programs/vote-claim-refused",
     "programs/vote-delays-wake",
     "programs/vote-doubted-round-has-won",
+    "programs/vote-elements-restored",
     "programs/vote-in-both-placements",
     "programs/vote-keys-reserved",
     "programs/vote-name-denied",

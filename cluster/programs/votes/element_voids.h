@@ -1,0 +1,13 @@
+// A void of a collection writes only the elements that the doubtful write has changed. Writing the
+// others again would undo what a fallback or another site has done to them meanwhile.
+#pragma once
+
+#include "commands/workspace.h"
+
+namespace cartwheel {
+
+// Gives `doubted` the elements of `present`, which is no string. Returns false, and changes
+// nothing, if only a whole copy would do, or if the key is too large.
+bool RestoreElements(Workspace* workspace, Workspace::Entry* present, Workspace::Entry* doubted);
+
+}  // namespace cartwheel
