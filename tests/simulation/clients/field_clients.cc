@@ -46,6 +46,7 @@ void FieldClients::Ask(Asked asked, decltype(ClientOp::operation) operation) {
   asked.began_us = world_->now_us();
   asked_.emplace(++last_id_, std::move(asked));
   ++counts_.operations;
+  NoteClock(node);  // a home runs the program at once
   CHECK(world_->Submit(node, {last_id_, std::move(operation)}));
 }
 
