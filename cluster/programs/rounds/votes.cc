@@ -33,9 +33,9 @@ bool Votes::NeedConfirmation(const Operation& op, const Now& now) const {
   const Round& round = RoundOf(op);
   const uint16_t slot = op.slot();
   if (round.ballot.losses != 0 || round.IsLong() || op.r > context_->MajorityOf(slot)) return true;
-  if (!context_->MintsPlain(slot) || context_->IsBehind(slot) ||
-      context_->homes.MayOverlap(now.mono_us))
-    return true;
+  if (!context_->MintsPlain(slot) || context_->IsBehind(slot)) return true;
+  if (!round.OnlyReads() && Electorate(*context_, slot).IsWide()) return false;  // claims reach all
+  if (context_->homes.MayOverlap(now.mono_us)) return true;
   const NodeId first = context_->ring->Replicas(slot).front();
   return first != context_->self() && context_->liveness.IsPrompt(first);
 }

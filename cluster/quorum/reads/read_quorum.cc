@@ -130,6 +130,8 @@ ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
   if (op->cache && !op->is_round() && op->read.HasReplied(context_->self()) &&
       op->read.merged_hash() == 0 && !op->read.Enough())
     AwaitsPromptReplicas(step, op);
+  // So does a voted round.
+  if (op->is_round() && op->round->is_voted) AwaitsPromptReplicas(step, op);
   return Check(step, op);
 }
 
