@@ -45,6 +45,16 @@ endif()
 cmake_path(GET ARCHIVE_absl_base PARENT_PATH abseil_folder)
 file(GLOB abseil_archives ${abseil_folder}/libabsl_*.a)
 
+# A C++ library that was built for an old glibc names these weakly. A static link would leave them
+# out, and the first call would crash.
+set(thread_calls __pthread_key_create sched_yield)
+foreach(call cond_broadcast cond_destroy cond_signal cond_wait create detach getspecific join
+        key_create key_delete mutex_lock mutex_unlock once rwlock_rdlock rwlock_unlock rwlock_wrlock
+        setspecific)
+  list(APPEND thread_calls pthread_${call})
+endforeach()
+list(TRANSFORM thread_calls PREPEND LINKER:--undefined=)
+
 # The further arguments are archives that only this program needs.
 function(portable_program name objects)
   set(target portable_${name})
@@ -54,6 +64,7 @@ function(portable_program name objects)
                         ${abseil_archives} -Wl,--end-group Threads::Threads)
   get_target_property(options ${target} LINK_OPTIONS)
   list(FILTER options EXCLUDE REGEX "-pie")
+  list(APPEND options ${thread_calls})
   # The map tells scripts/make-portable whose licences the tarball needs.
   list(APPEND options -static-pie LINKER:-Map=${folder}/${name}.map)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${folder}
