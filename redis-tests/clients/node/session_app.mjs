@@ -6,7 +6,9 @@ import { ports, require } from "./harness.mjs";
 
 const express = require("express");
 const session = require("express-session");
-const { RedisStore } = require("connect-redis");
+// It is only for `import`, which would look for packages beside this file.
+const { RedisStore } = await import(
+  `${process.env.NODE_CLIENTS}/node_modules/connect-redis/dist/connect-redis.js`);
 const { createClient, createCluster } = require("redis");
 
 const minutes = 60_000;
