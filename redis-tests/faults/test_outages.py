@@ -186,18 +186,23 @@ class OutagesTest(unittest.TestCase):
                         continue
                     with node.connect() as connection:
                         with self.subTest(gone=gone, through=number):
-                            self.use(connection, "cart", "%d.%d" % (gone, number))
+                            self.use(connection, "cart", "%d.%d" % (gone, number), gone)
                             if gone < len(replicas):
-                                self.use(connection, "new:{cart}:%d.%d" % (gone, number), "v")
+                                new = "new:{cart}:%d.%d" % (gone, number)
+                                self.use(connection, new, "v", gone)
             self.come_back(cluster, replicas)
 
-    def use(self, connection, key, value):
+    def use(self, connection, key, value, gone):
         context, _ = connection.call("DYN.GET", key)
         connection.call("DYN.PUT", key, context, value)
         self.assertEqual(connection.call("DYN.GET", key)[1], [value.encode()])
         self.assertEqual(connection.call("SET", key, value + "!"), "OK")
         self.assertEqual(connection.call("GET", key), value.encode() + b"!")
-        self.assertEqual(connection.call("APPEND", key, "?"), len(value) + 2)
+        if gone == 1:
+            self.assertEqual(connection.call("APPEND", key, "?"), len(value) + 2)
+        else:  # it builds on a value that does not merge
+            self.assertRaisesRegex(ReplyError, "^NOQUORUM", connection.call, "APPEND", key, "?")
+            self.assertEqual(connection.call("GET", key), value.encode() + b"!")
         self.assertEqual(connection.call("DEL", key), 1)
         self.assertIsNone(connection.call("GET", key))
         self.assertEqual(connection.call("SET", key, value), "OK")
