@@ -12,7 +12,7 @@ bool Layout(auto& frame, Is<VoteRequest> auto& m) {
       .Number(m.epoch)
       .Number(m.placement)
       .Sent(m.stamp)
-      .Flags(m.is_confirmed, m.reserves, m.is_void, m.only_claims)
+      .Flags(m.is_confirmed, m.reserves, m.is_void, m.only_claims, m.peeks)
       .Micros(m.names_age_us)
       .End(m.names, m.bases, m.receipts, m.pops, m.writes);
 }

@@ -41,6 +41,7 @@ struct VoteRequest {
   bool reserves = false;        // after a refusal, plain writes of the keys wait for the next try
   bool is_void = false;         // it takes another round back
   bool only_claims = false;     // it has no writes. After a yes, the keys wait for them.
+  bool peeks = false;           // it counts as no use of the keys
   int64_t names_age_us = 0;     // of the oldest name
   std::string_view names = {};  // for Witness::Note
   std::string_view bases = {};  // a BaseOfKey for each key that the round has used

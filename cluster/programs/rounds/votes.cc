@@ -81,6 +81,7 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
             .is_confirmed = round.ballot.is_confirmed,
             .reserves = round.ballot.losses != 0,
             .only_claims = claims,
+            .peeks = round.AnyPeeks(),
             .names_age_us =
                 names.empty() ? 0 : std::max<int64_t>(step.now.mono_us - round.OldestNameUs(), 0),
             .names = names,

@@ -109,7 +109,7 @@ Vote Voter::Compare(const NodeStep& step, NodeId from, const VoteRequest& reques
     const Result<VersionHead> head = context_->replica.Head(base.key);
     if (!head) return Vote::kUnable;
     after_ = std::max(after_, head->sequence);
-    if (context_->options.programs.in_memory) context_->replica.Touch(base.key);
+    if (context_->options.programs.in_memory && !request.peeks) context_->replica.Touch(base.key);
     if (head->hash == base.hash) continue;
     StoredVersion own;
     Result<CausalContext> seen = DecodeContext(base.context);

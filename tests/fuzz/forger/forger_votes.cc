@@ -26,6 +26,7 @@ void Forger::Fill(VoteRequest* m) {
         .reserves = Flag(),
         .is_void = Chance(1, 4),
         .only_claims = Chance(1, 4),
+        .peeks = Flag(),
         .names_age_us = Flag() ? 0 : static_cast<int64_t>(Mostly(UINT32_MAX)),
         .names = Names(),
         .bases = KeepEncoded(std::move(bases)),

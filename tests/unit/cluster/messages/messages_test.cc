@@ -58,7 +58,7 @@ std::vector<DataMessage> Samples() {
   return {
       FollowRequest{4},
       VoteRequest{
-          4, 5, 6, {7, 8}, 9, true, true, true, true, 10, "names", "bases", "r", "pops", "w"},
+          4, 5, 6, {7, 8}, 9, true, true, true, true, true, 10, "names", "bases", "r", "pops", "w"},
       VoteResponse{4, Vote::kBroken, 5, 6, "lacked", "denied", "holders"},
       HandedRound{4, {5, 6}, 7, UINT64_MAX, "receipts", "writes"},
       LargeAnswer{4, UINT32_MAX},
