@@ -41,7 +41,7 @@ inline void WriteCuts(const Counter& counter, Actors actors, Writer* out) {
   char* const length = out->MakeRoom(kRoomForTwoParts);
   out->Byte(0);
   WriteCounter(counter, actors, out);
-  *length = static_cast<char>(out->MakeRoom(0) - length - 1);
+  *length = static_cast<char>(out->MakeRoom(0) - length - 1);  // NOLINT(*ArrayBound): room is left
 }
 
 // Returns the counter's bytes. It looks at them only if they are too many for the length.

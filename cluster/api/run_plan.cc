@@ -132,6 +132,7 @@ bool RunPlan::Conflict(size_t one, size_t other) const {
 
 // Marks the writes, and each read that shares a key with a marked command before it in the range.
 template <typename Iterator>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): an iterator is one pointer
 void RunPlan::MarkDependents(Iterator begin, Iterator end, bool Note::*mark) {
   uint64_t marked = 0;
   for (Iterator at = begin; at != end; ++at) {

@@ -98,6 +98,7 @@ std::vector<ArcOrder> ArcZones::Uncrowded(const std::vector<ArcOrder>& orders) c
   keep_below(SIZE_MAX, orders);
   for (size_t before = SIZE_MAX; least > 0 && least < before && walks < kMostWalks;) {
     before = least;
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): keep_below changes `best`
     const ArcOrder order = best.front();
     for (const size_t place : PlacesToTry(order)) {
       ArcOrder others = order;

@@ -180,6 +180,7 @@ bool KeptIndex::IsFirstInMemory() {
   const size_t count = std::min(order_.size(), kKeysAtOnce);
   const bool is_read = keys_ticket_.IsReady(context_->replica.disk_reads(), [&] {
     std::vector<Stretch> records;
+    records.reserve(count);
     for (size_t i = 0; i < count; ++i) records.push_back(Stretch::Of(order_[i]));
     return records;
   });

@@ -111,7 +111,7 @@ Result<std::string> ScriptEngine::Evaluate(Execution& x, std::string_view librar
   DropLibraries([](const FunctionLibrary&) { return true; });
   if (sandbox_->bytes() > kMostIdlePureBytes) sandbox_->Collect();
   if (auto excess = value ? std::nullopt : run.Excess()) value.error().message = *std::move(excess);
-  return value;
+  return value;  // NOLINT(clang-analyzer-core.StackAddressEscape): SetPureRun has let go of `run`
 }
 
 }  // namespace cartwheel

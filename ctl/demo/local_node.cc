@@ -63,7 +63,8 @@ Result<void> LocalNode::Start(std::vector<std::string> words) {
     // In a session of its own, the node gets no Ctrl-C. Its parent stops it instead.
     setsid();
     if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent) _exit(1);
-    dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+    if (const int null = open("/dev/null", O_RDONLY | O_CLOEXEC); null >= 0)
+      dup2(null, STDIN_FILENO);
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
     std::vector<char*> pointers(words.size() + 1);

@@ -19,7 +19,7 @@ class DeferredReads {
  public:
   // Both outlive this.
   DeferredReads(Server* server, Outlet* connection)
-      : server_(server), budget_(server->reads), connection_(connection) {}
+      : budget_(server->reads), connection_(connection) {}
   ~DeferredReads() { Clear(); }
   DeferredReads(const DeferredReads&) = delete;
   DeferredReads& operator=(const DeferredReads&) = delete;
@@ -83,7 +83,6 @@ class DeferredReads {
   void Repeat(const DeferredRead& read);
   void RefuseFirst();
 
-  Server* const server_;
   ReadBudget& budget_;
   Outlet* const connection_;
   size_t likely_bytes_ = 0;  // of the next reply

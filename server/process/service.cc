@@ -77,7 +77,9 @@ void Service::NoteStarted() {
   if (to_parent_ < 0) return;
   DrainLog();
   const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-  for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) dup2(null, standard);
+  for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (null >= 0) dup2(null, standard);
+  }
   if (null > STDERR_FILENO) close(null);
   [[maybe_unused]] const ssize_t written = write(to_parent_, "", 1);
   close(std::exchange(to_parent_, -1));
@@ -122,9 +124,9 @@ void Service::Notify(std::string_view message) const {
   const size_t length = path.copy(address.sun_path, sizeof(address.sun_path));
   if (path.starts_with('@')) address.sun_path[0] = '\0';
   const int sender = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (sendto(sender, message.data(), message.size(), MSG_NOSIGNAL,
-             reinterpret_cast<const sockaddr*>(&address),
-             static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + length)) < 0) {
+  if (sender < 0 || sendto(sender, message.data(), message.size(), MSG_NOSIGNAL,
+                           reinterpret_cast<const sockaddr*>(&address),
+                           static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + length)) < 0) {
     LogEvent(LogLevel::kWarning, "option 'supervised': NOTIFY_SOCKET '{}': {}", path,
              std::strerror(errno));
   }

@@ -228,6 +228,7 @@ std::shared_ptr<const User> Users::Find(std::string_view name) {
 std::vector<const User*> Users::All() {
   RefreshDefault();
   std::vector<const User*> users;
+  users.reserve(known_.size());
   for (const auto& [name, known] : known_) users.push_back(known.user.get());
   return users;
 }

@@ -60,7 +60,7 @@ std::optional<std::string> PropertyNamed(std::string_view written) {
   const size_t sign = written.find_first_of("=:");
   const bool has_kind = sign != std::string_view::npos;
   const std::string kind = has_kind ? LooseName(written.substr(0, sign)) : "";
-  const std::string name = LooseName(written.substr(sign + 1));
+  std::string name = LooseName(written.substr(sign + 1));
   if (name.empty() || !std::ranges::all_of(name, absl::ascii_isalpha)) return std::nullopt;
   if (!has_kind || kind == "gc" || kind == "generalcategory") {
     for (const std::string_view names : SplitAt(kCategoryNames, " ")) {

@@ -87,7 +87,7 @@ std::string PopFront(Parts* parts) {
 // Lists and streams. An entry is only its id's first number.
 Reply RunOnItems(const Words& words, Parts* parts) {
   const std::string& name = words[0];
-  const Texts items = ItemsOf(*parts);
+  Texts items = ItemsOf(*parts);
   if (name == "lrange") return items;
   if (name == "xlen") return Counted(items.size());
   if (name == "rpush") {
@@ -95,7 +95,7 @@ Reply RunOnItems(const Words& words, Parts* parts) {
     return Counted(items.size() + 1);
   }
   if (name == "lpop") {
-    const Texts first{PopFront(parts)};
+    Texts first{PopFront(parts)};
     if (items.size() == 1) parts->clear();
     return first;
   }
@@ -123,7 +123,7 @@ Reply RunOnDocument(const Words& words, Parts* parts) {
 
 Reply RunOnKey(const Words& words, Parts* parts) {
   if (words[0] != "del" && words[0] != "exists") return std::nullopt;
-  const Texts existed = Counted(parts->empty() ? 0 : 1);
+  Texts existed = Counted(parts->empty() ? 0 : 1);
   if (words[0] == "del") parts->clear();
   return existed;
 }

@@ -21,6 +21,7 @@ struct Reusable {
 TEST(Recycled, ItemsKeepTheirOrderAndNeverMove) {
   Recycled<Reusable> items;
   std::vector<const Reusable*> places;
+  places.reserve(100);
   for (size_t i = 0; i < 100; ++i) places.push_back(&items.Add());
   const Recycled<Reusable> moved = std::move(items);
   std::vector<const Reusable*> walked;

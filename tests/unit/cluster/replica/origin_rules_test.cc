@@ -55,6 +55,7 @@ class Reference {
   std::vector<std::string> Values(const Known& known) const {
     const Shown shown = ShownTo(known);
     std::vector<std::string> values;
+    values.reserve(shown.sets.size());
     for (const size_t set : shown.sets)
       values.push_back(std::to_string(ValueOf(set) + (values.empty() ? shown.increments : 0)));
     if (values.empty() && shown.increments != 0) values.push_back(std::to_string(shown.increments));
