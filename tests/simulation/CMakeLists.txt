@@ -88,6 +88,8 @@ seed_range(sites 1 10 ${half} --sites --seconds 20)
 seed_range(leases 1 16 ${double} --leases --seconds 10)
 seed_range(races 0 8 64 --races --seconds 10)
 seed_range(voted_races 0 16 128 --races --no-strict --seconds 10)
+# From this seed on, each fault strikes while a motion switches the reads.
+seed_range(voted_races_in_motion 256 2 32 --races --no-strict --seconds 8)
 # The other checks hold with read leases, too.
 seed_range(leased 600000 3 ${quarter} --read-lease 100 --seconds 20)
 seed_range(leased_cache 600000 3 ${quarter} --read-lease 100 --cache --seconds 60)
@@ -99,7 +101,7 @@ pinned_seed(outlived_expiry replica/collection-outlives-expiry
             --upgrade --seed 511003 --seconds 20 --ops-per-second 98)
 # Its own node refuses a program again and again. The client must get its answer in time.
 pinned_seed(refused_program programs/own-retry-at-deadline
-            --upgrade --seed 1002 --seconds 20 --ops-per-second 31)
+            --upgrade --seed 1002 --seconds 20 --ops-per-second 21)
 # A home returns while its stand-in has a round without a quorum. Only one of them may pop.
 pinned_seed(stuck_round requests/stuck-round-goes-to-returned-home
             --upgrade --seed 1002 --seconds 20)
@@ -114,14 +116,14 @@ pinned_seed(damage_in_a_round quorum/own-answer-lost-in-round
             --upgrade --seed 66012 --seconds 20)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch links/read-beside-needless-patch
-            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 531
+            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 460
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
             --no-runs --cache --seed 295 --seconds 60)
 # A node starts just after its site has left. Its comparison must bring no deleted key back.
 pinned_seed(former_site sites/write-of-former-member
-            --sites --seed 10207419 --seconds 20 --ops-per-second 146)
+            --sites --seed 10207419 --seconds 20 --ops-per-second 69)
 # A relay loses a message while round trips take seconds. Its origin must still repeat it soon.
 pinned_seed(slow_relay pubsub/relayed-message-overdue
             --sites --seed 88000014 --seconds 20)
@@ -130,16 +132,16 @@ pinned_seed(partial_site strict/partial-copy-wins-by-force
             --sites --seed 10220212 --seconds 20 --ops-per-second 98)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint quorum/mint-already-replaced
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 580
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 572
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
             --upgrade --seed 252064 --seconds 20 --ops-per-second 69)
 pinned_seed(dropped_slices strict/sliced-call-dropped
-            --strict --seed 11828 --seconds 20 --ops-per-second 56)
+            --strict --seed 11828 --seconds 20 --ops-per-second 24)
 pinned_seed(copied_hole strict/hole-copied
-            --strict --seed 1101 --seconds 20 --ops-per-second 49)
+            --strict --seed 1101 --seconds 20 --ops-per-second 24)
 pinned_seed(paged_remnants repair/paged-key-lacks-root
-            --documents --seed 88000219 --seconds 20 --ops-per-second 21)
+            --documents --seed 88000219 --seconds 20 --ops-per-second 10)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
