@@ -44,7 +44,7 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   CHECK(!round.ran);
   if (op->cache && op->cache->NeedsNewAnswers(round.places)) return RoundVerdict::ConfirmAgain();
-  op->sloppy = op->sloppy || (!round.is_voted && !op->read.AllReplicas());
+  op->sloppy = op->sloppy || (round.ballot.is_confirmed && !op->read.AllReplicas());
   for (size_t i = 0; i < round.places.size() && !context_->state->strict.empty(); ++i) {
     if (!context_->state->IsStrict(round.KeyAt(i).db)) continue;
     const Key key = round.KeyAt(i).Copy();
