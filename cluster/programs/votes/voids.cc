@@ -125,6 +125,15 @@ Voids::Next Voids::OnCopies(const NodeStep& step, Operation* op, NodeId from,
   }
   CODE_PROBE_IF(context_, "programs/vote-doubted-round-has-won", HasDotsOf(doubtful));
   if (HasDotsOf(doubtful)) return Next::kRoundHasWon;
+  for (size_t i = 0; i < doubtful.CountWrites(); ++i) {
+    StoredVersion present;
+    if (context_->replica.Load(doubtful.KeyOf(i), &present) &&
+        operations_->AwaitsSecondVersion(op, present.object, step.now)) {
+      op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs() / 4;
+      operations_->Schedule(*op);
+      return Next::kWait;
+    }
+  }
   voiding.unstored.Discard();
   voiding.writes.Clear();
   for (size_t i = 0; i < doubtful.CountWrites(); ++i) {

@@ -73,8 +73,9 @@ void OperationTable::AwaitSlices(const NodeStep& step, Operation* op, int64_t us
 
 bool OperationTable::MayAwaitSecondVersion(Operation* op, const Now& now) const {
   if (op->unsettled_us == 0) op->unsettled_us = now.mono_us;
-  return now.mono_us < std::min(op->unsettled_us + context_->timeouts.ReplicaUs() / 2,
-                                op->final_us - context_->timeouts.HedgeUs());
+  // A round would store what it has made of the siblings, so it rather misses its deadline.
+  return now.mono_us < op->unsettled_us + context_->timeouts.ReplicaUs() / 2 &&
+         (op->is_round() || now.mono_us < op->final_us - context_->timeouts.HedgeUs());
 }
 
 bool OperationTable::AwaitsReplicas(Operation* op, const Now& now) {
