@@ -35,5 +35,6 @@ VOTE_MUTANTS = [
     ("votes: both sides of a split decide", "cluster/programs/rounds/round_checks.cc",
      "!LacksMajority(*op) || ", "true || ", story("BothSidesOfASplitTakeWrites")),
     ("votes: a node that was cut off trusts its fallbacks at once",
-     "cluster/quorum/operations/operation_table.cc", "now.mono_us >= until_us ||", "true ||", RACES),
+     "cluster/quorum/operations/operation_table.cc", "now.mono_us >= until_us ||", "true ||",
+     RACES),
 ]
