@@ -124,7 +124,7 @@ TEST_F(HomeDutyTest, AReturningHomeWaitsForNobodyForEver) {
 TEST_F(HomeDutyTest, AStoppingHomeFinishesItsRoundsAndPassesOnNewPrograms) {
   duty_.emplace(&context_, &coordinator_, false);
   Increment(kMs);
-  EXPECT_EQ(sent_[ConfirmRequest::kType], 1);
+  EXPECT_EQ(sent_[ConfirmRequest::kType], 2);  // one round asks both peers
   Step(2 * kMs, [&](const NodeStep& step) { duty_->Leave(step); });
   Increment(3 * kMs);
   EXPECT_EQ(sent_[DutyNotice::kType], 0);
