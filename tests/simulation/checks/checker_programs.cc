@@ -213,7 +213,12 @@ void Checker::EndWritten(const Operation& op, int64_t now_us) {
     ++there;
     const Version& version = state.versions[*own];
     minted_us = version.minted_us;
-    CheckWatched(op, key, version);
+    // The void of a later round writes the same bytes again. The EXEC's own version is the first.
+    size_t first = *own;
+    for (const size_t index : since) {
+      if (state.versions[index].bytes_hash == op.bytes_hash) first = std::min(first, index);
+    }
+    CheckWatched(op, key, state.versions[first]);
     CheckProgram(state, op, version);
     Acknowledge(&state, *own, now_us, op.sloppy);
   }
