@@ -20,8 +20,9 @@ class Load:
     """A context manager whose clients write and read through some nodes, one thread each.
     `failures` lists the failed operations, and `done` counts the others."""
 
-    def __init__(self, nodes, keys=200):
+    def __init__(self, nodes, keys=200, may_be_unknown=("INCR",)):
         self.keys = keys
+        self.may_be_unknown = may_be_unknown
         self.failures = []
         self.unknown = 0
         self.done = 0
@@ -67,7 +68,7 @@ class Load:
             answer = connection.ask(*command)
         if not isinstance(answer, ReplyError):
             self.done += 1
-        elif command[0] == "INCR" and str(answer).startswith(UNKNOWN):
+        elif command[0] in self.may_be_unknown and str(answer).startswith(UNKNOWN):
             self.unknown += 1
         else:
             self.failures.append("port %d: %s after %.3f s: %s" % (
@@ -117,7 +118,8 @@ class OutagesTest(unittest.TestCase):
     def test_nobody_notices_one_killed_while_another_stands_still(self):
         with Cluster(5) as cluster:
             dead, still, *others = cluster.nodes
-            with Load(others) as load:
+            # Both are programs. If their home dies while a witness is silent, nobody knows the end.
+            with Load(others, may_be_unknown=("INCR", "DEL")) as load:
                 load.go_on()
                 still.process.send_signal(signal.SIGSTOP)
                 time.sleep(1)
