@@ -1,4 +1,4 @@
-"""Runs the examples of merges in docs/guarantees.md. Each side writes while the other is down."""
+"""Runs the examples of docs/reference/merges.md. Each side writes while the other is down."""
 
 import collections
 import re
@@ -11,7 +11,7 @@ Example = collections.namedtuple("Example", "before side_a side_b read returns")
 
 
 def examples():
-    page = read_page("docs/guarantees.md", Ports())
+    page = read_page("docs/reference/merges.md", Ports())
     tables = re.findall(r"^\| before \| side A .*\n.*\n((?:\|.*\n)+)", page, re.M)
     return [Example(*row.split("|")[1:-1]) for row in "".join(tables).splitlines()]
 
