@@ -88,7 +88,7 @@ class Reference(unittest.TestCase):
                          set(re.findall(r"INFO `(cartwheel_\w+)`", text)), shown - repeated)
 
     def test_the_log_lines_and_counters_of_faults_exist(self):
-        table = page("reference/log.md")
+        table = page("reference/faults.md").partition("\n## Faults in the log\n")[2]
         rows = re.findall(r"^\|[^|]*\|([^|]*)\|([^|]*)\|$", table, re.M)
         self.assertGreater(len(rows), 10)
         source, fields = source_text(), self.status_fields()

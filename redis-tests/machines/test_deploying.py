@@ -1,4 +1,4 @@
-"""Follows docs/deploying.md and docs/reference/addresses.md on machines, with the pages' own
+"""Follows docs/deploying.md and docs/reference/deploying.md on machines, with the pages' own
 addresses and ports."""
 
 import os
@@ -15,7 +15,7 @@ from network import ENDS_WITH_PARENT, PATH
 from on_machines import BUS_PORT, PORT, MachinesTest, main
 
 PAGES = [document.read(os.path.join(ROOT, path))
-         for path in ("docs/deploying.md", "docs/reference/addresses.md")]
+         for path in ("docs/deploying.md", "docs/reference/deploying.md")]
 SECTIONS = {text.partition("\n")[0]: commands_of(text)
             for page in PAGES for text in page.split("\n## ")}
 FIRST = SECTIONS["Start the ring"]
