@@ -115,11 +115,10 @@ def rows(heading: str, texts: dict[str, str]) -> list[str]:
     return ["| commands | %s |" % heading, "|---|---|", *lines, ""] if lines else []
 
 
-def section(title: str, lead: str, ours: Server, names: Iterable[str]) -> list[str]:
-    differences = {name: ours.text(name, "cartwheel_difference") for name in sorted(names)}
-    plain = [name for name, text in differences.items() if not text]
-    others = {name: text for name, text in differences.items() if text}
-    return ["### " + title, "", *paragraph(lead, plain), *rows("how they differ", others)]
+def plain(lead: str, ours: Server, names: Iterable[str]) -> list[str]:
+    """Names the commands without a difference."""
+    return paragraph(lead, [name for name in sorted(names)
+                            if not ours.text(name, "cartwheel_difference")])
 
 
 def absent_container(ours, name):
@@ -127,15 +126,21 @@ def absent_container(ours, name):
 
 
 def table(redis, ours):
-    lines = []
-    for group, title in GROUPS.items():
-        names = [name for name in redis.commands if redis.text(name, "group") == group
-                 and name in ours.names]
-        lines += section(title, "As in Redis:", ours, names) if names else []
+    groups = {title: sorted(name for name in redis.commands
+                            if redis.text(name, "group") == group and name in ours.names)
+              for group, title in GROUPS.items()}
     added = ours.names - set(redis.commands)
-    own = {name for name in added if name.startswith("dyn.")}
-    lines += section("Of later servers, modules and Sentinel", "As there:", ours, added - own)
-    lines += section("Cartwheel's own", "[dyn-commands.md](dyn-commands.md) describes", ours, own)
+    groups["Of later servers, modules and Sentinel"] = sorted(
+        name for name in added if not name.startswith("dyn."))
+    lines = ["### Without a difference", ""]
+    for title, names in groups.items():
+        lines += plain(f"**{title}:**", ours, names)
+    differences = {name: text for names in groups.values() for name in names
+                   if (text := ours.text(name, "cartwheel_difference"))}
+    lines += ["### With a difference", "", *rows("how they differ", differences)]
+    own = [name for name in sorted(added) if name.startswith("dyn.") and "|" not in name]
+    lines += ["### Cartwheel's own", "",
+              *paragraph("[dyn-commands.md](dyn-commands.md) describes", own)]
     missing = {name: reason(redis, name) for name in sorted(redis.commands)
                if name not in ours.names and not absent_container(ours, name)}
     lines += ["### Missing", "", *rows("why", missing)]

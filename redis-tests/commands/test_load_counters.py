@@ -1,5 +1,5 @@
 """Who makes the load: HOTKEYS, the counters and filters of CLIENT LIST, COMMANDLOG and CLUSTER
-SLOT-STATS (docs/reference/load.md).
+SLOT-STATS (docs/reference/metrics.md).
 
 LATER_SERVERS may list the programs of Redis 8.8 and Valkey 9.1, separated by colons. The tests that
 hold for them then run there too."""
