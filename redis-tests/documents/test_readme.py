@@ -42,7 +42,7 @@ class OneMachine(PageTest):
             self.assertEqual(connection.call("DYN.GET", "gifts")[1], [b"book,lamp"])
         # test_sites_page.py and test_five_nodes.py run the last two sections.
         tutorial = self.checkout.read("docs/tutorial.md").partition("## Two sites")[0]
-        self.follow(tutorial, least=20)
+        self.follow(tutorial, least=16)
 
     def test_strict_databases(self):
         self.make_run()

@@ -14,7 +14,7 @@ class SiblingsPage(PageTest):
         page = self.checkout.read("docs/siblings.md")
         library = re.search(r"^```lua\n(.*?)^```", page, re.M | re.S)[1]
         pathlib.Path(self.directory, "words.lua").write_text(library, encoding="utf-8")
-        self.follow(page, least=12)
+        self.follow(page, least=14)
 
 
 if __name__ == "__main__":
