@@ -21,7 +21,7 @@ class Pages(PageTest):
         self.checkout.ports[6380] = redis.port
         pathlib.Path(self.directory, "redis.conf").write_text(f"port {redis.port}\nsave 60 1\n")
         old.call("SET", "greeting", "hello")
-        steps = self.checkout.read("docs/moving.md").partition(EXAMPLE)[0]
+        steps = self.checkout.read("docs/moving.md")
         before, _, rest = steps.partition("When the lag is small")
         self.follow(before, least=8)
         old.call("RPUSH", "late", "write")
@@ -68,7 +68,7 @@ class Pages(PageTest):
         authority.issue("node", "serverAuth,clientAuth")
         redis, app = self.start_old_server_with_tls()
         app.call("SET", "greeting", "hello")
-        example = self.checkout.read("docs/moving.md").partition(EXAMPLE)[2]
+        example = self.checkout.read("docs/reference/moving.md").partition(EXAMPLE)[2]
         before, _, rest = example.partition("### Switch")
         self.run_whole(before, least=20)
         app.call("SET", "late", "write", "EX", 100_000)
