@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks the documents without a server: their links, the things that they name, and their form.
+"""Checks the documents without a server: their links, what they name, their form and their size.
 
     docs_test.py SOURCE_DIRECTORY
 
@@ -14,6 +14,9 @@ FOLDERS = ("base protocol storage values migration commands search cluster legac
            "redis-tests bench console ctl deploy examples docs scripts .ci").split()
 MOST_LINES = 400
 MOST_COLUMNS = 120
+# The words of each folder's pages, as `wc -w` counts them. A budget may only shrink: to make room
+# for a new page, cut a topic or a repeat.
+MOST_WORDS = {"docs": 27_000, "docs/reference": 49_000, "docs/internals": 58_000}
 GENERATED = "<!-- The table of"
 # This page tells the released commits apart.
 NAMES_COMMITS = "upgrading.md"
@@ -104,6 +107,13 @@ def bad_form(root, page):
                 yield f"names the commit {commit}"
 
 
+def over_budget(root):
+    for folder, most in MOST_WORDS.items():
+        words = sum(len(read(page).split()) for page in (root / folder).glob("*.md"))
+        if words > most:
+            yield f"{folder}/*.md has {words} words, and its budget is {most}"
+
+
 def unreachable(root, pages):
     """Pages to which no chain of links leads from the README."""
     reached, todo = set(), [root / "README.md"]
@@ -137,7 +147,7 @@ def main():
     root = pathlib.Path(sys.argv[1]).resolve()
     pages = sorted([*root.glob("*.md"), *root.glob("docs/**/*.md"), root / BENCHMARKS])
     findings = [*missing_commands(root), *unreachable(root, pages), *citations(root, pages)]
-    findings += missing_benchmarks(root)
+    findings += [*missing_benchmarks(root), *over_budget(root)]
     findings += [f"{page.relative_to(root)} {finding}" for page in pages
                  for finding in (*broken_references(root, page), *bad_form(root, page))]
     for finding in findings:
