@@ -235,7 +235,8 @@ size_t ByteSize(const Object& object);
 //              apart.
 //              `length` is that of the counter, or 0 if that is above 255.
 //   origin := flags:byte actor:varint counter:varint time:fixed64
-//             [operation:fixed64 unless kind & 64]    flags & 1: from nothing; flags & 2: an orphan
+//             [operation:fixed64 unless kind & 64]    flags & 1: from nothing; flags & 2: an
+//             orphan; flags & 4, from level 5 on: voted
 //   replaces := count { operation:fixed64 attempt:byte }   of which no attempt is 0
 //   counter := base:fixed64 count { actor:varint [node:fixed64 birth:fixed64] first:varint
 //                                   more:varint whole:signed fraction:signed [cut when kind & 64] }

@@ -16,6 +16,7 @@ struct Origin {
   uint64_t time = 0;          // no later than that of the copy
   bool from_nothing = false;  // the write was an INCR of a missing key
   bool is_orphan = false;     // another write has replaced it
+  bool is_voted = false;      // most replicas have voted on the copy (storage/late_sets.h)
 
   // Of two versions, clients see the one with the greater rank.
   auto Rank() const { return std::tuple(!is_orphan, !from_nothing, time, dot); }

@@ -24,6 +24,7 @@ inline constexpr uint8_t kSiblingStandsApart = 128;
 
 inline constexpr uint8_t kOriginFromNothing = 1;
 inline constexpr uint8_t kOriginIsOrphan = 2;
+inline constexpr uint8_t kOriginIsVoted = 4;
 
 [[gnu::noinline]] inline void WriteLongCuts(const Counter& counter, Actors actors, Writer* out) {
   std::string bytes;
@@ -67,7 +68,7 @@ inline uint8_t LeapOverOrigin(Reader* in, bool has_counter) {
 // because an engine replaces a record more quickly by one of the same size.
 inline void WriteOrigin(const Origin& origin, Actors actors, bool has_counter, Writer* out) {
   out->Byte((origin.from_nothing ? kOriginFromNothing : 0) |
-            (origin.is_orphan ? kOriginIsOrphan : 0));
+            (origin.is_orphan ? kOriginIsOrphan : 0) | (origin.is_voted ? kOriginIsVoted : 0));
   out->Varint(FindActor(actors, origin.dot.actor));
   out->Varint(origin.dot.counter);
   out->Fixed64(origin.time);
@@ -82,14 +83,15 @@ inline bool ReadOrigin(Reader* in, Actors actors, const Dot& dot, uint64_t time,
   const uint64_t actor = in->Varint();
   const uint64_t counter = in->Varint();
   origin->time = in->Fixed64();
-  if (flags > (kOriginFromNothing | kOriginIsOrphan) || actor >= actors.size() || counter == 0 ||
-      origin->time > time) {
+  if (flags > (kOriginFromNothing | kOriginIsOrphan | kOriginIsVoted) || actor >= actors.size() ||
+      counter == 0 || origin->time > time) {
     return false;
   }
   if (!has_counter) origin->operation = in->Fixed64();
   origin->dot = {actors[static_cast<size_t>(actor)].actor, counter};
   origin->from_nothing = (flags & kOriginFromNothing) != 0;
   origin->is_orphan = (flags & kOriginIsOrphan) != 0;
+  origin->is_voted = (flags & kOriginIsVoted) != 0;
   return in->ok() && (counter <= dot.counter || origin->dot.actor != dot.actor);
 }
 

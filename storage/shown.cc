@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/sort.h"
+#include "storage/late_sets.h"
 #include "storage/orphans.h"
 
 namespace cartwheel {
@@ -141,6 +142,7 @@ absl::InlinedVector<const Sibling*, 1> InShownOrder(const Object& object) {
 void UniteSiblings(Object* object, const View& view) {
   if (IsUnited(*object)) return;
   UniteBases(object, view);
+  SettleLateSets(object, view);
   const auto shares = [](const Sibling& one) { return one.has_cuts() || one.is_orphan(); };
   if (std::ranges::any_of(object->siblings, shares)) ShareParts(object, view);
 }

@@ -59,7 +59,7 @@ void Complete(const Succession& write, const Counter* replaced, SiblingCopy* ver
   } else if (origin.dot.counter == 0 && version->counts) {
     uint64_t base = write.operation;
     if (counter) base = counter->base;
-    origin = {base, write.dot, write.time, origin.from_nothing};
+    origin = {base, write.dot, write.time, origin.from_nothing, false, origin.is_voted};
   }
   origin.time = std::min(origin.time, write.time);
   if (!counter && !version->counts && replaced == nullptr) return;

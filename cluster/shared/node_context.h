@@ -42,6 +42,7 @@
 #include "commands/work_sum.h"
 #include "storage/collection/patch.h"
 #include "storage/collection/pausing_work.h"
+#include "storage/late_sets.h"
 
 namespace cartwheel {
 
@@ -160,7 +161,11 @@ struct NodeContext : KnownRing, HigherParts {
   uint64_t NewOperation() {
     uint64_t id = 0;
     while (id == 0) id = random.Next();
-    return id;
+    return MarkedOperation(id, false);
+  }
+  // The same for a plain SET that needs `w` copies.
+  uint64_t NewOperationOfSet(uint16_t slot, uint8_t w) {
+    return MarkedOperation(NewOperation(), WantsMajority(slot, w));
   }
 
   uint64_t SumOfSlot(uint16_t slot) { return replica.sums().SumOfSlots(slot, slot + 1U); }

@@ -134,6 +134,7 @@ class Runner {
   uint64_t StoreObject(const KeyRef& key, const VersionHead& head, uint64_t mark, uint64_t time,
                        Workspace::Entry* entry);
   void BuryIfAbsent(const VersionHead& head, Workspace::Entry* entry) const;
+  void NoteVote(Versions* versions) const;
   std::optional<uint64_t> Store(const KeyRef& key, Workspace::Entry* entry, Taken* taken);
   uint64_t StoreJournal(const KeyRef& key, Workspace::Entry* entry, Taken* taken);
   void KeepJournal(const KeyRef& key, const Edit::Head& head, Object* object, Taken* taken);

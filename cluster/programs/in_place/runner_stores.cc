@@ -66,6 +66,12 @@ Events Runner::FirstEvents(const Workspace::Entry& entry) {
     entry->changed = entry->had_value = true;
 }
 
+// The SETs of other sites are never late.
+void Runner::NoteVote(Versions* versions) const {
+  for (SiblingCopy& version : *versions)
+    version.origin.is_voted = unstored_ != nullptr && context_->other_sites == nullptr;
+}
+
 // Returns the sequence of the write, if there is one.
 std::optional<uint64_t> Runner::Store(const KeyRef& key, Workspace::Entry* entry, Taken* taken) {
   if (!NeedsStoring(*entry, taken->head)) {
@@ -76,6 +82,7 @@ std::optional<uint64_t> Runner::Store(const KeyRef& key, Workspace::Entry* entry
   if (!entry->changed && entry->events->Journals()) return StoreJournal(key, entry, taken);
   Replica& replica = context_->replica;
   Versions& versions = entry->versions;
+  NoteVote(&versions);
   const bool is_small = versions.empty() ||
                         (versions.size() == 1 && versions[0].bytes.size() <= Cell::kMostValueBytes);
   if (taken->is_cell && !HasEvents(*entry) && is_small && replica.WritesInPlace(key)) {
@@ -115,6 +122,7 @@ std::optional<uint64_t> Runner::Store(const KeyRef& key, Workspace::Entry* entry
     own->object = std::move(entry->object);
     return 0;
   }
+  NoteVote(&entry->versions);
   if (unstored_ != nullptr) {
     StoredVersion current{head, std::move(entry->object), mark};
     OwnWrite* const own = unstored_->AddWrite(key, head.hash);

@@ -32,7 +32,9 @@ void Minting::Begin(const NodeStep& step, Operation* op) {
     return RefuseWrite(step, op, NoRoomForKey());
   }
   op->write.Begin(op->w);
-  op->version.operation = context_->NewOperation();
+  const bool is_set = op->version.plain && op->version.kind == Kind::kValue;
+  op->version.operation =
+      is_set ? context_->NewOperationOfSet(op->slot(), op->w) : context_->NewOperation();
   TryFirstMinter(step, op);
 }
 

@@ -27,7 +27,10 @@ bool AwaitsReports(const NodeContext& context, const Now& now, const Operation& 
 }
 
 bool PrepareSecondVersion(const NodeContext& context, Operation* op) {
-  if (!op->unreplaced) return false;
+  // Most replicas may be counting on without this SET, on the other side of a network partition.
+  const bool loses_mark =
+      op->sloppy && NeedsMajority(op->version.operation) && !context.HasLiveMajority(op->slot());
+  if (!op->unreplaced && !loses_mark) return false;
   const Bytes encoded = op->delta.Flatten();
   Object first;
   CHECK(DecodeObject(encoded, &first, encoded));
@@ -38,11 +41,13 @@ bool PrepareSecondVersion(const NodeContext& context, Operation* op) {
   const Sibling* const put = first.Find(version.operation);
   // A client has seen this put, and has replaced it.
   if (put == nullptr && !version.plain) return false;
+  if (!op->unreplaced && (put == nullptr || !ParseAmount(put->bytes))) return false;
   if (put != nullptr && version.bytes.empty()) version.bytes = put->bytes;
   version.operation = SecondOperationOf(version.operation);
+  if (loses_mark) version.operation = MarkedOperation(version.operation, false);
   version.attempt = 0;
   Unreplaced::AllOf(first, context.replica.CutsOver(first)).AddTo(&version);
-  op->unreplaced->AddTo(&version);
+  if (op->unreplaced) op->unreplaced->AddTo(&version);
   if (!version.plain) {
     // The client's context will name the second version in place of the first.
     version.context = op->put_context;

@@ -115,7 +115,10 @@ void WriteBatches::Send(const NodeStep& step, Unsent::iterator unsent) {
     for (Item& item : batch.items) BeginSingly(step, &batch, &item);
     return;
   }
-  batch.request = context_->NewOperation() % MintsRequest::kLastRequest + 1;
+  const uint64_t operation =
+      batch.deletes ? context_->NewOperation()
+                    : context_->NewOperationOfSet(batch.items.front().position.slot, batch.w);
+  batch.request = operation % MintsRequest::kLastRequest + 1;
   batch.started_us = step.now.mono_us;
   batch.oldest_ms = step.now.wall_ms;
   batch.timeout_us = step.now.mono_us + context_->timeouts.ReplicaUs();

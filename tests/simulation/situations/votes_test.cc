@@ -156,6 +156,47 @@ TEST_P(VoidedRounds, LeaveNoTraceAtTheSilentPeer) {
   for (int node = 0; node < 3; ++node) EXPECT_EQ(AskAt(node, c.read), c.result);
 }
 
+// The SET is stored only at the home, which then stays away.
+class LateSets : public VotedRounds {
+ protected:
+  void SetAtHomeAlone() {
+    ring_.world.set_tamper([this](Delivery* delivery) {
+      if (delivery->from == home_) delivery->Lose();
+    });
+    ring_.Begin(home_, {0, PutOperation{.key = key_, .context = {}, .bytes = "100"}});
+    ring_.Run(5);
+    KillHome();
+    ring_.Take();
+  }
+};
+
+TEST_F(LateSets, ChangeNoCounterThatWentOnWithoutThem) {
+  ASSERT_EQ(Ask({"set", "key", "5"}), "OK");
+  SetAtHomeAlone();
+  ASSERT_EQ(AskAt(asked_, {"incrby", "key", "2"}), "7");
+  StartHome();
+  EXPECT_EQ(AskAt(home_, {"get", "key"}), "7");
+  EXPECT_EQ(AskAt(home_, {"incr", "key"}), "8");
+  ring_.Run(60'000);
+  for (int node = 0; node < 3; ++node) EXPECT_EQ(AskAt(node, {"get", "key"}), "8");
+}
+
+TEST_F(LateSets, ChangeNoCounterThatBeganWithoutThem) {
+  SetAtHomeAlone();
+  ASSERT_EQ(AskAt(asked_, {"incr", "key"}), "1");
+  StartHome();
+  EXPECT_EQ(AskAt(home_, {"incr", "key"}), "2");
+}
+
+TEST_F(LateSets, ReplaceTheIncrementsBeforeThem) {
+  Clog(home_, asked_, 5000);
+  Clog(home_, second(), 5000);
+  ASSERT_EQ(AskAt(asked_, {"incr", "key"}), "1");
+  SetAtHomeAlone();
+  StartHome();
+  EXPECT_EQ(AskAt(home_, {"incr", "key"}), "101");
+}
+
 class VotesInARingOfFive : public VotedRounds {
  protected:
   VotesInARingOfFive() : VotedRounds(5) {}
@@ -180,8 +221,12 @@ TEST_F(VotesInARingOfFive, BothSidesOfASplitTakeWritesAndOnlyOneDecides) {
   EXPECT_EQ(AskAt(home_, {"set", "key", "few", "NX"}), "no quorum");
   EXPECT_EQ(AskAt(home_, {"append", "key", "few"}), "no quorum");
   EXPECT_EQ(AskAt(asked_, {"set", "key", "most", "NX"}), "OK");
+  const Answer reset =
+      ring_.Ask(home_, {0, PutOperation{.key = {1, "visits"}, .context = {}, .bytes = "100"}});
+  EXPECT_TRUE(std::holds_alternative<PutAnswer>(reset.result));
+  EXPECT_EQ(AskAt(asked_, {"incrby", "visits", "2"}), "2");
   ring_.Run(60'000);
-  EXPECT_EQ(AskAt(home_, {"mget", "key", "count"}), "most 2");
+  EXPECT_EQ(AskAt(home_, {"mget", "key", "count", "visits"}), "most 2 102");
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // Two sides write one key without knowing of each other. These are the rows of the table in
-// docs/guarantees.md, and their corners.
+// docs/reference/merges.md, and their corners.
 #include <gtest/gtest.h>
 
 #include <string>
