@@ -88,11 +88,9 @@ seed_range(sites 1 10 ${half} --sites --seconds 20)
 seed_range(leases 1 16 ${double} --leases --seconds 10)
 seed_range(races 0 8 64 --races --seconds 10)
 seed_range(voted_races 0 16 128 --races --no-strict --seconds 10)
-# From this seed on, each fault strikes while a motion switches the reads. The next seed's kill
-# meets the limit of late SETs on counters (docs/internals/votes.md#limits).
-seed_range(voted_races_in_motion 256 2 6 --races --no-strict --seconds 8)
-simulation_test(simulation_voted_races_in_motion_of_five extended
-                --seed 264 --seeds 8 --races --no-strict --seconds 8)
+# From this seed on, each fault strikes while a motion switches the reads.
+seed_range(voted_races_in_motion 256 2 16 --races --no-strict --seconds 8)
+seed_range(voted_races_with_two_faults 0 8 64 --races --no-strict --two-faults --seconds 20)
 # The other checks hold with read leases, too.
 seed_range(leased 600000 3 ${quarter} --read-lease 100 --seconds 20)
 seed_range(leased_cache 600000 3 ${quarter} --read-lease 100 --cache --seconds 60)

@@ -63,7 +63,7 @@ constexpr std::string_view kUsage =
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
     "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
     "              [--documents] [--search] [--siblings] [--leases] [--read-lease MS]\n"
-    "              [--races [--no-strict]]\n"
+    "              [--races [--no-strict] [--two-faults]]\n"
     "              [--no-runs] [--cells] [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {
@@ -181,8 +181,8 @@ Arguments Parse(int argc, char** argv) {
       (flag == "--no-runs" ? arguments.one.runs : arguments.one.strict) = false;
       continue;
     }
-    if (flag == "--probes") {
-      arguments.lists_probes = true;
+    if (flag == "--probes" || flag == "--two-faults") {
+      (flag == "--probes" ? arguments.lists_probes : arguments.one.two_faults) = true;
       continue;
     }
     if (i + 1 == argc) Refuse("no value for", flag);
@@ -227,8 +227,9 @@ Arguments Parse(int argc, char** argv) {
        arguments.one.upgrade || arguments.one.cold)) {
     Refuse("the seed alone chooses the faults with", arguments.mode->flag);
   }
-  if (!arguments.one.strict && (arguments.mode == nullptr || arguments.mode->flag != "--races"))
-    Refuse("--no-strict needs", "--races");
+  const bool races = arguments.mode != nullptr && arguments.mode->flag == "--races";
+  if (!arguments.one.strict && !races) Refuse("--no-strict needs", "--races");
+  if (arguments.one.two_faults && !races) Refuse("--two-faults needs", "--races");
   return arguments;
 }
 
@@ -255,6 +256,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
   if (one.upgrade) line += " --upgrade";
   if (!one.runs) line += " --no-runs";
   if (!one.strict) line += " --no-strict";
+  if (one.two_faults) line += " --two-faults";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
   return line;
 }

@@ -42,6 +42,7 @@ class RaceRun : public SeedRun {
   void DelayLink(int node, int64_t until_us);
   void JoinOrLeave(int node, int64_t until_us);
   void RaceUntilSwitch();
+  void StrikeAnother(int struck);
   void RaceFor(int64_t us);
   void AwaitRacers();
   Checker::Counts PlayPhases() override;
@@ -61,7 +62,8 @@ class RaceRun : public SeedRun {
   World world_{DrawWorld(), this};
   races::Racers racers_{&world_,
                         random_.Next(),
-                        {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0, (lap_ & 4) != 0}};
+                        {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0, (lap_ & 4) != 0,
+                         options_.two_faults}};
   int64_t down_until_us_ = 0;
 };
 
@@ -140,6 +142,17 @@ void RaceRun::RaceUntilSwitch() {
   }
 }
 
+// It comes while the ring still settles the requests that the first fault has hit.
+void RaceRun::StrikeAnother(int struck) {
+  constexpr size_t kFirstUnplanned = 3;
+  RaceFor(Within(random_.Chance(1, 2) ? 3 * kMs : 100 * kMs));
+  const Trouble& trouble =
+      kTroubles[kFirstUnplanned + random_.Below(std::size(kTroubles) - kFirstUnplanned)];
+  const int others = world_.founders() - 1;
+  const int node = (struck + 1 + static_cast<int>(random_.Below(others))) % world_.founders();
+  (this->*trouble.strike)(node, world_.now_us() + trouble.us);
+}
+
 void RaceRun::AwaitRacers() {
   const auto obstacle = [this] {
     return racers_.IsIdle() ? Finding() : "a request has got no answer";
@@ -161,9 +174,11 @@ Checker::Counts RaceRun::PlayPhases() {
     Pass(Within(moves ? kMs : 20 * kMs));
     const int node = static_cast<int>(random_.Below(world_.founders()));
     (this->*trouble_.strike)(node, world_.now_us() + trouble_.us);
+    if (options_.two_faults) StrikeAnother(node);
     RaceFor(trouble_.us + 700 * kMs);
     AwaitRacers();
-    Pass(5 * kSecond);  // so that the next fault is a single one again
+    // So that the next fault is a single one again, and fallbacks have handed their hints off.
+    Pass((options_.two_faults ? 15 : 5) * kSecond);
     if (!IsWell()) return;
     racers_.ReadResults();
     AwaitRacers();

@@ -9,10 +9,10 @@
 #include "storage/record.h"
 #include "storage/shown.h"
 #include "tests/simulation/programs.h"
+#include "tests/simulation/races/conflicts.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim::races {
-namespace {
 
 // The commands for a type, without their key. # is a new number, and ^ the race's last one.
 // @ is one of two members.
@@ -20,6 +20,9 @@ struct RacedType {
   std::string_view commands;
   std::string_view last_reads;
 };
+
+namespace {
+
 constexpr RacedType kRacedTypes[] = {
     {"set #;set #;set # nx;set # xx;set # xx;set # ifeq ^;del;del;getset #;getdel;append #;get",
      "get"},
@@ -35,6 +38,8 @@ constexpr RacedType kRacedTypes[] = {
     {"bf.add @;bf.exists @;del", "bf.exists a;bf.exists b"},
     {"pfadd @;pfcount;del", "pfcount"},
 };
+constexpr RacedType kTypesForTwoFaults[] = {
+    {"incr", "get"}, {"set # nx", "get"}, {"rpush #;lpop", "lrange 0 -1"}};
 constexpr int kRacingClients = 3;
 constexpr int kRequestsOfClient = 5;
 // No race has so many increments, so a sum is never a new number.
@@ -94,8 +99,8 @@ Words Racers::Fill(std::string_view pattern, const RacedKey& key, Race* race) {
 }
 
 Words Racers::Draw(Race* race) {
-  const RacedKey& key = race->keys[random_.Chance(3, 4) ? 0 : 1];
-  const auto patterns = SplitAt(kRacedTypes[key.type].commands, ";");
+  const RacedKey& key = random_.Chance(3, 4) ? race->keys.front() : race->keys.back();
+  const auto patterns = SplitAt(key.type->commands, ";");
   return Fill(patterns[random_.Below(patterns.size())], key, race);
 }
 
@@ -140,7 +145,11 @@ void Racers::BeginRace() {
   for (const char name : {'x', 'y'}) {
     // Most races are on strings, where plain writes meet programs.
     const size_t type = random_.Chance(1, 3) ? 0 : random_.Below(std::size(kRacedTypes));
-    race.keys.push_back({fmt::format("{{{}}}{}", tag, name), type});
+    race.keys.push_back({fmt::format("{{{}}}{}", tag, name), &kRacedTypes[type]});
+  }
+  if (habits_.meets_two_faults) {
+    race.keys.pop_back();
+    race.keys[0].type = &kTypesForTwoFaults[tag % std::size(kTypesForTwoFaults)];
   }
   racing_ += kRacingClients;
   for (int client = 0; client < kRacingClients; ++client) GoOn({&race, kRequestsOfClient});
@@ -150,7 +159,7 @@ void Racers::ReadResults() {
   for (Race& race : races_) {
     std::vector<Words> commands;
     for (const RacedKey& key : race.keys) {
-      for (const std::string_view pattern : SplitAt(kRacedTypes[key.type].last_reads, ";"))
+      for (const std::string_view pattern : SplitAt(key.type->last_reads, ";"))
         commands.push_back(Fill(pattern, key, &race));
     }
     ++racing_;
@@ -166,6 +175,7 @@ void Racers::OnAnswer(const Answer& answer) {
   if (std::optional<Texts> replies = RepliesIn(answer)) {
     request.replies = *std::move(replies);
     request.ended = ++moment_;
+    request.is_sloppy = answer.sloppy;
     counts_.transactions += request.commands.size() > 1 ? 1 : 0;
   } else {
     ++counts_.unknown_writes;
@@ -211,8 +221,12 @@ std::optional<std::string> Racers::Judge() {
     }
     if (race.history.back().ended == Request::kNever)
       return "a calm ring has failed the last read:" + Describe(race.history);
-    if (!IsLinearizable(race.history))
+    if (habits_.meets_two_faults) {
+      if (const auto conflict = FindConflict(race.history))
+        return *conflict + ":" + Describe(race.history);
+    } else if (!IsLinearizable(race.history)) {
       return "no order explains these replies:" + Describe(race.history);
+    }
   }
   races_.clear();
   versions_.clear();

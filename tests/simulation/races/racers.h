@@ -20,6 +20,8 @@
 
 namespace cartwheel::sim::races {
 
+struct RacedType;
+
 class Racers {
  public:
   struct Habits {
@@ -27,6 +29,8 @@ class Racers {
     // Otherwise these commands are programs, as within MULTI.
     bool has_plain_gets = false;
     bool has_plain_dels = false;
+    // Each race then has one key, and only the commands that FindConflict knows.
+    bool meets_two_faults = false;
   };
 
   Racers(World* world, uint64_t seed, Habits habits)
@@ -49,7 +53,7 @@ class Racers {
  private:
   struct RacedKey {
     std::string name;
-    size_t type = 0;
+    const RacedType* type = nullptr;
   };
   struct Race {
     std::vector<RacedKey> keys;

@@ -26,6 +26,7 @@ struct Request {
   // (docs/internals/versions.md). Nothing else may.
   int second_versions = 0;  // before its end
   int twins = 0;            // at any time
+  bool is_sloppy = false;   // a fallback has helped
 };
 
 // With their further versions, the requests may be this many.
