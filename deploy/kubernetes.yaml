@@ -10,7 +10,7 @@ metadata: {name: cartwheel}
 data:
   cartwheel.conf: |
     redis-mode standalone
-    # For job queues and locks, before the first start (docs/strict.md):
+    # For strict databases, before the first start (docs/strict.md):
     # strict all
     # For a ring in several data centres, before the first start (docs/sites.md):
     # site default
