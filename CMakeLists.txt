@@ -166,6 +166,7 @@ unit(aggregating unwinding search/aggregate)
 unit(node hot cluster)
 unit(requests hot cluster/replica cluster/leases cluster/quorum cluster/programs cluster/requests)
 unit(replication hot cluster/repair cluster/sites cluster/strict)
+unit(across hot cluster/programs/across)
 unit(searching unwinding cluster/search)
 unit(control cold cluster/backup cluster/membership cluster/rebalance cluster/ring
      cluster/node/control_image.cc cluster/health/health_watch.cc cluster/strict/switch)

@@ -33,6 +33,7 @@ enum class Feature : uint32_t {
   kRelayedNotes = 5,      // a cache's node confirms miss notes for peers that have lost their link
   kReturnedLeases = 5,    // a cache's node that stops says that it vouches no more
   kVotes = 5,             // peers vote on a round before its home stores it
+  kAcrossSlots = 5,       // a call over several slots is one transaction
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -8,6 +8,8 @@
 #include "base/coding.h"
 #include "base/decimal.h"
 #include "commands/execution.h"
+#include "commands/scripting/script_engine.h"
+#include "commands/scripting/script_host.h"
 #include "storage/sibling_copy.h"
 
 namespace cartwheel {
@@ -41,12 +43,13 @@ std::string DropOldestScripts(size_t most_scripts, uint64_t most_bytes, Collecti
 }  // namespace
 
 void OverwriteKey(Execution& x) {
-  auto versions = DecodeCopies(x.KeepWord(2));
+  const bool has_none = x.word(2) == std::string_view("\0", 1);
+  auto versions = has_none ? Versions() : DecodeCopies(x.KeepWord(2));
   if (!versions) return x.Error("ERR malformed versions");
   // Some may have expired on their way.
   const int64_t clock_ms = x.ExpiryClock(x.Key(1));
   std::erase_if(*versions, [&](const SiblingCopy& copy) { return !copy.LiveAt(clock_ms); });
-  x.PutVersions(x.Key(1), *std::move(versions));
+  versions->empty() ? x.Remove(x.Key(1)) : x.PutVersions(x.Key(1), *std::move(versions));
   x.reply().Ok();
 }
 
@@ -113,6 +116,13 @@ void ChangeElements(Execution& x) {
     }
   }
   if (expires && elements.Count() > 0) elements.SetExpiry(expires_at_ms);
+}
+
+void PublishAtHome(Execution& x) {
+  const bool sharded = x.word(0) == kShardPublishAtHome.name;
+  ScriptHost* const host = x.settings().scripts != nullptr ? x.settings().scripts->host() : nullptr;
+  x.Publish(sharded, x.word(1), x.word(2));
+  x.reply().Integer(host != nullptr ? host->CountReceivers(sharded, x.word(1), x.meter()) : 0);
 }
 
 void ExpireKey(Execution& x) {

@@ -26,6 +26,17 @@ void ChangeElements(Execution& x);
 inline constexpr CommandRow kChangeElements = {"|change",      3,  kWrite, OneKey(kChangesKey),
                                                ChangeElements, "", ""};
 
+// The coordinator reports the keyspace events of those two.
+inline bool CarriesResult(const CommandRow& row) {
+  return row.action.program == OverwriteKey || row.action.program == ChangeElements;
+}
+
+// PUBLISH and SPUBLISH within an EXEC. The home sends the messages in the order of the writes.
+void PublishAtHome(Execution& x);
+inline constexpr CommandRow kPublishAtHome = {"|publish", 3, 0, kNoKeys, PublishAtHome, "", ""};
+inline constexpr CommandRow kShardPublishAtHome = {"|spublish",   3,  0, kNoKeys,
+                                                   PublishAtHome, "", ""};
+
 // Deletes a collection that has expired.
 void ExpireKey(Execution& x);
 inline constexpr CommandRow kExpireKey = {"|expire", 2,  kWrite, OneKey(kKeyRemove),

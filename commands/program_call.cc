@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
+#include "commands/node_programs.h"
 #include "commands/programs.h"
 #include "commands/work_sum.h"
 #include "storage/collection/deadlines.h"
@@ -20,16 +21,19 @@ constexpr uint8_t kTransaction = 4;
 constexpr uint8_t kNeedsRoom = 8;
 constexpr uint8_t kMayWait = 16;
 constexpr uint8_t kHasWaited = 32;
+constexpr uint8_t kIsAcross = 64;
 constexpr uint8_t kMovesGroup = 128;
 constexpr char kRightsFollow = 2;
 constexpr char kOfImport = 3;
 constexpr char kKeepsOrder = 4;
 constexpr char kBoundFollows = 5;
 constexpr char kReportsReads = 6;
+constexpr char kHoldFollows = 7;
 constexpr size_t kMostReservedCommands = 127;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
+constexpr std::string_view kRefusesResult = "ERR a key's leader refuses its new value as too large";
 constexpr std::string_view kReadsTooMuch = "ERR the values of this command are too large together";
 
 bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
@@ -114,6 +118,7 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   call->transaction = (flags & kTransaction) != 0;
   call->may_wait = (flags & kMayWait) != 0 && !call->transaction;
   call->has_waited = (flags & kHasWaited) != 0;
+  call->is_across = (flags & kIsAcross) != 0;
   for (uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     const uint64_t db = in.Varint();
     const std::string_view key = in.Bytes();
@@ -131,6 +136,10 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   call->imports = in.rest().starts_with(kOfImport) && in.Byte() != 0;
   call->keeps_order = in.rest().starts_with(kKeepsOrder) && in.Byte() != 0;
   call->reports_reads = in.rest().starts_with(kReportsReads) && in.Byte() != 0;
+  if (in.rest().starts_with(kHoldFollows) && in.Byte() != 0) {
+    call->hold = in.Fixed64();
+    call->only_holds = in.Byte() != 0;
+  }
   if (in.rest().starts_with(kBoundFollows) && in.Byte() != 0) {
     call->bound.bits = in.Byte();
     if (!call->bound || call->bound.bits > ReplyBound::kMostBits) return false;
@@ -214,7 +223,7 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   const int flags = (call.resp == Resp::k3 ? kResp3 : 0) | (call.wants_events ? kWantsEvents : 0) |
                     (call.transaction ? kTransaction : 0) | (needs_room ? kNeedsRoom : 0) |
                     (call.may_wait ? kMayWait : 0) | (call.has_waited ? kHasWaited : 0) |
-                    (moves_group ? kMovesGroup : 0);
+                    (call.is_across ? kIsAcross : 0) | (moves_group ? kMovesGroup : 0);
   Writer writer(out);
   writer.Byte(static_cast<uint8_t>(flags));
   writer.Varint(call.watched.size());
@@ -234,6 +243,11 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   if (call.imports) writer.Byte(kOfImport);
   if (call.keeps_order) writer.Byte(kKeepsOrder);
   if (call.reports_reads) writer.Byte(kReportsReads);
+  if (call.hold != 0) {
+    writer.Byte(kHoldFollows);
+    writer.Fixed64(call.hold);
+    writer.Byte(call.only_holds ? 1 : 0);
+  }
   if (!call.bound) return;
   writer.Byte(kBoundFollows);
   writer.Byte(call.bound.bits);
@@ -255,11 +269,18 @@ void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out) {
   last.AppendTo(out);
 }
 
+bool RunsScript(const ProgramCall& call) {
+  return std::ranges::any_of(
+      call.commands, [](const auto& command) { return (command.row->flags & kRunsScript) != 0; });
+}
+
 bool Peeks(const ProgramCall& call) {
   return std::ranges::all_of(call.commands, [&](const ProgramCall::Command& command) {
     return call.no_touch ? command.row->name != "touch" : (command.row->flags & kPeeks) != 0;
   });
 }
+
+bool IsAcross(std::string_view call) { return (Reader(call).Byte() & kIsAcross) != 0; }
 
 bool MayWait(std::string_view call) { return (Reader(call).Byte() & kMayWait) != 0; }
 
@@ -390,16 +411,17 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
   std::string_view refusal;
   for (const ProgramCall::Command& command : call.commands) {
     if (changed || !refusal.empty() || workspace->meter()->stopped()) break;
-    const Execution::Setting setting{.settings = &settings,
-                                     .now_ms = now_ms,
-                                     .resp = call.resp,
-                                     .wants_events = call.wants_events,
-                                     .may_wait = call.may_wait,
-                                     .has_waited = call.has_waited,
-                                     .imports = call.imports,
-                                     .reports_reads = call.reports_reads,
-                                     .source = &call.source,
-                                     .rights = call.rights};
+    const Execution::Setting setting{
+        .settings = &settings,
+        .now_ms = now_ms,
+        .resp = call.resp,
+        .wants_events = call.wants_events && !CarriesResult(*command.row),
+        .may_wait = call.may_wait,
+        .has_waited = call.has_waited,
+        .imports = call.imports,
+        .reports_reads = call.reports_reads,
+        .source = &call.source,
+        .rights = call.rights};
     Execution x(*command.row, command.words, command.db, setting, workspace, outcome);
     x.set_most_read_bytes(kMostMovedBytes - read_bytes);
     if (call.bound && ShowsWholeStrings(*command.row))
@@ -420,7 +442,9 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     }
     if (!call.transaction) continue;
     const size_t end = outcome->reply.size();
-    workspace->meter()->Spend(end - (outcome->ends.empty() ? 0 : outcome->ends.back()));
+    const size_t begin = outcome->ends.empty() ? 0 : outcome->ends.back();
+    workspace->meter()->Spend(end - begin);
+    if (outcome->reply[begin] == '-' && CarriesResult(*command.row)) refusal = kRefusesResult;
     outcome->ends.push_back(end);
     if (end > Bytes::kLarge) DropJoined(command, workspace);
     if (end > most_reply_bytes) refusal = kReadsTooMuch;

@@ -5,10 +5,13 @@
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
 //              commands:count { db:varint words:count { bytes } }
 //              [2:byte rights:bytes] [imports:byte(3)] [keeps_order:byte(4)]
-//              [reports_reads:byte(6)] [5:byte bound:byte] [no_touch:byte(1)]
+//              [reports_reads:byte(6)] [7:byte hold:fixed64 only_holds:byte] [5:byte bound:byte]
+//              [no_touch:byte(1)]
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
-//              wait, 32: its client has waited, 128: it moves a stream's group on
-// The first word of a command is its row's full name. `reports_reads` needs level 5.
+//              wait, 32: its client has waited, 64: it runs across slots, 128: it moves a stream's
+//              group on
+// The first word of a command is its row's full name. `reports_reads`, `hold` and the flag 64 need
+// level 5.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -42,12 +45,16 @@ struct ProgramCall {
   bool keeps_order = false;
   bool may_wait = false;       // Execution::may_wait; not with an EXEC
   bool has_waited = false;     // Execution::has_waited
-  bool needs_room = false;     // whatever its commands are; only for EncodeCall
+  bool needs_room = false;     // whatever its commands are; DecodeCall leaves it false
   bool no_touch = false;       // CLIENT NO-TOUCH; only from DecodeCall
   bool imports = false;        // Execution::HasPassed
   bool reports_reads = false;  // Execution::reports_reads
-  ReplyBound bound = {};       // only for a call that may run a second time
-  std::string_view rights;     // Execution::rights
+  // Its keys may lie in several slots (docs/internals/across.md). It is a transaction.
+  bool is_across = false;
+  bool only_holds = false;  // its keys stay held, until a call with the same `hold` follows
+  uint64_t hold = 0;        // a random name; 0: none
+  ReplyBound bound = {};    // only for a call that may run a second time
+  std::string_view rights;  // Execution::rights
   std::vector<Watched> watched;
   absl::InlinedVector<Command, 1> commands;
   Bytes source;  // of a large call: its encoding, which the words point into
@@ -77,8 +84,11 @@ bool NeedsRoom(std::string_view call);
 uint64_t CountUpdates(std::string_view call);
 // Whether it has an XREADGROUP.
 bool MovesGroup(std::string_view call);
+bool RunsScript(const ProgramCall& call);
 // Whether it counts as no use of its keys.
 bool Peeks(const ProgramCall& call);
+// ProgramCall::is_across.
+bool IsAcross(std::string_view call);
 // Whether its client may wait.
 bool MayWait(std::string_view call);
 // The reply to a client whose timeout has passed.

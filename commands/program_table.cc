@@ -26,8 +26,8 @@ std::vector<const CommandRow*> AllPrograms() {
   for (const CommandFamily& family : ProgramFamilies()) AddPrograms(family.rows, &rows);
   AddPrograms(DynPrograms(), &rows);
   rows.push_back(&kMemoryUsage);
-  for (const CommandRow* row :
-       {&kOverwrite, &kChangeElements, &kExpireKey, &kExpireFields, &kKeepScript})
+  for (const CommandRow* row : {&kOverwrite, &kChangeElements, &kExpireKey, &kExpireFields,
+                                &kKeepScript, &kPublishAtHome, &kShardPublishAtHome})
     rows.push_back(row);
   return rows;
 }

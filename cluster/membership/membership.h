@@ -58,6 +58,8 @@ class Membership {
   uint32_t NeededLevel() const { return pledge_.NeededLevel(); }
   // The durable part changed since the last call.
   bool TakeDirty();
+  // Whether this node has promised a ballot, and has not heard the decision.
+  bool HasOpenBallot() const { return decider_.acceptor().promised.counter != 0; }
   // This node has joined a ring since the last call. A ring that FORCE makes of its own is no join.
   bool TakeJoined() { return joiner_.TakeJoined(); }
 

@@ -452,7 +452,8 @@ using DataMessage = std::variant<
     SiteFull, StopNotice, StopHeard, LongTurnNotice, LongTurnHeard, FrameSegment, SegmentHeard,
     SiteProgress, ValuesRequest, ValuesResponse, MatchesRequest, MatchesResponse, IndexesNotice,
     LeaseRequest, LeaseResponse, LeaseReturn, RevokeRequest, RevokeResponse, UsesNotice,
-    VoteRequest, VoteResponse, HandedRound>;
+    VoteRequest, VoteResponse, HandedRound, PrepareRequest, PrepareResponse, TransactionWord,
+    TransactionVerdict>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -48,6 +48,7 @@ enum class ProgramStatus : uint8_t {
   kUnderWay = 8,   // no answer yet: a large value or a long program takes its time
   kWaits = 9,      // it has found nothing and written nothing: its home keeps the client's ticket
   kBusy = 10,      // as in MintStatus, and `reply` says why: nothing was done
+  kApart = 11,     // only within a node: this call of a transaction needs a round of its own
 };
 struct ProgramResponse {
   static constexpr uint8_t kType = 62;

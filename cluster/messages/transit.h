@@ -20,6 +20,9 @@ namespace cartwheel {
 
 // The time at which a request was sent.
 struct Stamp {
+  // The run of a request that has not travelled, and so is never late.
+  static constexpr uint64_t kUntravelled = UINT64_MAX;
+
   uint64_t run = 0;     // the sender's run: grows from start to start
   int64_t sent_us = 0;  // by the sender's monotonic clock
 

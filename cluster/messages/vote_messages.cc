@@ -1,4 +1,4 @@
-// The messages of votes: how they are written and read.
+// The messages of votes and transactions: how they are written and read.
 #include "cluster/messages/vote_messages.h"
 
 #include "cluster/messages/message_coding.h"
@@ -6,15 +6,23 @@
 namespace cartwheel {
 namespace coding {
 
+bool TransactionPart(auto& frame, Is<TransactionHead> auto& head) {
+  frame.Fixed(head.id).Fixed(head.coordinator).Fixed(head.judges[0]).Fixed(head.judges[1]);
+  frame.Number(head.allowance_us, kLongestTransactionUs);
+  return head.id >= kFirstTransaction;
+}
+
 bool Layout(auto& frame, Is<VoteRequest> auto& m) {
-  return frame.Slot(m.slot)
+  frame.Slot(m.slot)
       .Number(m.request)
       .Number(m.epoch)
       .Number(m.placement)
       .Sent(m.stamp)
       .Flags(m.is_confirmed, m.reserves, m.is_void, m.only_claims, m.peeks)
-      .Micros(m.names_age_us)
-      .End(m.names, m.bases, m.receipts, m.pops, m.writes);
+      .Micros(m.names_age_us);
+  const bool is_sound =
+      !frame.GoesOn(m.transaction.id != 0) || TransactionPart(frame, m.transaction);
+  return frame.End(m.names, m.bases, m.receipts, m.pops, m.writes) && is_sound;
 }
 
 bool Layout(auto& frame, Is<VoteResponse> auto& m) {
@@ -33,10 +41,52 @@ bool Layout(auto& frame, Is<HandedRound> auto& m) {
       .End(m.receipts, m.writes);
 }
 
+bool Layout(auto& frame, Is<PrepareRequest> auto& m) {
+  const bool is_sound = TransactionPart(frame.Number(m.epoch).Sent(m.stamp), m.transaction);
+  return frame.Number(m.replaces)
+             .Number(m.r)
+             .Number(m.w)
+             .Flags(m.may_wait, m.is_apart, m.is_retry, m.when_full)
+             .End(m.calls) &&
+         is_sound;
+}
+
+bool Layout(auto& frame, Is<PrepareResponse> auto& m) {
+  return frame.Fixed(m.transaction)
+      .Number(m.status, PrepareStatus::kFailed)
+      .Slot(m.slot)
+      .Number(m.ran_in)
+      .Number(m.sequence)
+      .Number(m.allowance_us, kLongestTransactionUs)
+      .Flags(m.sloppy)
+      .End(m.promisers, m.outcomes);
+}
+
+bool Layout(auto& frame, Is<TransactionWord> auto& m) {
+  return frame.Number(m.epoch)
+      .Sent(m.stamp)
+      .Fixed(m.transaction)
+      .Number(m.word, Saying::kAskStored)
+      .Micros(m.age_us)
+      .Number(m.allowance_us, kLongestTransactionUs)
+      .End();
+}
+
+bool Layout(auto& frame, Is<TransactionVerdict> auto& m) {
+  return frame.Fixed(m.transaction)
+      .Flags(m.commits, m.is_final, m.has_stored)
+      .Number(m.sequence)
+      .End();
+}
+
 }  // namespace coding
 
 template struct Codec<VoteRequest>;
 template struct Codec<VoteResponse>;
 template struct Codec<HandedRound>;
+template struct Codec<PrepareRequest>;
+template struct Codec<PrepareResponse>;
+template struct Codec<TransactionWord>;
+template struct Codec<TransactionVerdict>;
 
 }  // namespace cartwheel

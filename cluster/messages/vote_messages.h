@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "cluster/api/types.h"
+#include "cluster/messages/across_messages.h"
 #include "cluster/messages/frame.h"
 #include "cluster/messages/transit.h"
 
@@ -48,6 +49,8 @@ struct VoteRequest {
   std::string_view receipts = {};  // these three are as in a WritesRequest
   std::string_view pops = {};
   std::string_view writes = {};
+  // With one, a yes stores nothing. It is a promise to store the writes if that commits.
+  TransactionHead transaction = {};
 
   std::string_view& body() { return writes; }
 };

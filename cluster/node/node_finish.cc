@@ -153,9 +153,11 @@ void NodeParts::Finish(const NodeStep& step) {
     duty.Finish(step);
     if (context.ring_clock.Jumped(step.now)) prober.AskClocks(step);
   }
-  if (context.waits.HasWork()) ResumeParked(step);
-  if (context.holds.TakeAbandoned() && membership.ready()) anti_entropy.OnPause(step);
-  if (Serves()) coordinator.FinishWaits(step);
+  do {
+    if (context.waits.HasWork()) ResumeParked(step);
+    if (context.holds.TakeAbandoned() && membership.ready()) anti_entropy.OnPause(step);
+    if (Serves()) coordinator.FinishWaits(step);
+  } while (context.waits.HasPosted());
   if (!context.key_questions.empty()) {
     ranges.ServeQuestions(step, [&](uint64_t client, ReadOperation&& read) {
       coordinator.Start(step, client, std::move(read));
@@ -177,7 +179,11 @@ void NodeParts::Finish(const NodeStep& step) {
     births->Extend(step.now.wall_ms);
     control_dirty = true;
   }
-  if (membership.TakeDirty()) control_dirty = true;
+  if (membership.TakeDirty()) {
+    control_dirty = true;
+    context.undecided_until_us =
+        membership.HasOpenBallot() ? step.now.mono_us + context.timeouts.ReplicaUs() : 0;
+  }
   if (strict.TakeDirty()) control_dirty = true;
   if (context.users.TakeDirty()) control_dirty = true;
   context.counters.states_refused = membership.refused_states();

@@ -223,7 +223,11 @@ struct NodeParts {
   void On(const NodeStep& step, NodeId from, const WritesRequest& m) {
     if (service.OnWrites(step, from, m)) coordinator.keeper().KeepAll(from, m.pops, step.now);
   }
+  void On(const NodeStep& step, NodeId from, const AcrossMessage auto& m) {
+    coordinator.across().On(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const VoteRequest& m) {
+    if (m.transaction.id != 0) return coordinator.across().On(step, from, m, &voter);
     if (voter.OnRequest(step, from, m)) coordinator.keeper().KeepAll(from, m.pops, step.now);
   }
   void On(const NodeStep& step, NodeId from, const VoteResponse& m) {

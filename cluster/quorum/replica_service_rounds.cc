@@ -218,8 +218,9 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
 
 ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
                                              const WritesRequest& request, const Judge* judge) {
-  const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
-  const bool late = waited_us > context_->timeouts.OldestDataUs();
+  const bool late = request.stamp.run != Stamp::kUntravelled &&
+                    context_->transit.Waited(from, request.stamp, step.now.mono_us) >
+                        context_->timeouts.OldestDataUs();
   // Store all writes or none, so that programs see another program's writes as a whole.
   bool stored = !late && context_->local_writes.HasRoomFor(request.hint_for);
   std::vector<Write> writes;

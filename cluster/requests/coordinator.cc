@@ -94,6 +94,11 @@ void Coordinator::OnMergeResponse(const NodeStep& step, NodeId from,
                                   const MergeResponse& response) {
   Operation* op = operations_.Find(response.request);
   if (op == nullptr) return puts_.OnResponse(step, from, response);
+  if (op->stage == Stage::kVoting && RoundOf(*op).ballot.is_prepared) {
+    across_.OnStoredByPeer(step, RoundOf(*op).transaction());
+    op = operations_.Find(response.request);
+    if (op == nullptr) return;
+  }
   if (op->stage == Stage::kWritingBack)
     return reads_.AfterWriteBack(step, op, reads_.write_back().OnResponse(op, from, response));
   if (storing_.OnResponse(step, op, from, response)) CheckWrite(step, op);
@@ -145,6 +150,7 @@ void Coordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
   tickets_.LoseTickets(step, peer);
   reads_.batches().EndAll(step);
   puts_.OnPeerLost(step);
+  across_.OnPeerLost(step, peer);
   operations_.ForEach([&](Operation* op) {
     if (op->FindAsked(peer) == nullptr) return;
     if (op->stage == Stage::kReading) {
@@ -220,7 +226,8 @@ bool Coordinator::HasWorkIn(const NodeStep& step, uint32_t db) {
   reads_.batches().EndAll(step);
   puts_.UnfoldAll(step);
   batches_.UnfoldAll(step);
-  bool has_work = lost_pops_.HasAnyIn(db) || lines_.Has(context_->SlotOf({db, {}}));
+  bool has_work =
+      lost_pops_.HasAnyIn(db) || across_.HasWorkIn(db) || lines_.Has(context_->SlotOf({db, {}}));
   operations_.ForEach(
       [&](const Operation* op) { has_work = has_work || (!op->is_round() && op->key.db == db); });
   programs_.ForEach([&](const ForwardedProgram* program) {
@@ -274,7 +281,9 @@ void Coordinator::FinishWaits(const NodeStep& step) {
     if (context_->holds.has_waiters()) {
       for (const uint64_t id : context_->holds.TakeWaiters()) OnKeysFreed(step, id);
     }
-    if (waker_.MayLookAgain()) {
+    if (answers_.has_news()) {
+      across_.TakeNews(step);
+    } else if (waker_.MayLookAgain()) {
       waker_.LookAgain(step);
     } else if (driver_.has_freed_slots()) {
       driver_.AskFreedSlots(step);
@@ -321,6 +330,7 @@ void Coordinator::Tick(const NodeStep& step) {
   reads_.batches().EndOverdue(step);
   puts_.UnfoldOverdue(step);
   batches_.Tick(step);
+  across_.Tick(step);
   timetable_.Tick(step.now.mono_us, [&](uint64_t id, int64_t late_us) {
     if (Operation* const op = operations_.Find(id)) {
       if (!operations_.Widen(step, op, late_us)) OnDue(step, op);
@@ -334,7 +344,7 @@ int64_t Coordinator::NextDeadline() const {
   return Earliest(timetable_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
                   inquiries_.NextDeadline(), gates_.NextDeadline(), reads_.NextDeadline(),
                   batches_.NextDeadline(), puts_.NextDeadline(), hearsay_.NextDeadline(),
-                  waker_.NextDeadline(), context_->holds.NextDeadline());
+                  waker_.NextDeadline(), context_->holds.NextDeadline(), across_.NextDeadline());
 }
 
 void Coordinator::Forgive(int64_t us) {
@@ -343,6 +353,7 @@ void Coordinator::Forgive(int64_t us) {
   reads_.batches().Forgive(us);
   puts_.UnfoldSent();
   batches_.Forgive(us);
+  across_.Forgive(us);
   operations_.Forgive(us);
   programs_.Forgive(us);
   timetable_.FindNextDeadline();

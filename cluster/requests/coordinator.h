@@ -10,6 +10,7 @@
 //   home/        which programs run here, and when this node is a home
 //   rounds/      how programs run here
 //   votes/       a peer's vote on a round, and voids
+//   across/      transactions over several slots
 //   in_place/    commands that run without an operation of their own; runs.h hands them out
 //   waiting/      clients that wait for keys
 #pragma once
@@ -19,6 +20,7 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/messages/messages.h"
+#include "cluster/programs/across/across.h"
 #include "cluster/programs/forwarding/forwarder.h"
 #include "cluster/programs/forwarding/inquiries.h"
 #include "cluster/programs/forwarding/peer_programs.h"
@@ -62,7 +64,8 @@ class Coordinator {
     if (runs_.Place() == RunPlace::kHere && runs_.TryRunHere(step, client, operation)) return;
     reads_.batches().SendBefore(step, operation.key);
     batches_.SendAll(step);
-    forwarder_.Start(step, client, std::move(operation));
+    IsAcross(operation.call) ? across_.Start(step, client, std::move(operation))
+                             : forwarder_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep&, uint64_t, EndWaitOperation&& operation) {
     clients_.EndWait(operation);
@@ -113,6 +116,7 @@ class Coordinator {
   void ForgetCompared() { repair_.ForgetCompared(); }
 
   // The node passes some messages directly to these classes.
+  Across& across() { return across_; }
   Reads& reads() { return reads_; }
   Runs& runs() { return runs_; }
   WaitingClients& waiting_clients() { return clients_; }
@@ -131,11 +135,12 @@ class Coordinator {
     if (programs_.TakeFollowersDue() || follow_rounds) peer_programs_.PassOnHeld(step);
     puts_.SendAll(step);
     batches_.SendAll(step);
+    across_.EndTurn(step);
     home_.EndTurn(step);
   }
   bool HasCollected() const {
     return home_.HasCollected() || batches_.HasUnsent() || puts_.HasUnsent() ||
-           programs_.are_followers_due() || lines_.are_followers_due();
+           across_.HasCollected() || programs_.are_followers_due() || lines_.are_followers_due();
   }
 
   // For HomeDuty. Between Hold and GoOn, this node's rounds take no programs. New programs wait.
@@ -209,6 +214,7 @@ class Coordinator {
   RoundDriver driver_{context_, &operations_, &lines_, &gates_,   &confirmation_, &runner_,
                       &slices_, &writer_,     &votes_, &storing_, &answers_};
   Home home_{context_, &operations_, &lines_, &gates_, &answers_, &driver_};
+  Across across_{context_, {&operations_, &lines_, &hand_over_, &answers_, &votes_, &driver_}};
   BatchHome batch_home_{context_, &operations_, &lines_, &waker_, &home_};
   TicketService tickets_{context_, &room_, &gates_, &tasks_, &waker_, &home_};
 

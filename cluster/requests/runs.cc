@@ -93,6 +93,12 @@ RunPlace Runs::Place() const {
 }
 
 Ran Runs::RunHere(const NodeStep& step, const CommandRun& run, OnRan on_ran) {
+  if (const auto& before_commit = context_->transaction_gate.before_commit) [[unlikely]] {
+    const auto may_span = [](const CommandRun::Command& command) {
+      return command.keys.count > 1 && command.GoesHome() && !command.only_reads;
+    };
+    if (std::ranges::any_of(run.commands, may_span)) before_commit(step.now);
+  }
   size_t index = 0;
   const auto count = [&](ProgramOutcome* outcome) {
     Count(run, run.commands[index], *outcome);
@@ -122,6 +128,10 @@ bool Runs::TryRunHere(const NodeStep& step, uint64_t client, const ProgramOperat
   if (client == kNobody || operation.call.is_large() || MayWait(operation.call)) return false;
   ProgramCall call;
   if (!DecodeCall(operation.call, &call)) return false;
+  // As in a ring, a script must stay in its slot.
+  if (call.is_across && (call.hold != 0 || RunsScript(call))) return false;
+  const auto& before_commit = context_->transaction_gate.before_commit;
+  if (call.is_across && before_commit) before_commit(step.now);
   ProgramAnswer answer;
   const auto keep = [&answer](ProgramOutcome* outcome) {
     answer.outcome = std::move(*outcome);

@@ -17,6 +17,15 @@ void KeyHolds::Release(std::span<const uint16_t> slots) {
   ++releases_;
 }
 
+void KeyHolds::Promise(std::span<const Position> places) {
+  promised_.insert(places.begin(), places.end());
+}
+
+void KeyHolds::EndPromise(std::span<const Position> places) {
+  for (const Position& place : places) promised_.erase(place);
+  ++releases_;
+}
+
 void KeyHolds::Reserve(NodeId home, uint16_t slot, std::span<const Position> places,
                        int64_t until_us, bool is_claim) {
   if (!MayReserve()) return;

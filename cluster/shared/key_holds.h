@@ -3,9 +3,13 @@
 // - A key is *held* while the peers vote on a round of this node that has used it.
 // - A key is *reserved* while a peer's round, which this node has refused, tries again.
 // - A *claim* is a reservation that also keeps other homes' rounds off the key.
+// - A key is *promised* while this node keeps a write of it for an open transaction, or only its
+//   version. It then counts as held, also against this node's own rounds.
 //
 // It sends nothing. Messages wait in Waits, and this node's own operations in a list here.
 #pragma once
+
+#include <absl/container/flat_hash_set.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -33,7 +37,15 @@ class KeyHolds {
     if (!reservations_.empty()) EndReservations(home, slot, 0);
   }
 
+  void Promise(std::span<const Position> places);
+  void EndPromise(std::span<const Position> places);
+  bool IsPromised(const Position& place) const {
+    return !promised_.empty() && promised_.contains(place);
+  }
+  bool has_promises() const { return !promised_.empty(); }
+
   bool IsHeld(const Position& place) const {
+    if (IsPromised(place)) return true;
     if (holds_ == 0 || place.slot >= kSlotCount) return false;
     const std::vector<Position>* const places = by_slot_[place.slot];
     return places != nullptr && std::ranges::find(*places, place) != places->end();
@@ -85,6 +97,7 @@ class KeyHolds {
 
   std::vector<const std::vector<Position>*> by_slot_;
   size_t holds_ = 0;
+  absl::flat_hash_set<Position, HashPosition> promised_;
   std::vector<Reservation> reservations_;            // the oldest first
   std::deque<std::pair<Position, int64_t>> voided_;  // the latest ones
   std::vector<uint64_t> waiters_;

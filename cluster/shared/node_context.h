@@ -35,6 +35,7 @@
 #include "cluster/shared/ring_clock.h"
 #include "cluster/shared/sloppy_answers.h"
 #include "cluster/shared/timeouts.h"
+#include "cluster/shared/transaction_gate.h"
 #include "cluster/shared/waits.h"
 #include "cluster/shared/witness.h"
 #include "commands/program_call.h"
@@ -113,6 +114,9 @@ struct NodeContext : KnownRing, HigherParts {
   // notify-keyspace-events, as it holds on this node. RingSubscriptions sets it.
   uint32_t event_flags = 0;
   OtherSites* other_sites = nullptr;
+  TransactionGate transaction_gate;
+  // Until then the members may be deciding a change, of which this node has heard.
+  int64_t undecided_until_us = 0;
   std::function<int64_t()> unsent_since_us;  // UnsentSince
   Forgetting forgetting{&options, this};
 

@@ -109,7 +109,7 @@ std::optional<Waits::Parked> Waits::TakeFreed() {
 }
 
 void Waits::KeepEncoded(std::string_view frame, Parked* parked) {
-  RequestParser parser({});
+  RequestParser parser({.max_bulk_bytes = frame.size(), .max_command_bytes = frame.size()});
   RequestParser::Outcome outcome = RequestParser::Outcome::kNeedMore;
   while (!frame.empty()) {
     const std::span<char> room = parser.Prepare();

@@ -83,6 +83,19 @@ class Waits {
     return delayed == places.end();
   }
 
+  // The message arrives at the end of this step, as if that node had sent it.
+  template <typename Message>
+  void Post(NodeId from, const Message& message) {
+    std::string frame;
+    Encode(message, &frame);
+    Parked& parked = freed_.emplace_back();
+    parked.from = from;
+    parked.waited = Waited::kForVote;
+    parked.is_for_vote = true;
+    KeepEncoded(frame, &parked);
+  }
+  bool HasPosted() const { return !freed_.empty(); }
+
   void OnMemoryReady(uint64_t id);
   // Calls run(step, from) for each parked message that may go on.
   template <typename Run>
@@ -94,7 +107,7 @@ class Waits {
   }
   bool HasParked() const { return !last_in_line_.empty(); }
   // Whether Resume has something to do.
-  bool HasWork() const { return !ready_.empty() || IsCrowded() || MayBeFreed(); }
+  bool HasWork() const { return !ready_.empty() || IsCrowded() || MayBeFreed() || HasPosted(); }
 
   // Past these bounds, the oldest messages run without their records. The loop then waits for the
   // disk, and so takes no new messages.

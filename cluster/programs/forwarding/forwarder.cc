@@ -419,6 +419,7 @@ void Forwarder::ActOn(const NodeStep& step, ForwardedProgram* program, ProgramRe
       program->cleared = moved_on;
       program->full.clear();
       break;
+    case ProgramStatus::kApart:
     case ProgramStatus::kLate: program->full.clear(); break;  // it never ran
   }
   programs_->Renumber(program);  // the node that refused it ignores the old id

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/sort.h"
+#include "cluster/programs/in_place/script_output.h"
 #include "commands/reading_calls.h"
 
 namespace cartwheel {
@@ -130,6 +131,7 @@ void Inquiries::Settle(const NodeStep& step, const Inquiry& inquiry, const Inqui
     response.status = ProgramStatus::kDone;
     response.sloppy = true;  // a receipt does not name the nodes of the quorums
     response.outcome = asked.outcome;
+    if (!asked.outcome.ends.empty()) RepeatMessages(context_, step, program->call);
   } else if (verdict == Verdict::kNeverRuns || asked.only_reads) {
     // A waiting client has time. Its next try gets a full deadline, so that it does not end as
     // unknown.

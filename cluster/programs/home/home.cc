@@ -13,7 +13,7 @@ constexpr size_t kMostGathered = 128;  // programs in a round of several slots: 
 // Whether there is a round, and it can take a program with the quorums of this one.
 bool TakesProgram(const Operation* op, const ProgramHead& head) {
   return op != nullptr && !RoundOf(*op).is_batched() && op->r == head.r && op->w == head.w &&
-         RoundOf(*op).entries.size() < Round::kMostPrograms;
+         RoundOf(*op).transaction() == 0 && RoundOf(*op).entries.size() < Round::kMostPrograms;
 }
 
 }  // namespace

@@ -189,7 +189,7 @@ bool Runner::RunOther(const CommandRun& run, size_t* ran) {
 
 Ran Runner::RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot, RunHost* host) {
   Begin(step, host);
-  slot_ = slot;
+  slot_ = call.is_across ? std::nullopt : std::optional(slot);
   peeks_ = Peeks(call);
   const ProgramSettings& settings = context_->options.programs;
   bool has_run = !context_->replica.Refuses(true) && ReachOf(call, settings) < kLargeObjectBytes;

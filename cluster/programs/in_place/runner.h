@@ -85,7 +85,8 @@ class Runner {
   Runner& operator=(const Runner&) = delete;
 
   Ran RunAll(const NodeStep& step, const CommandRun& run, RunHost* host);
-  // The same for one call, which may be an EXEC. Its keys lie in that slot.
+  // The same for one call, which may be an EXEC. Its keys lie in that slot, unless it runs across
+  // slots.
   Ran RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot, RunHost* host);
   // Runs a reading command on an encoded object, and touches no record. Returns nullptr if the
   // command needs more. The outcome lasts until the next call.

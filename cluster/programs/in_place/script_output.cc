@@ -1,6 +1,8 @@
 #include "cluster/programs/in_place/script_output.h"
 
 #include "cluster/pubsub/ring_subscriptions.h"
+#include "commands/node_programs.h"
+#include "commands/program_call.h"
 
 namespace cartwheel {
 
@@ -9,6 +11,18 @@ void SpreadScriptMessages(NodeContext* context, const NodeStep& step, ProgramOut
     context->audience.Spread(step, sharded, channel, text);
     step.effects->published.push_back({sharded, std::move(channel), std::move(text)});
   }
+}
+
+void RepeatMessages(NodeContext* context, const NodeStep& step, std::string_view call) {
+  ProgramCall decoded;
+  if (!DecodeCall(call, &decoded)) return;
+  ProgramOutcome outcome;
+  for (const auto& [db, row, words] : decoded.commands) {
+    if (row->action.program != PublishAtHome) continue;
+    outcome.messages.push_back(
+        {row == &kShardPublishAtHome, std::string(words[1]), std::string(words[2])});
+  }
+  SendMessages(context, step, &outcome);
 }
 
 }  // namespace cartwheel

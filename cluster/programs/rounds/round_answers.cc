@@ -20,6 +20,8 @@ constexpr int64_t kMostHeldUs = 250'000;  // an answer's longest wait for woken 
 
 void RoundAnswers::Respond(const NodeStep& step, NodeId to, ProgramResponse&& response,
                            uint64_t after) {
+  if (const uint64_t id = response.request; id >= kFirstTransaction && to == context_->self())
+    return news_.push_back({id, 0, std::move(response), after});
   if (response.status == ProgramStatus::kElsewhere || response.status == ProgramStatus::kLate)
     sent_back_.Note(to, response.slot, step.now.mono_us);
   if (to == context_->self()) return coordinator_->OnResponse(step, to, std::move(response), after);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 #include <vector>
 
 #include "cluster/messages/batch_messages.h"
@@ -33,6 +34,14 @@ class OwnAnswers {
   ~OwnAnswers() = default;
 };
 
+// What a round has to tell the transaction that it is a part of.
+struct PartNews {
+  uint64_t transaction = 0;
+  uint64_t prepared = 0;  // the round's id. If it is 0, `response` answers one of its calls.
+  ProgramResponse response = {};
+  uint64_t after = 0;
+};
+
 class RoundAnswers {
  public:
   RoundAnswers(NodeContext* context, OperationTable* operations, RoundLines* lines,
@@ -47,6 +56,9 @@ class RoundAnswers {
 
   // Sends one answer to a peer, or to this node itself.
   void Respond(const NodeStep& step, NodeId to, ProgramResponse&& response, uint64_t after = 0);
+  void SayPrepared(const Operation& op) { news_.push_back({RoundOf(op).transaction(), op.id}); }
+  bool has_news() const { return !news_.empty(); }
+  std::vector<PartNews> TakeNews() { return std::exchange(news_, {}); }
   const SentBack& sent_back() const { return sent_back_; }
   // A large value or a long program takes its time: the asking nodes must wait longer.
   void SayUnderWay(const NodeStep& step, const Round& round, size_t bytes);
@@ -82,6 +94,7 @@ class RoundAnswers {
   WaitTasks* tasks_;
   OwnAnswers* coordinator_;
   SentBack sent_back_;
+  std::vector<PartNews> news_;
 };
 
 }  // namespace cartwheel

@@ -108,6 +108,9 @@ bool RoundChecks::LacksMajority(const Operation& op) const {
 
 // The other side of a network partition may have most replicas. Only one side may grant a lock.
 RoundVerdict RoundChecks::RefuseDeciding(const NodeStep& step, Operation* op) {
+  // Another part may decide.
+  if (RoundOf(*op).transaction() != 0 && LacksMajority(*op))
+    return RoundVerdict::Refuse(ProgramStatus::kLate);
   const auto decides = [this](const Round::Entry& entry) {
     return Decides(entry.call, context_->options.programs.scripts);
   };
@@ -193,6 +196,7 @@ RoundVerdict RoundChecks::AwaitMemory(const NodeStep& step, Operation* op) {
       return RoundVerdict::Refuse(ProgramStatus::kFailed,
                                   "the values of this command are too large together");
     }
+    if (round.transaction() != 0) return RoundVerdict::Refuse(ProgramStatus::kApart);
     // The late keys belong to the first program.
     std::vector<Key> late = std::exchange(round.late, {});
     lines_->SplitOff(step, op, round.entries.size() / 2, {});

@@ -146,9 +146,10 @@ void RoundDriver::Run(const NodeStep& step, Operation* op) {
   writer_->Prepare(op);
   // A long read has taken effect when it copied its confirmed keys.
   const bool has_run = round.is_batched() || !round.entries.empty();
-  if (round.is_voted && has_run && !round.ballot.unstored.places().empty() &&
-      !(is_long && round.writes.empty()))
-    return votes_->Begin(step, op);
+  if (round.transaction() != 0 ||
+      (round.is_voted && has_run && !round.ballot.unstored.places().empty() &&
+       !(is_long && round.writes.empty())))
+    return AfterVote(step, op, votes_->Begin(step, op));
   LogScripts(step, &round.ballot.said);
   round.ran = true;
   lines_->EndAsking(*op);
@@ -194,22 +195,25 @@ void RoundDriver::Follow(const NodeStep& step, Operation* op, const RoundVerdict
 void RoundDriver::OnSlicesDue(const NodeStep& step, Operation* op) {
   const RoundVerdict verdict = slices_->CheckRun(step, *op);
   if (!verdict.goes_on()) return Follow(step, op, verdict);
-  const ScriptKind busy = context_->slicer.HoldOf(op->slot(), step.now.mono_us).busy;
-  if (busy != ScriptKind::kNone) RefuseLaterRounds(step, op->slot(), busy);
+  const Slicer::Hold hold = context_->slicer.HoldOf(op->slot(), step.now.mono_us);
+  if (hold.waits || hold.busy != ScriptKind::kNone) RefuseLaterRounds(step, op->slot(), hold.busy);
   Follow(step, op, slices_->Continue(step, op));
 }
 
 void RoundDriver::RefuseLaterRounds(const NodeStep& step, uint16_t slot, ScriptKind busy) {
   std::vector<uint64_t> later;
   for (const Operation* const other : lines_->RoundsOf(slot)) {
-    if (other->stage == Stage::kCollecting && RoundOf(*other).slots.size() == 1) {
-      later.push_back(other->id);
-    }
+    // A transaction must not wait here, while it holds keys of other slots.
+    const bool is_refused = RoundOf(*other).transaction() != 0 ||
+                            (busy != ScriptKind::kNone && RoundOf(*other).slots.size() == 1);
+    if (other->stage == Stage::kCollecting && is_refused) later.push_back(other->id);
   }
   for (const uint64_t id : later) {
     Operation* const other = operations_->Find(id);
-    if (other != nullptr)
-      Follow(step, other, RoundVerdict::Refuse(ProgramStatus::kBusy, BusyText(busy)));
+    if (other == nullptr) continue;
+    Follow(step, other,
+           busy == ScriptKind::kNone ? RoundVerdict::Refuse(ProgramStatus::kBusy)
+                                     : RoundVerdict::Refuse(ProgramStatus::kBusy, BusyText(busy)));
   }
 }
 

@@ -22,9 +22,11 @@ void NoteIfExpired(NodeContext* context, const NodeStep& step, const Round& roun
   if (at_ms == 0) return;
   NodeList told;
   for (const Round::Entry& program : round.entries) {
-    if (program.slot != key.position.slot || Contains(told, program.from)) continue;
-    told.push_back(program.from);
-    context->expired_events.OnMet(step, {key.db, key.bytes}, at_ms, program.from);
+    const NodeId node =
+        program.transaction.id != 0 ? program.transaction.coordinator : program.from;
+    if (program.slot != key.position.slot || Contains(told, node)) continue;
+    told.push_back(node);
+    context->expired_events.OnMet(step, {key.db, key.bytes}, at_ms, node);
   }
 }
 
@@ -32,6 +34,7 @@ void NoteIfExpired(NodeContext* context, const NodeStep& step, const Round& roun
 bool HasFinalReply(const Round& round) {
   const Round::Sliced& sliced = round.sliced;
   if (!sliced.call || round.entries.size() != 1 || !round.IsLong()) return false;
+  if (round.transaction() != 0) return false;
   const ProgramOutcome& outcome = *sliced.call->outcome();
   if (sliced.keys->has_asked()) return false;
   return !outcome.changed && !outcome.waiting && sliced.confirmed == round.places.size() &&
@@ -67,7 +70,12 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
       return verdict;
   }
   const size_t ran = RunPrograms(step, op, copies);
-  if (ran < round.entries.size()) RunLater(step, op, ran);
+  if (ran < round.entries.size()) {
+    // A later round would wait for this one, and so for the transaction that waits for it.
+    if (round.transaction() != 0 && round.entries.size() > 1)
+      return RoundVerdict::Refuse(ProgramStatus::kApart);
+    RunLater(step, op, ran);
+  }
   RoundWriter::Host host(writer_, step, op);
   op->after = std::max(op->after, runner_->StoreCopies(step, *copies, &round.workspace, &host));
   return RoundVerdict::GoOn();
@@ -132,7 +140,8 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op, Copies* 
       CODE_PROBE(context_, "programs/vote-round-awaits-second-version");
       return RoundVerdict::Pause();
     }
-    if (round.is_voted) round.ballot.unstored.NoteBase(key, version.hash, version.object.context);
+    if (round.IsUnstored())
+      round.ballot.unstored.NoteBase(key, version.hash, version.object.context);
     op->after = std::max(op->after, version.sequence);
     NoteIfExpired(context_, step, round, key, version.object);
     entry.use = context_->replica.Use(key, peeks);
@@ -190,7 +199,7 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
   const View view = context_->ViewOf(name.db, step.now);
   NoteIfExpired(context_, step, round, key, version.object);
   round.places.push_back(key.position);
-  if (round.is_voted) round.ballot.unstored.NoteBase(key, version.hash, version.object.context);
+  if (round.IsUnstored()) round.ballot.unstored.NoteBase(key, version.hash, version.object.context);
   op->after = std::max(op->after, version.sequence);
   copies->Fill(key.position, std::move(version), &round.workspace.Add(name, view));
   return true;

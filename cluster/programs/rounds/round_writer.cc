@@ -46,7 +46,9 @@ void RoundWriter::Spread(const NodeStep& step, Operation* op, std::span<const As
 std::string RoundWriter::SendWhole(const NodeStep& step, Operation* op, const KeyRef& key,
                                    const Object& collection, Object* delta) {
   // Later messages overtake an offer, but PopsSettled must not overtake its pops.
-  if (context_->offers.Takes(collection) && !RoundOf(*op).HasTickets()) {
+  // A promise must hold without this node.
+  if (context_->offers.Takes(collection) && !RoundOf(*op).HasTickets() &&
+      RoundOf(*op).transaction() == 0) {
     operations_->AllowTransfer(op, ByteSize(collection));
     RoundOf(*op).ballot.has_offer = true;
     return std::string(context_->offers.Add(key, collection, step.now));

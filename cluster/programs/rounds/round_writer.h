@@ -34,7 +34,7 @@ class RoundWriter {
    private:
     Rope* writes() override { return &RoundOf(*op_).writes; }
     Unstored* unstored() override {
-      return RoundOf(*op_).is_voted ? &RoundOf(*op_).ballot.unstored : nullptr;
+      return RoundOf(*op_).IsUnstored() ? &RoundOf(*op_).ballot.unstored : nullptr;
     }
     Burial burial() const override;
     void OnWrite(const KeyRef& key, uint64_t time) override {

@@ -77,7 +77,9 @@ RoundVerdict Slices::TakeResults(const NodeStep& step, Operation* op, const Copi
                          sliced.slot_sum != context_->SumOfSlot(op->slot());
     const bool has_guessed = sliced.confirmed != inputs.size();
     const bool may_count = !is_torn && (!has_guessed || TrustsGuesses(*op));
-    if (may_count && ((only_read && !has_guessed) || inputs == sliced.inputs->sources)) {
+    // A part of a transaction takes effect together with the others.
+    const bool has_taken_effect = only_read && !has_guessed && round.transaction() == 0;
+    if (may_count && (has_taken_effect || inputs == sliced.inputs->sources)) {
       if (!only_read) std::swap(round.workspace, *sliced.call->workspace());
       round.entries.front().outcome = std::move(*outcome);
       sliced = {};

@@ -41,19 +41,30 @@ bool Votes::NeedConfirmation(const Operation& op, const Now& now) const {
 }
 
 // A peer that stalls is not asked: its silence would leave the round in doubt.
-void Votes::Begin(const NodeStep& step, Operation* op) {
+Tally Votes::Begin(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   operations_->AllowTransfer(op, round.writes.size());
   operations_->EnterStage(step, op, Stage::kVoting);
   context_->holds.Hold(round.slots, &round.ballot.unstored.places());
+  round.ballot.epoch = context_->epoch();
+  const bool is_part = round.transaction() != 0;
+  if (!round.is_voted) return CountPromises(step, op);
+  const auto is_promised = [this](const Position& at) { return context_->holds.IsPromised(at); };
+  if (context_->holds.has_promises() &&
+      std::ranges::any_of(round.ballot.unstored.places(), is_promised)) {
+    CODE_PROBE(context_, "programs/across-round-meets-own-promise");
+    round.ballot.met_hold = true;
+    return Lose(step, op);
+  }
   const Electorate voters(*context_, op->slot());
   round.ballot.is_wide = voters.IsWide();
-  round.ballot.claims = round.ballot.is_wide && !round.writes.empty();
+  round.ballot.claims = round.ballot.is_wide && !round.writes.empty() && !is_part;
   const Liveness& liveness = context_->liveness;
   NodeList peers = voters.Peers([&](NodeId node) { return liveness.IsPrompt(node); });
   if (round.ballot.is_wide ? !voters.AreEnough(peers) : peers.empty())
     peers = voters.Peers([&](NodeId node) { return liveness.IsAlive(node); });
   Ask(step, op, peers);
+  return Tally::kOpen;
 }
 
 void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
@@ -87,7 +98,9 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
             .names = names,
             .bases = round.ballot.unstored.bases(),
             .receipts = claims ? std::string_view() : round.receipts,
-            .pops = claims ? std::string_view() : round.pops},
+            .pops = claims ? std::string_view() : round.pops,
+            .transaction =
+                round.entries.empty() ? TransactionHead() : round.entries[0].transaction},
         claims ? none : round.writes);
   }
   op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs() + op->transfer_us;
@@ -98,6 +111,7 @@ Tally Votes::OnResponse(const NodeStep& step, Operation* op, NodeId from,
                         const VoteResponse& response) {
   RoundBallot& ballot = RoundOf(*op).ballot;
   op->placement = std::max(op->placement, response.placement);
+  if (ballot.is_prepared) return Tally::kOpen;
   if (ballot.voiding) return Follow(step, op, voids_.OnVote(step, op, from, response));
   if (op->FindAsked(from) == nullptr || !IsOpen(*op, from)) return Tally::kOpen;
   if (response.vote == Vote::kYes) return AddYes(step, op, from, response);
@@ -159,6 +173,7 @@ Tally Votes::AddYes(const NodeStep& step, Operation* op, NodeId from, const Vote
   } else {
     ballot.yeses.push_back({from, std::string(yes.lacked), std::string(yes.holders)});
   }
+  if (RoundOf(*op).transaction() != 0) return CountPromises(step, op);
   if (!ballot.is_wide) return Win(step, op);
   const bool has_won =
       !ballot.claims && Electorate(*context_, op->slot()).AreEnough(ballot.Agreeing());
@@ -168,6 +183,7 @@ Tally Votes::AddYes(const NodeStep& step, Operation* op, NodeId from, const Vote
 // The round has not won so far.
 Tally Votes::Count(const NodeStep& step, Operation* op) {
   const Round& round = RoundOf(*op);
+  if (round.transaction() != 0) return CountPromises(step, op);
   if (round.ballot.is_wide) return CountWide(step, op);
   const Liveness& liveness = context_->liveness;
   size_t open = 0;
@@ -200,13 +216,14 @@ Tally Votes::Follow(const NodeStep& step, Operation* op, Voids::Next next) {
 Tally Votes::GiveUp(const NodeStep& step, Operation* op) {
   const Round& round = RoundOf(*op);
   Release(round, false);
-  if (round.writes.empty() || round.ballot.claims) return Tally::kUndone;
+  if (round.writes.empty() || round.ballot.claims || round.transaction() != 0)
+    return Tally::kUndone;
   CODE_PROBE(context_, "programs/vote-round-abandoned");
   Abandon(step);
   return Tally::kUnknown;
 }
 
-// A peer may have a round of this node that its own copies lack. So it behaves as after a start.
+// It behaves as after a start.
 void Votes::Abandon(const NodeStep& step) {
   context_->replica.births()->Renew();
   context_->leases.Forget(step.now);
@@ -231,7 +248,8 @@ Tally Votes::Win(const NodeStep& step, Operation* op) {
   Release(round, true);
   if (!ballot.said.logged.empty()) LogScripts(step, &ballot.said);
   // Such as a repeated DEL: a lease's holder must not show what the answer denies.
-  const bool awaits_holders = context_->state->ReadLeaseUs() != 0 && !round.OnlyReads();
+  const bool awaits_holders =
+      context_->state->ReadLeaseUs() != 0 && round.is_voted && !round.OnlyReads();
   const auto has_bases = [](const RoundBallot::Yes& yes) { return yes.lacked.empty(); };
   if (round.writes.empty() && std::ranges::all_of(ballot.yeses, has_bases) && !awaits_holders) {
     operations_->EnterStage(step, op, Stage::kAnswering);
@@ -250,9 +268,14 @@ Tally Votes::Win(const NodeStep& step, Operation* op) {
 
 // A peer that lacks a base counts once it has that. Nobody waits for a large one.
 void Votes::TakeYes(const NodeStep& step, Operation* op, const RoundBallot::Yes& yes) {
-  const NodeId from = yes.from;
   if (yes.lacked.empty())
-    return AddCopy(*context_, step.now, {from, 0, yes.holders}, op->transfer_us, &op->write);
+    return AddCopy(*context_, step.now, {yes.from, 0, yes.holders}, op->transfer_us, &op->write);
+  SendBases(step, op, yes, op->id);
+}
+
+void Votes::SendBases(const NodeStep& step, Operation* op, const RoundBallot::Yes& yes,
+                      uint64_t request) {
+  const NodeId from = yes.from;
   CODE_PROBE(context_, "programs/vote-base-sent");
   Rope bases;
   uint64_t after = 0;
@@ -270,7 +293,7 @@ void Votes::TakeYes(const NodeStep& step, Operation* op, const RoundBallot::Yes&
     after = std::max(after, head.value_or(VersionHead{}).sequence);
   }
   step.RequestWith(from,
-                   WritesRequest{.request = op->id,
+                   WritesRequest{.request = request,
                                  .epoch = context_->epoch(),
                                  .stamp = context_->StampOf(step.now),
                                  .receipts = RoundOf(*op).receipts,
@@ -281,7 +304,8 @@ void Votes::TakeYes(const NodeStep& step, Operation* op, const RoundBallot::Yes&
 void Votes::OnLateResponse(const NodeStep& step, Operation* op, NodeId from,
                            const VoteResponse& response) {
   const Asked* const asked = op->FindAsked(from);
-  if (asked == nullptr || op->write.HasStored(from)) return;
+  // A promise is no copy.
+  if (asked == nullptr || op->write.HasStored(from) || RoundOf(*op).transaction() != 0) return;
   op->placement = std::max(op->placement, response.placement);
   if (response.vote == Vote::kYes)
     return TakeYes(step, op, {from, std::string(response.lacked), std::string(response.holders)});

@@ -42,7 +42,7 @@ class Votes {
   // Whether such a round must hear the other replicas before it runs.
   bool NeedConfirmation(const Operation& op, const Now& now) const;
 
-  void Begin(const NodeStep& step, Operation* op);
+  Tally Begin(const NodeStep& step, Operation* op);
   // These are for Stage::kVoting.
   Tally OnResponse(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& response);
   Tally OnResponse(const NodeStep& step, Operation* op, NodeId from,
@@ -56,7 +56,14 @@ class Votes {
   void OnLateResponse(const NodeStep& step, Operation* op, NodeId from,
                       const VoteResponse& response);
 
+  // --- for a round that is a part of a transaction (part_votes.cc). Its vote stores nothing, and
+  // stays open when the round is prepared. Commit or GiveUp ends it.
+  Tally Commit(const NodeStep& step, Operation* op);
+  // A peer may store a round of this node that its own copies lack.
+  void Abandon(const NodeStep& step);
+
  private:
+  Tally CountPromises(const NodeStep& step, Operation* op);
   // Whether the peer's answer may still come.
   static bool IsOpen(const Operation& op, NodeId peer);
   void Ask(const NodeStep& step, Operation* op, const NodeList& peers);
@@ -71,8 +78,9 @@ class Votes {
   Tally Lose(const NodeStep& step, Operation* op);
   Tally Follow(const NodeStep& step, Operation* op, Voids::Next next);
   void TakeYes(const NodeStep& step, Operation* op, const RoundBallot::Yes& yes);
+  void SendBases(const NodeStep& step, Operation* op, const RoundBallot::Yes& yes,
+                 uint64_t request);
   void Release(const Round& round, bool is_stored);
-  void Abandon(const NodeStep& step);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -84,10 +84,7 @@ bool Round::Entry::OnlyInserts() const {
                      });
 }
 
-bool Round::Entry::HasScript() const {
-  return std::ranges::any_of(
-      call.commands, [](const auto& command) { return (command.row->flags & kRunsScript) != 0; });
-}
+bool Round::Entry::HasScript() const { return RunsScript(call); }
 
 Round::Entry& Round::Add(Entry&& entry) {
   const void* const before = entry.bytes.data();
@@ -205,7 +202,7 @@ void Round::ForgetRun() {
 }
 
 void Round::Log(const NodeStep& step, ProgramOutcome* outcome) {
-  if (!is_voted) return LogScripts(step, outcome);
+  if (!IsUnstored()) return LogScripts(step, outcome);
   std::ranges::move(std::exchange(outcome->logged, {}), std::back_inserter(ballot.said.logged));
 }
 

@@ -46,6 +46,9 @@ struct Round final : RoundKeys {
     bool is_cold = false;   // so far only because of a page
     uint64_t seed = 0;  // of a script: each run draws the same numbers, and so names the same keys
     int64_t joined_us = 0;  // when it joined its first round
+    // Of a call in a transaction across slots. Its round has only calls of that transaction.
+    TransactionHead transaction = {};
+    uint32_t index = 0;     // there
     ProgramCall call = {};  // its views point into `bytes`
     ProgramOutcome outcome = {};
 
@@ -125,6 +128,10 @@ struct Round final : RoundKeys {
   void ForEachBatched(const Visit& visit) const {
     for (size_t i = 0; i < batched.size(); ++i) visit(batched.HeadOf(i));
   }
+  // The id of the transaction across slots that it is a part of, or 0.
+  uint64_t transaction() const { return entries.empty() ? 0 : entries.front().transaction.id; }
+  // Whether its writes wait in `ballot` when it has run.
+  bool IsUnstored() const { return is_voted || transaction() != 0; }
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
   // Whether one of its programs would delay the programs of other slots.
   bool IsUneven() const {

@@ -33,9 +33,11 @@ struct RoundBallot {
   bool has_versions = false;  // Confirmation::NoteVersions has looked at its keys
   uint8_t losses = 0;
   // Of the present vote:
-  bool is_wide = false;   // one yes may be too few
-  bool claims = false;    // the peers are asked only to keep the keys free
-  bool met_news = false;  // a peer has a write or a denial that the round must heed
+  uint64_t epoch = 0;        // in which the round has run
+  bool is_wide = false;      // one yes may be too few
+  bool claims = false;       // the peers are asked only to keep the keys free
+  bool met_news = false;     // a peer has a write or a denial that the round must heed
+  bool is_prepared = false;  // it is a part of a transaction, and awaits only the decision
   std::vector<Yes> yeses;
   NodeList refusers;
   bool met_hold = false;
@@ -53,7 +55,7 @@ struct RoundBallot {
     unstored.Discard();
     refusers.clear();
     yeses.clear();
-    claims = met_news = met_hold = has_offer = false;
+    claims = met_news = met_hold = has_offer = is_prepared = false;
     denied.clear();
     said.logged.clear();
     voiding.reset();

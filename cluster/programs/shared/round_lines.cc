@@ -82,6 +82,25 @@ void RoundLines::Append(uint16_t slot, Operation* op) {
   line.open = op;
 }
 
+void RoundLines::AppendOrFollow(uint16_t slot, uint64_t transaction, Operation* op) {
+  const Operation* const earlier = RoundOfTransaction(slot, transaction);
+  earlier != nullptr ? EnterBehind(earlier, slot, op) : Append(slot, op);
+}
+
+Operation* RoundLines::RoundOfTransaction(uint16_t slot, uint64_t transaction) const {
+  if (transaction == 0 || !Has(slot)) return nullptr;
+  for (Operation* const op : RoundsOf(slot)) {
+    if (RoundOf(*op).transaction() == transaction) return op;
+  }
+  return nullptr;
+}
+
+bool RoundLines::HasOpenTransaction(uint16_t slot) const {
+  return Has(slot) && std::ranges::any_of(RoundsOf(slot), [](const Operation* op) {
+           return RoundOf(*op).transaction() != 0 && !RoundOf(*op).ran;
+         });
+}
+
 bool RoundLines::AppendIfFirst(uint16_t slot, Operation* op) {
   const auto [line, is_new] = lines_.try_emplace(slot);
   if (!is_new) return false;
@@ -159,7 +178,7 @@ void RoundLines::Absorb(Operation* op) {
     Round& later = RoundOf(*next);
     const bool is_alike = next->r == op->r && next->w == op->w && later.slots == round.slots;
     const bool is_plain = !later.is_batched() && !later.goes_first && later.late.empty() &&
-                          later.largest <= Round::kMostSharedBytes;
+                          later.transaction() == 0 && later.largest <= Round::kMostSharedBytes;
     if (!is_alike || !is_plain || later.IsLong() || next->stage != Stage::kCollecting) return;
     if (round.entries.size() + later.entries.size() > Round::kMostPrograms) return;
     for (Round::Entry& entry : later.entries) round.Add(std::move(entry));
@@ -190,6 +209,10 @@ void RoundLines::Split(const NodeStep& step, Operation* op) {
       if (context_->SlotOf(key) == slot) {
         RoundOf(*own).late.push_back(std::move(key));
       }
+    }
+    if (RoundOf(*own).transaction() != 0) {
+      RoundOf(*own).ballot.losses = round.ballot.losses;
+      operations_->AllowTransfer(own, 16 * static_cast<size_t>(op->transfer_us));
     }
     EnterBehind(op, slot, own);
   }

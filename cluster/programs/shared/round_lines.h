@@ -46,7 +46,13 @@ class RoundLines {
   Operation* AddRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
   // Puts the round at the end of the slot's line. It becomes the open one.
   void Append(uint16_t slot, Operation* op);
-  // The same if the slot has no line. Otherwise returns false.
+  // The same, but directly behind the round of that transaction, if the slot has one.
+  void AppendOrFollow(uint16_t slot, uint64_t transaction, Operation* op);
+  // The slot's round of the transaction, or nullptr.
+  Operation* RoundOfTransaction(uint16_t slot, uint64_t transaction) const;
+  // Whether a round of an undecided transaction stands in the slot's line.
+  bool HasOpenTransaction(uint16_t slot) const;
+  // The same as Append if the slot has no line. Otherwise returns false.
   bool AppendIfFirst(uint16_t slot, Operation* op);
   // Returns a new round for woken clients. It overtakes the other rounds that still collect.
   Operation* AddFirstRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);

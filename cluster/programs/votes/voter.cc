@@ -29,6 +29,16 @@ bool Voter::ReadBases(const VoteRequest& request) {
 }
 
 bool Voter::OnRequest(const NodeStep& step, NodeId from, const VoteRequest& request) {
+  return Answer(step, from, request) && !request.only_claims;
+}
+
+std::optional<std::span<const Position>> Voter::Promise(const NodeStep& step, NodeId from,
+                                                        const VoteRequest& request) {
+  if (!Answer(step, from, request)) return std::nullopt;
+  return places_;
+}
+
+bool Voter::Answer(const NodeStep& step, NodeId from, const VoteRequest& request) {
   // The link may deliver a request twice.
   const RequestName name{from ^ request.stamp.run, request.request};
   if (judged_.contains(name)) return false;
@@ -41,7 +51,7 @@ bool Voter::OnRequest(const NodeStep& step, NodeId from, const VoteRequest& requ
   std::string denied;
   const auto admits = [&] {
     response.vote = Judge(step, from, request, &denied);
-    return response.vote == Vote::kYes;
+    return response.vote == Vote::kYes && request.transaction.id == 0;
   };
   const WritesRequest writes{.request = request.request,
                              .stamp = request.stamp,
@@ -49,8 +59,10 @@ bool Voter::OnRequest(const NodeStep& step, NodeId from, const VoteRequest& requ
                              .pops = request.pops,
                              .slot = request.slot};
   const ReplicaService::Judge judge{places_, admits};
-  const ReplicaService::Stored stored = service_->Store(step, from, writes, &judge);
+  ReplicaService::Stored stored = service_->Store(step, from, writes, &judge);
   if (stored.waits) return false;
+  const bool promises = response.vote == Vote::kYes && request.transaction.id != 0;
+  if (promises) stored.after = 0;
   Remember(name);
   const int64_t now_us = step.now.mono_us;
   context_->holds.EndReservation(from, request.slot);
@@ -65,13 +77,13 @@ bool Voter::OnRequest(const NodeStep& step, NodeId from, const VoteRequest& requ
   if (request.is_void && stored.after) context_->holds.NoteVoided(places_, now_us);
   const std::string lacked = stored.after ? StillLacked() : std::string();
   // A receipt says that this node has all on which the answer rests.
-  if (stored.after && lacked.empty())
+  if (stored.after && lacked.empty() && !promises)
     context_->witness.Keep({from, request.slot, request.receipts, request.writes}, now_us);
   response.lacked = lacked;
   response.denied = denied;
   response.holders = context_->grants.HoldersOf(step.now, places_, &Position::slot);
   step.Respond(from, response, stored.after ? std::max(*stored.after, after_) : 0);
-  return stored.after.has_value() && !is_claim;
+  return stored.after.has_value();
 }
 
 Vote Voter::Judge(const NodeStep& step, NodeId from, const VoteRequest& request,

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +24,10 @@ class Voter {
 
   // Returns whether it has stored the round.
   bool OnRequest(const NodeStep& step, NodeId from, const VoteRequest& request);
+  // For a request with a transaction. After a yes it returns the places of the keys, which last
+  // until the next request. The caller must then keep the promise.
+  std::optional<std::span<const Position>> Promise(const NodeStep& step, NodeId from,
+                                                   const VoteRequest& request);
   // Returns the names of its receipts, if this node has stored it now.
   std::string OnHandedRound(const NodeStep& step, NodeId from, const HandedRound& round);
 
@@ -38,6 +44,8 @@ class Voter {
   };
   using RequestName = std::pair<uint64_t, uint64_t>;
 
+  // Whether this node has said yes.
+  bool Answer(const NodeStep& step, NodeId from, const VoteRequest& request);
   bool ReadBases(const VoteRequest& request);
   Vote Judge(const NodeStep& step, NodeId from, const VoteRequest& request, std::string* denied);
   Vote Compare(const NodeStep& step, NodeId from, const VoteRequest& request);

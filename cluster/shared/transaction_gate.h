@@ -1,0 +1,26 @@
+// TransactionGate: how a backup pauses and watches this node's transactions across slots
+// (cluster/backup/cut.h). Plain data.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+
+#include "cluster/api/types.h"
+
+namespace cartwheel {
+
+struct TransactionGate {
+  // --- a backup sets these
+  int64_t closed_until_us = 0;  // until then this node begins none
+  // Runs before this node stores its share of one. While it is set, none runs in place.
+  std::function<void(const Now&)> before_commit;
+
+  // --- the transactions set these
+  uint64_t begun = 0;                // by this node
+  size_t under_way = 0;              // of those
+  size_t undecided = 0;              // in which this node has a share
+  int64_t committed_us = INT64_MIN;  // when it last heard of a commit
+};
+
+}  // namespace cartwheel
