@@ -75,6 +75,8 @@ Result<BackupReader::Backups::iterator> BackupReader::Begin(const NodeStep& step
   if (operation.force) {
     backup.plan.emplace(context_);
     backup.request.scope = BackupScope::kNotStrict;
+  } else if (Has(context_->state->level, Feature::kAcrossSlots)) {
+    BeginStep(BackupStep::kCatchUp, &backup);
   }
   backup.answer.bytes =
       backup.framing.Begin(VersionText(context_->options.release), step.now.wall_ms);
@@ -137,7 +139,40 @@ void BackupReader::GoOn(const NodeStep& step, Backups::iterator at) {
   if (is_last) Forget(step, at);
 }
 
+// This node takes each step last, so the list never gets empty by a peer's death.
+void BackupReader::BeginStep(BackupStep step, Backup* backup) const {
+  backup->request.step = step;
+  backup->request.terms = BackupTerms::kWithRoom;
+  backup->to_step = {context_->self()};
+  for (const Member& member : context_->state->members) {
+    if (member.id != context_->self()) backup->to_step.push_back(member.id);
+  }
+}
+
+void BackupReader::TakeStep(const BackupResponse& response, Backup* backup) const {
+  const BackupStep step = backup->request.step;
+  if (response.status == BackupStatus::kGoesOn) {
+    backup->due_us += kBackupPauseUs;
+  } else if (response.status != BackupStatus::kDone) {
+    backup->due_us += kBackupRefusedUs;
+    NoteTrouble(kBackupRefusedUs, response.bytes, backup);
+    BeginStep(BackupStep::kCatchUp, backup);
+  } else if (backup->to_step.pop_back(); backup->to_step.empty()) {
+    BeginStep(step == BackupStep::kResume ? BackupStep::kDump
+                                          : static_cast<BackupStep>(std::to_underlying(step) + 1),
+              backup);
+    if (step == BackupStep::kResume) backup->trouble_us = 0;
+  }
+}
+
 void BackupReader::ChooseSource(Backup* backup) const {
+  if (backup->request.step != BackupStep::kDump) {
+    std::erase_if(backup->to_step, [this](NodeId node) {
+      return node != context_->self() && !context_->liveness.IsAlive(node);
+    });
+    backup->home = backup->to_step.back();
+    return;
+  }
   CHECK(backup->plan.has_value() == backup->request.is_forced());
   if (backup->plan && backup->request.is_of_one_database()) {
     backup->home = backup->plan->ChooseReplica(&backup->request);
@@ -202,6 +237,7 @@ void BackupReader::Take(const NodeStep& step, const BackupResponse& response, Ba
   ++request.number;
   backup->is_asking = false;
   backup->due_us = step.now.mono_us;
+  if (request.step != BackupStep::kDump) return TakeStep(response, backup);
   if (response.status == BackupStatus::kFailed) return Fail(response.bytes, backup);
   if (response.status == BackupStatus::kRefused) {
     if (response.is_full && !Contains(backup->full, backup->home)) {

@@ -44,6 +44,7 @@ class BackupReader {
     uint32_t partitions_behind = 0;
     bool is_behind = false;          // the request's partition, so far
     std::optional<ForcedPlan> plan;  // exactly if the request is forced
+    std::vector<NodeId> to_step;     // they have yet to take the request's step
 
     RdbFraming framing;
     bool has_deadlines = false;
@@ -62,6 +63,8 @@ class BackupReader {
   // Chooses the node that gives the partition, and the terms of the request. With FORCE, the node
   // is 0 if no replica is in reach.
   void ChooseSource(Backup* backup) const;
+  void BeginStep(BackupStep step, Backup* backup) const;
+  void TakeStep(const BackupResponse& response, Backup* backup) const;
   void Ask(const NodeStep& step, Backup* backup);
   void Take(const NodeStep& step, const BackupResponse& response, Backup* backup);
   // The file has all keys of the request that it will get.

@@ -7,12 +7,20 @@
 #include "cluster/backup/forced_plan.h"
 
 namespace cartwheel {
+namespace {
+
+RdbFamily FamilyOf(const BackupRequest& request) {
+  return request.for_valkey ? RdbFamily::kValkey : RdbFamily::kRedis;
+}
+
+}  // namespace
 
 std::optional<BackupResponse> BackupSource::Answer(const NodeStep& step, NodeId from,
                                                    const BackupRequest& request) {
   const std::pair name(from, request.backup);
   if (request.ends) {
     askers_.erase(name);
+    WatchCommits();
     return std::nullopt;
   }
   if (askers_.size() == kMostAskers && !askers_.contains(name)) {
@@ -40,6 +48,12 @@ void BackupSource::Serve(const NodeStep& step, const BackupRequest& request, Ask
     asker->dump.reset();
   };
   response.work = kBackupSliceWork;
+  if (request.step != BackupStep::kDump) {
+    const Result<bool> is_done = TakeStep(step, request, asker);
+    if (!is_done) return end(BackupStatus::kRefused, is_done.error().message);
+    if (*is_done) end(BackupStatus::kDone, {});
+    return;
+  }
   if (request.scope == BackupScope::kRank) {
     strict::Database* const database = strict_->Wake(step, request.db);
     return end(BackupStatus::kDone,
@@ -55,6 +69,11 @@ void BackupSource::Serve(const NodeStep& step, const BackupRequest& request, Ask
     if (request.offset != 0) {
       return end(BackupStatus::kFailed, "it has restarted, or the reader has stalled");
     }
+    asker->frozen_follows = false;
+    if ((!asker->cut || asker->cut->TurnTo(request.partition) == nullptr) &&
+        IsPastCut(request, *asker))
+      return end(BackupStatus::kFailed,
+                 "its leader has changed while transactions ran: begin again");
     const Result<bool> has_begun = BeginDump(step, request, asker);
     if (!has_begun) return end(BackupStatus::kRefused, has_begun.error().message);
     if (!*has_begun) return;
@@ -74,9 +93,83 @@ void BackupSource::Serve(const NodeStep& step, const BackupRequest& request, Ask
   asker->offset += slice->bytes.size();
   asker->bytes = std::move(slice->bytes);
   if (!slice->is_last) return;
+  asker->dump.reset();
+  if (std::exchange(asker->frozen_follows, false)) {
+    asker->dump = std::move(asker->cut->TurnTo(request.partition)->dump);
+    return;
+  }
   response.status = BackupStatus::kDone;
   response.is_behind = asker->is_behind;
-  asker->dump.reset();
+}
+
+// The pause ends by itself. That does no harm while no transaction begins.
+Result<bool> BackupSource::TakeStep(const NodeStep& step, const BackupRequest& request,
+                                    Asker* asker) {
+  TransactionGate& gate = context_->transaction_gate;
+  const int64_t now_us = step.now.mono_us;
+  const int64_t pause_us = context_->timeouts.ReplicaUs();
+  if (request.step == BackupStep::kCatchUp) {
+    if (std::exchange(asker->paused_us, 0) != 0) gate.closed_until_us = 0;
+    asker->last_begun.reset();
+    asker->cut.reset();
+    asker->dump.reset();
+    if (asker->catching_up && asker->catching_up->doubts != doubts_) asker->catching_up.reset();
+    return context_->replica.disk().Full() || CatchUp(step, asker);
+  }
+  if (request.step == BackupStep::kPause && asker->paused_us == 0) {
+    asker->paused_us = now_us;
+    gate.closed_until_us = now_us + pause_us;
+  }
+  if (request.step == BackupStep::kPause && gate.under_way == 0) asker->last_begun = gate.begun;
+  const bool is_in_time = now_us < asker->paused_us + pause_us;
+  if (request.step == BackupStep::kPause && !asker->last_begun && is_in_time) return false;
+  if (request.step == BackupStep::kCut && gate.undecided != 0 && is_in_time) return false;
+  if (asker->last_begun != gate.begun || (request.step == BackupStep::kCut && gate.undecided != 0))
+    return Error(ErrorCode::kBusy, "its transactions do not pause");
+  if (request.step == BackupStep::kCut) return MakeCut(request, asker);
+  if (request.step == BackupStep::kResume) gate.closed_until_us = 0;
+  return true;
+}
+
+Result<bool> BackupSource::MakeCut(const BackupRequest& request, Asker* asker) {
+  Cut cut(context_, FamilyOf(request));
+  const std::optional<CatchingUp> caught_up = std::exchange(asker->catching_up, std::nullopt);
+  const bool is_whole =
+      caught_up && caught_up->doubts == doubts_ && anti_entropy_->HasRepaired(caught_up->repair);
+  if (!is_whole && !context_->replica.disk().Full())
+    return Error(ErrorCode::kBusy, "nodes keep coming and going");
+  for (uint32_t partition = 0; is_whole && partition < caught_up->is_home.size(); ++partition) {
+    const uint16_t slot = context_->ring->FirstSlot(partition);
+    if (context_->homes.Of(slot) != context_->self()) continue;
+    if (!caught_up->is_home[partition])
+      return Error(ErrorCode::kBusy, "the nodes do not agree on the home of its keys");
+    if (!context_->Replicates(slot, context_->self()))
+      return Error(ErrorCode::kBusy, "no replica of its keys runs");
+    const Result<bool> lacks = MayLackWrites(slot, caught_up->since_us, request.terms);
+    if (!lacks) return lacks;
+    cut.Add(partition, *lacks);
+  }
+  asker->catching_up = caught_up;
+  asker->cut = std::move(cut);
+  WatchCommits();
+  return true;
+}
+
+void BackupSource::WatchCommits() {
+  auto& before_commit = context_->transaction_gate.before_commit;
+  before_commit = nullptr;
+  if (std::ranges::none_of(askers_, [](const auto& each) { return each.second.cut.has_value(); }))
+    return;
+  before_commit = [this](const Now& now) {
+    for (auto& [name, asker] : askers_) {
+      if (asker.cut) asker.cut->Freeze(now);
+    }
+  };
+}
+
+bool BackupSource::IsPastCut(const BackupRequest& request, const Asker& asker) const {
+  if (request.is_forced()) return false;
+  return asker.cut ? asker.cut->is_frozen() : context_->transaction_gate.committed_us != INT64_MIN;
 }
 
 PartitionDump::IsWanted BackupSource::DatabasesOf(const BackupRequest& request) const {
@@ -92,7 +185,17 @@ Result<bool> BackupSource::BeginDump(const NodeStep& step, const BackupRequest& 
   if (request.is_forced() && request.epoch != context_->epoch()) {
     return Error(ErrorCode::kBusy, "the nodes do not agree on the ring's state");
   }
-  if (request.is_of_one_database()) {
+  Cut::Partition* const frozen = asker->cut ? asker->cut->TurnTo(request.partition) : nullptr;
+  if (frozen != nullptr) {
+    CODE_PROBE(context_, "backup/partition-frozen");
+    asker->is_behind = frozen->is_behind;
+    asker->offset = 0;
+    if (!asker->cut->HasStrictOnesIn(request.partition)) {
+      asker->gate.reset();
+      asker->dump = std::move(frozen->dump);
+      return true;
+    }
+  } else if (request.is_of_one_database()) {
     const strict::Database* const database = strict_->Find(request.db);
     if (database == nullptr || !database->group().Holds(context_->self()) ||
         context_->ring->PartitionOf(database->group().slot()) != request.partition) {
@@ -107,13 +210,14 @@ Result<bool> BackupSource::BeginDump(const NodeStep& step, const BackupRequest& 
     Result<bool> caught_up = HasCaughtUp(step, request, asker);
     if (!caught_up || !*caught_up) return caught_up;
   }
-  PartitionDump::IsWanted is_wanted = DatabasesOf(request);
+  PartitionDump::IsWanted is_wanted =
+      frozen != nullptr ? asker->cut->StrictOnes() : DatabasesOf(request);
   if (!asker->gate) asker->gate.emplace(step, *context_, strict_, request.partition, is_wanted);
   Result<bool> may_begin = PassGate(step, request, asker);
   if (!may_begin || !*may_begin) return may_begin;
-  const RdbFamily family = request.for_valkey ? RdbFamily::kValkey : RdbFamily::kRedis;
   asker->dump = std::make_unique<PartitionDump>(context_, request.partition, std::move(is_wanted),
-                                                family, step.now);
+                                                FamilyOf(request), step.now);
+  asker->frozen_follows = frozen != nullptr;
   asker->offset = 0;
   return true;
 }
@@ -142,6 +246,17 @@ bool BackupSource::IsHomeOf(uint32_t partition) const {
   return context_->homes.Of(slot) == self && context_->homes.OldHomeOf(slot) == 0;
 }
 
+bool BackupSource::CatchUp(const NodeStep& step, Asker* asker) {
+  if (!asker->catching_up) {
+    CatchingUp& begun = asker->catching_up.emplace(
+        CatchingUp{anti_entropy_->StartRepair(step, kNobody), step.now.mono_us, doubts_, {}});
+    for (uint32_t each = 0; each < context_->ring->partition_count(); ++each) {
+      begun.is_home.push_back(IsHomeOf(each));
+    }
+  }
+  return anti_entropy_->HasRepaired(asker->catching_up->repair);
+}
+
 Result<bool> BackupSource::HasCaughtUp(const NodeStep& step, const BackupRequest& request,
                                        Asker* asker) {
   const auto refuse = [asker](std::string reason) {
@@ -156,15 +271,8 @@ Result<bool> BackupSource::HasCaughtUp(const NodeStep& step, const BackupRequest
   }
   const uint16_t slot = ring.FirstSlot(partition);
   if (!context_->Replicates(slot, context_->self())) return refuse("no replica of its keys runs");
-  if (!asker->catching_up) {
-    CatchingUp& begun = asker->catching_up.emplace(
-        CatchingUp{anti_entropy_->StartRepair(step, kNobody), step.now.mono_us, doubts_, {}});
-    for (uint32_t each = 0; each < ring.partition_count(); ++each) {
-      begun.is_home.push_back(IsHomeOf(each));
-    }
-  }
+  if (!CatchUp(step, asker)) return false;
   const CatchingUp& catching_up = *asker->catching_up;
-  if (!anti_entropy_->HasRepaired(catching_up.repair)) return false;
   if (request.is_forced()) {
     asker->is_behind =
         catching_up.doubts != doubts_ ||
@@ -211,15 +319,15 @@ Result<bool> BackupSource::MayLackWrites(uint16_t slot, int64_t since_us, Backup
 }
 
 void BackupSource::Tick(const NodeStep& step) {
-  std::erase_if(askers_, [&step](const auto& each) {
-    return each.second.asked_us + kBackupIdleUs <= step.now.mono_us;
-  });
+  const size_t ended = std::erase_if(
+      askers_, [&](const auto& each) { return each.second.ends_us() <= step.now.mono_us; });
+  if (ended != 0) WatchCommits();
 }
 
 int64_t BackupSource::NextDeadline() const {
   int64_t next_us = INT64_MAX;
   for (const auto& [name, asker] : askers_) {
-    next_us = std::min(next_us, asker.asked_us + kBackupIdleUs);
+    next_us = std::min(next_us, asker.ends_us());
   }
   return next_us;
 }

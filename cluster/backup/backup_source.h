@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/backup/cut.h"
 #include "cluster/backup/partition_dump.h"
 #include "cluster/messages/backup_messages.h"
 #include "cluster/repair/anti_entropy.h"
@@ -63,18 +64,34 @@ class BackupSource {
     uint64_t offset = 0;
     std::optional<strict::SnapshotGate> gate;  // until the first bytes of the dump
     std::unique_ptr<PartitionDump> dump;
-    bool is_behind = false;   // the dump may lack acknowledged writes
-    BackupResponse response;  // the last one
-    std::string bytes;        // of that response
+    bool frozen_follows = false;  // `dump` has only the strict databases
+    std::optional<Cut> cut;
+    int64_t paused_us = 0;               // when this node's transactions began to pause for it
+    std::optional<uint64_t> last_begun;  // TransactionGate::begun when none was left
+    bool is_behind = false;              // the dump may lack acknowledged writes
+    BackupResponse response;             // the last one
+    std::string bytes;                   // of that response
+
+    // The partitions of other nodes may take long.
+    int64_t ends_us() const {
+      return asked_us + ((cut || catching_up) && !dump ? 10 : 1) * kBackupIdleUs;
+    }
   };
 
   static constexpr size_t kMostAskers = 64;
 
   void Serve(const NodeStep& step, const BackupRequest& request, Asker* asker);
   // These return false while the request must wait. An error refuses it.
+  Result<bool> TakeStep(const NodeStep& step, const BackupRequest& request, Asker* asker);
+  Result<bool> MakeCut(const BackupRequest& request, Asker* asker);
   Result<bool> BeginDump(const NodeStep& step, const BackupRequest& request, Asker* asker);
   Result<bool> PassGate(const NodeStep& step, const BackupRequest& request, Asker* asker);
   PartitionDump::IsWanted DatabasesOf(const BackupRequest& request) const;
+  // Whether a dump that begins now may have a transaction that others lack.
+  bool IsPastCut(const BackupRequest& request, const Asker& asker) const;
+  void WatchCommits();
+  // Returns whether the comparisons have ended.
+  bool CatchUp(const NodeStep& step, Asker* asker);
   bool IsHomeOf(uint32_t partition) const;
   // Returns false while the comparisons run. The error says why the partition cannot begin.
   Result<bool> HasCaughtUp(const NodeStep& step, const BackupRequest& request, Asker* asker);

@@ -8,10 +8,12 @@ namespace coding {
 bool Layout(auto& frame, Is<BackupRequest> auto& m) {
   frame.Fixed(m.backup).Number(m.epoch).Number(m.number).Slot(m.partition).Number(m.offset);
   frame.Flags(m.for_valkey, m.ends);
-  if (frame.GoesOn(m.terms != BackupTerms::kUnnamed || m.is_forced())) {
+  const bool cuts = m.step != BackupStep::kDump;
+  if (frame.GoesOn(m.terms != BackupTerms::kUnnamed || m.is_forced() || cuts)) {
     frame.Number(m.terms, BackupTerms::kEvenIfFull);
   }
-  if (frame.GoesOn(m.is_forced())) frame.Number(m.scope, BackupScope::kCopy).Number(m.db);
+  if (frame.GoesOn(m.is_forced() || cuts)) frame.Number(m.scope, BackupScope::kCopy).Number(m.db);
+  if (frame.GoesOn(cuts)) frame.Number(m.step, BackupStep::kResume);
   return frame.End();
 }
 

@@ -24,6 +24,9 @@ enum class BackupScope : uint8_t {
   kCopy = 3,       // the keys of the strict database `db`
 };
 
+// Before the first dump, all nodes take the other steps in their order (cluster/backup/cut.h).
+enum class BackupStep : uint8_t { kDump = 0, kCatchUp = 1, kPause = 2, kCut = 3, kResume = 4 };
+
 // Asks the home of a partition for the next bytes of its keys, as entries of an RDB file.
 struct BackupRequest {
   static constexpr uint8_t kType = 140;
@@ -37,6 +40,7 @@ struct BackupRequest {
   BackupTerms terms = BackupTerms::kUnnamed;
   BackupScope scope = BackupScope::kAll;
   uint32_t db = 0;
+  BackupStep step = BackupStep::kDump;
 
   bool is_forced() const { return scope != BackupScope::kAll; }
   bool is_of_one_database() const { return scope >= BackupScope::kRank; }

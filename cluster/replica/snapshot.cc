@@ -49,11 +49,15 @@ bool Snapshot::IsAhead(const Position& position) const {
     kept_.push_back({{key.db, std::string(key.bytes)}, std::move(version.object)});
     kept_bytes_ += KeptBytesOf(kept_.back());
   }
-  if (kept_bytes_ + written_.size() * sizeof(Position) > kMostSnapshotBytes) {
+  size_t bytes = 0;
+  for (const Snapshot* const each : replica_->snapshots_)
+    bytes += each->kept_bytes_ + each->written_.size() * sizeof(Position);
+  if (bytes > kMostSnapshotBytes) {
     failure_ = Status{ErrorCode::kFull, "clients have changed over 1 GiB that was not yet written"};
   }
   if (!failure_) return;
   kept_.clear();
+  kept_bytes_ = 0;
   written_.clear();
 }
 

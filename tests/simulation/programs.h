@@ -27,12 +27,9 @@ inline ProgramOperation MakeProgram(const Key& key, const std::vector<std::strin
 }
 
 // An EXEC of these commands in the key's db. It runs unless a watched key has changed.
-inline ProgramOperation MakeTransaction(const Key& key,
-                                        const std::vector<std::vector<std::string>>& commands,
-                                        std::vector<ProgramCall::Watched> watched = {}) {
-  ProgramCall call;
+inline ProgramOperation MakeTransactionLike(ProgramCall call, const Key& key,
+                                            const std::vector<std::vector<std::string>>& commands) {
   call.transaction = true;
-  call.watched = std::move(watched);
   for (const std::vector<std::string>& words : commands) {
     call.commands.push_back({key.db, FindProgram(words[0]), {words.begin(), words.end()}});
     CHECK(call.commands.back().row != nullptr);
@@ -42,6 +39,25 @@ inline ProgramOperation MakeTransaction(const Key& key,
   EncodeCall(call, &bytes);
   program.call = std::move(bytes);
   return program;
+}
+
+inline ProgramOperation MakeTransaction(const Key& key,
+                                        const std::vector<std::vector<std::string>>& commands,
+                                        std::vector<ProgramCall::Watched> watched = {}) {
+  ProgramCall call;
+  call.watched = std::move(watched);
+  return MakeTransactionLike(std::move(call), key, commands);
+}
+
+// A transaction across slots. `hold` and `only_holds` are as in ProgramCall.
+inline ProgramOperation MakeAcross(uint32_t db,
+                                   const std::vector<std::vector<std::string>>& commands,
+                                   uint64_t hold = 0, bool only_holds = false) {
+  ProgramCall call;
+  call.is_across = true;
+  call.hold = hold;
+  call.only_holds = only_holds;
+  return MakeTransactionLike(std::move(call), {db, commands[0][1]}, commands);
 }
 
 // The words of the program's first command.

@@ -153,6 +153,32 @@ TEST_F(RingBackup, TearsNoTransferAndSurvivesLostAnswers) {
   EXPECT_EQ(SumOfAccounts(*keys), 100 * kBankAccounts);
 }
 
+TEST_F(LargeRingBackup, TearsNoTransferAcrossSlots) {
+  int transfers = 0;
+  const auto transfer = [&] {
+    const auto account = [this] { return std::to_string(random_.Below(300)); };
+    ring_.Begin(transfers++ % 5, {0, MakeAcross(0, {{"decr", account()}, {"incr", account()}})});
+  };
+  for (int backup = 0; backup < 5; ++backup) {
+    const auto keys = Backup(transfer);
+    ASSERT_TRUE(keys) << keys.error().message;
+    int64_t sum = 0;
+    for (const auto& [key, texts] : *keys) sum += std::stoll(texts.at(0));
+    EXPECT_EQ(sum, 0);
+    EXPECT_TRUE(backup == 0 || keys->size() > 100);
+  }
+}
+
+TEST_F(RingBackup, FailsIfAHomeDiesWhileTransactionsRun) {
+  int steps = 0;
+  const auto keys = Backup([&] {
+    ring_.Begin(asked_, {0, MakeAcross(0, {{"decr", "a"}, {"incr", "b"}})});
+    if (++steps == 100) ring_.world.Crash(home_, Loss::kNothing);
+  });
+  ASSERT_FALSE(keys);
+  EXPECT_TRUE(keys.error().message.contains("while transactions ran")) << keys.error().message;
+}
+
 TEST_F(RingBackup, KeepsWhatIsDeletedOrFlushedWithinItsSlot) {
   OpenAccounts();
   int within = 0;
