@@ -1,6 +1,9 @@
 #include "cluster/api/run_plan.h"
 
+#include <absl/container/inlined_vector.h>
+
 #include <algorithm>
+#include <array>
 #include <bitset>
 #include <numeric>
 #include <utility>
@@ -8,12 +11,17 @@
 #include "base/check.h"
 #include "base/feature.h"
 #include "base/hash.h"
+#include "cluster/api/write_kind.h"
 
 namespace cartwheel {
 namespace {
 
 bool IsCompound(const CommandRun::Command& command) {
   return command.RunsScript() || command.Has(CommandRun::kTransaction);
+}
+
+WriteKind KindOf(const CommandRun::Command& command) {
+  return WriteKindOf(*command.row, command.Has(CommandRun::kTransaction));
 }
 
 // A script or transaction may wait at its home, so a quorum read of its slot could overtake it, or
@@ -47,9 +55,14 @@ void RunPlan::Make(const Setting& setting, CommandRun* run) {
   size_t reads = 0;
   size_t compound_reads = 0;
   size_t at_home = 0;
+  uint8_t kinds = 0;
+  bool kinds_wait = setting.first_waiting != SIZE_MAX;
   for (const CommandRun::Command& command : run->commands) {
     if (!command.only_reads) {
       at_home += command.GoesHome() ? 1 : 0;
+      const WriteKind kind = KindOf(command);
+      kinds_wait = kinds_wait || WaitsBehind(kind, kinds);
+      kinds |= BitOf(kind);
       continue;
     }
     ++reads;
@@ -57,7 +70,10 @@ void RunPlan::Make(const Setting& setting, CommandRun* run) {
   }
   const size_t count = run->commands.size();
   if (setting.place != RunPlace::kInLane) {
+    notes_.clear();
     if (count > 1 && reads < count && at_home < count) PlanSlots();
+    if (kinds_wait) PlanKinds();
+    if (std::ranges::any_of(notes_, [](const Note& note) { return note.wave > 0; })) ListSteps();
     if (compound_reads == 0 || compound_reads == reads) return;
     if (steps_.empty()) {
       notes_.assign(count, {});
@@ -182,8 +198,53 @@ void RunPlan::PlanSlots() {
     while (end < indexes_.size() && slot_of(indexes_[end]) == slot_of(indexes_[begin])) ++end;
     PlanSlot(Indexes(indexes_).subspan(begin, end - begin));
   }
-  if (std::ranges::any_of(indexes_, [this](size_t index) { return notes_[index].wave > 0; }))
-    ListSteps();
+}
+
+// A write that must wait takes the later commands of its slot along.
+void RunPlan::PlanKinds() {
+  // Of the writes of one kind: the wave behind them, and behind those outside the slot of the last.
+  struct Behind {
+    int all = 0;
+    int slot = -1;
+    int others = 0;
+  };
+  const std::vector<CommandRun::Command>& all = run_->commands;
+  notes_.resize(all.size());
+  // A spare must not share a wave with the writes that its read follows.
+  const bool has_spares = std::ranges::any_of(
+      all, [](const CommandRun::Command& one) { return one.Has(CommandRun::kKeepsOrder); });
+  std::array<Behind, kWriteKinds> behind;
+  absl::InlinedVector<std::pair<uint16_t, int>, CommandRun::kMostCommands> delays;  // by slot
+  for (size_t index = 0; index < all.size(); ++index) {
+    const CommandRun::Command& command = all[index];
+    const uint16_t slot = command.at.slot;
+    auto delay = std::ranges::find(delays, slot, &std::pair<uint16_t, int>::first);
+    int wave = notes_[index].wave + (delay != delays.end() ? delay->second : 0);
+    const size_t kind = std::to_underlying(KindOf(command));
+    int needed = kind != 0 && !command.only_reads && index >= setting_.first_waiting ? 1 : 0;
+    for (size_t other = 0; kind != 0 && !command.only_reads && other < kWriteKinds; ++other) {
+      if (other == kind) continue;
+      needed =
+          std::max(needed, behind[other].slot == slot ? behind[other].others : behind[other].all);
+    }
+    if (needed > wave) {
+      wave = std::max(needed, has_spares ? wave + 2 : 0);
+      if (delay == delays.end()) delay = delays.insert(delay, {slot, 0});
+      delay->second = wave - notes_[index].wave;
+    }
+    notes_[index].wave = static_cast<uint16_t>(wave);
+    if (command.only_reads) continue;
+    // An MSET or DEL may have keys in other slots, too.
+    const int own = command.keys.count == 1 || command.GoesHome() ? slot : -1;
+    Behind& of_kind = behind[kind];
+    if (own == of_kind.slot && own != -1) {
+      of_kind.all = std::max(of_kind.all, wave + 1);
+    } else if (wave + 1 > of_kind.all) {
+      of_kind = {wave + 1, own, of_kind.all};
+    } else {
+      of_kind.others = std::max(of_kind.others, wave + 1);
+    }
+  }
 }
 
 // A plain SET or DEL survives the death of any one node, but needs a wave for itself. So it goes to

@@ -7,6 +7,7 @@
 //
 // The middle GET runs at the home. If that dies, the GET must not run again, because it could see
 // the second INCR. So it has a *spare*: the same read in an earlier wave.
+// A push gets a later wave than the data before it (write_kind.h).
 #pragma once
 
 #include <absl/functional/function_ref.h>
@@ -25,6 +26,8 @@ class RunPlan {
   struct Setting {
     RunPlace place = RunPlace::kInBatches;
     bool is_followed = false;  // more commands of the connection wait behind the run
+    // From this command on, pushes and the like stay out of wave 0: they wait for earlier runs.
+    size_t first_waiting = SIZE_MAX;
   };
   // What is sent for a command. The steps are sorted by their waves.
   struct Step {
@@ -41,6 +44,7 @@ class RunPlan {
     return steps_.empty() ? Step{static_cast<uint16_t>(index)} : steps_[index];
   }
   bool HasNextWave() const { return sent_ < size(); }
+  bool IsAtWaveZero() const { return steps_.empty() || steps_[sent_].wave == 0; }
   // Step i gets the id `id + i`.
   SentRun NextWave(uint64_t id);
   // The same for keys whose slots may have changed. A command with several keys then goes alone,
@@ -76,6 +80,7 @@ class RunPlan {
   void MarkDependents(Iterator begin, Iterator end, bool Note::*mark);
   void PlanLane();
   void PlanSlots();
+  void PlanKinds();
   void SendChainedWritesHome(Indexes slot);
   size_t FillGroup(Indexes rest);
   void PlanSlot(Indexes slot);

@@ -48,6 +48,7 @@ struct QueuePlace {
   bool at_home = false;     // it must run at its home, which keeps the order of the slot
   bool binds =
       false;  // it may be repeated, and no other command of its strict database may pass it
+  uint8_t write_kinds = 0;    // that it has claimed (cluster/api/write_kind.h)
   size_t budget_bytes = 0;    // of the ReadBudget
   size_t held_bytes = 0;      // of its words and its buffered reply
   size_t reserved_bytes = 0;  // for the reply to a read that is in flight
@@ -63,6 +64,7 @@ struct QueuePlace {
     commands = reads = 1;
     finished = ends_array = waits = at_home = binds = false;
     budget_bytes = held_bytes = reserved_bytes = 0;
+    write_kinds = 0;
     claims = {};
     key_hashes.clear();
     slots.clear();

@@ -34,7 +34,10 @@ void RunInFlight::Begin(Call* place, const ClientRun& run, const RunPlan::Settin
   Session& session = place->session();
   CopyWords(run);
   if (!run.queued.empty()) run_.queued = run.queued;
+  RunPlan::Setting planned = setting;
   for (const CommandRun::Command& command : run.commands) {
+    if (static_cast<size_t>(&command - run.commands.data()) == setting.first_waiting)
+      planned.first_waiting = items_.size();
     if (session.tracking.on) {
       tracked_.resize(items_.size());
       tracked_.push_back(BeginTracking(server_, &session, run, command));
@@ -53,7 +56,8 @@ void RunInFlight::Begin(Call* place, const ClientRun& run, const RunPlan::Settin
   run_.sites = session.sites;
   run_.connection = static_cast<uint32_t>(session.id);
   run_.layout_epoch = server_->node->cluster().whole_state().layouts.epoch;
-  plan_.Make(setting, &run_);
+  plan_.Make(planned, &run_);
+  if (planned.first_waiting != SIZE_MAX) NoteWaitingKind(planned.first_waiting);
   server_->calls.NoteStarted(plan_.size());
 }
 
@@ -98,11 +102,14 @@ void RunInFlight::AddSpread(const CommandRun::Command& whole) {
 
 void RunInFlight::SendWave() {
   CHECK(open_ == 0);
+  is_held_ = awaited_ != 0 && !plan_.IsAtWaveZero();
+  if (is_held_) return;
   const Layouts& layouts = server_->node->cluster().whole_state().layouts;
   const bool has_slots =
       layouts.epoch == run_.layout_epoch && layouts.closed != run_.commands[0].db;
   wave_ = has_slots ? plan_.NextWave(id_) : plan_.NextPartOfWave(id_);
   open_ = wave_.commands.size();
+  if (!followers_.empty() && has_slots) LetFollow(false);
   server_->send_run(wave_);
 }
 
@@ -433,6 +440,7 @@ void RunInFlight::StopWaiting() {
 }
 
 void RunInFlight::Finish() {
+  if (!followers_.empty()) LetFollow(true);
   if (place_ != nullptr) {
     PassOn();
     CHECK(passed_ == items_.size());

@@ -14,6 +14,7 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/api/run_plan.h"
+#include "cluster/api/write_kind.h"
 #include "commands/program_call.h"
 #include "server/execution/client_run.h"
 #include "server/session/tracking_state.h"
@@ -30,6 +31,8 @@ class RunInFlight {
 
   // Copies the run. The caller then sends the first wave.
   void Begin(Call* place, const ClientRun& run, const RunPlan::Setting& setting, int64_t now_us);
+  // For a run with RunPlan::Setting::first_waiting, before its first wave.
+  void WaitFor(RunInFlight* earlier);
   void SendWave();
   // Each key of an MGET over several slots is a command of its own here.
   const CommandRun& run() const { return run_; }
@@ -103,6 +106,8 @@ class RunInFlight {
     return {replies_.data() + text.begin, text.bytes};
   }
   void EndStep();
+  void NoteWaitingKind(size_t first_waiting);
+  void LetFollow(bool has_finished);
   void UseSpares();
   void PassOn();
   void Finish();
@@ -125,6 +130,12 @@ class RunInFlight {
   size_t open_ = 0;      // steps of this wave
   size_t deferred_ = 0;  // of those
   size_t passed_ = 0;    // items whose replies are with `place_`
+  // The later waves wait for earlier runs, until those have only writes of `waiting_kind_` open.
+  // Their homes keep the order from there. With kData, they wait for the runs' ends.
+  WriteKind waiting_kind_ = WriteKind::kData;
+  size_t awaited_ = 0;
+  bool is_held_ = false;
+  std::vector<RunInFlight*> followers_;
   bool is_watched_ = false;
   bool has_waited_ = false;
 };

@@ -29,7 +29,8 @@ void RunPool::Deliver(const Replies& replies) {
 }
 
 void RunPool::SendDueWaves() {
-  for (RunInFlight* const run : due_) run->SendWave();
+  // NOLINTNEXTLINE(modernize-loop-convert): a wave may make further ones due
+  for (size_t i = 0; i < due_.size(); ++i) due_[i]->SendWave();
   due_.clear();
 }
 

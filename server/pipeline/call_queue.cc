@@ -92,6 +92,19 @@ void CallQueue::AppendRun(Call* call, RunInFlight* run, size_t reads, size_t unb
   unclaimed_ = call;
 }
 
+bool CallQueue::MayRunWait(uint32_t db) const {
+  for (Call* call = oldest_; call != nullptr; call = call->place().next) {
+    if (!call->place().finished && call->place().run == nullptr) return false;
+  }
+  return binding_ == 0 && keys_.KnowsSlotsOf(db);
+}
+
+void CallQueue::LetWait(RunInFlight* run) const {
+  for (Call* call = oldest_; call != nullptr; call = call->place().next) {
+    if (!call->place().finished) run->WaitFor(call->place().run);
+  }
+}
+
 size_t CallQueue::RoomForReads() const {
   return (kMostCallBytes - std::min(bytes_, kMostCallBytes)) / expected_reply_;
 }

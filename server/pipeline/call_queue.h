@@ -71,6 +71,10 @@ class CallQueue {
   }
   // The same for the call that holds the place of a run. Its commands wait for their answers.
   void AppendRun(Call* call, RunInFlight* run, size_t reads, size_t unbounded_reads);
+  // Whether a new run may begin with writes that wait for the calls: all open ones must be runs.
+  bool MayRunWait(uint32_t db) const;
+  // Lets such a run wait. Call it before AppendRun.
+  void LetWait(RunInFlight* run) const;
   // The call reads a strict database, and may be repeated. Only other such reads may pass it.
   void Bind(Call* call) {
     call->place().binds = true;

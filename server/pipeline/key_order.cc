@@ -1,6 +1,7 @@
 #include "server/pipeline/key_order.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/hash.h"
@@ -78,6 +79,17 @@ bool KeyOrder::ScriptMustWait(const Request& request) const {
          (!request.in_run || before->second.at_home < before->second.writers);
 }
 
+bool KeyOrder::KnowsSlotsOf(uint32_t db) const {
+  const Layouts& layouts = server_->node->cluster().state().layouts;
+  return slots_.empty() || (layout_epoch_ == layouts.epoch && layouts.closed != db);
+}
+
+bool KeyOrder::WaitsForOtherKind(const Request& request) const {
+  if (!WaitsBehind(WriteKindOf(request.command, request.counts_as_write), kinds_)) return false;
+  return slots_.size() != 1 || all_.writers != all_.slot_writers ||
+         FirstSlotOf(request) != slots_.begin()->first;
+}
+
 bool KeyOrder::IsBeingRead(const Request& request) const {
   bool is_read = false;
   ForEachKey(request.command, request.words, [&](size_t index) {
@@ -100,10 +112,8 @@ bool KeyOrder::BeginsRun(const Request& request) const {
 
 KeyOrder::Verdict KeyOrder::JudgeWrite(const Request& request) {
   const Command& command = request.command;
-  // The claims of an earlier layout name other slots, and those of a closed database soon may.
-  const Layouts& layouts = server_->node->cluster().state().layouts;
-  if (!slots_.empty() && (layout_epoch_ != layouts.epoch || layouts.closed == request.db))
-    return Verdict::kWaits;
+  if (!KnowsSlotsOf(request.db)) return Verdict::kWaits;
+  if (kinds_ != 0 && WaitsForOtherKind(request)) return Verdict::kWaits;
   if (MayUseAllKeys(command)) {
     const bool waits = all_.all() > 0 && (!RunsScript(command) || ScriptMustWait(request));
     return waits ? Verdict::kWaits : Verdict::kBegins;
@@ -151,6 +161,12 @@ void KeyOrder::Claim(const Request& request, QueuePlace* place) {
   count(writes ? &ClaimCounts::writers : &ClaimCounts::readers);
   if (MayUseAllKeys(command))
     count(writes ? &ClaimCounts::all_keys_writers : &ClaimCounts::all_keys_readers);
+  if (writes) {
+    const WriteKind kind = WriteKindOf(command, request.counts_as_write);
+    if ((place->write_kinds & BitOf(kind)) == 0) ++of_kind_[std::to_underlying(kind)];
+    place->write_kinds |= BitOf(kind);
+    kinds_ |= BitOf(kind);
+  }
   bool has_slot = false;
   const auto claim_slot = [&](uint16_t slot) {
     if (!std::exchange(has_slot, true)) count(&ClaimCounts::slot_writers);
@@ -179,6 +195,10 @@ void KeyOrder::Claim(const Request& request, QueuePlace* place) {
 
 void KeyOrder::Release(const QueuePlace& place) {
   all_.Subtract(place.claims);
+  for (unsigned kinds = place.write_kinds; kinds != 0; kinds &= kinds - 1) {
+    const int kind = std::countr_zero(kinds);
+    if (--of_kind_[kind] == 0) kinds_ &= ~BitOf(static_cast<WriteKind>(kind));
+  }
   for (const uint64_t claim : place.key_hashes) {
     const bool writes = claim % 2 != 0;
     if (!writes && EraseOne(claim, &few_reads_)) continue;

@@ -4,6 +4,7 @@
 // A read waits for the writes of its keys, and a write for the reads. Keys with one hash count as
 // one key. The writes of one slot take effect in their order. Their home keeps that order, so
 // writes that go there need not wait for each other. Every other write has its slots to itself.
+// Some kinds of writes also wait for those of other slots (cluster/api/write_kind.h).
 //
 // A script may use keys that it does not name. So it counts as a command on all keys, except
 // towards writes that know their slots. Within a run, its RunPlan keeps the order.
@@ -11,12 +12,14 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
+#include "cluster/api/write_kind.h"
 #include "server/execution/queue_place.h"
 #include "server/table/command_table.h"
 
@@ -50,6 +53,8 @@ class KeyOrder {
   // The command holds up others until Release. `place` has its verdict, and gets its claims.
   void Claim(const Request& request, QueuePlace* place);
   void Release(const QueuePlace& place);
+  // The claims of an earlier layout name other slots, and those of a closed database soon may.
+  bool KnowsSlotsOf(uint32_t db) const;
 
  private:
   // A count of commands that have claimed something.
@@ -68,6 +73,7 @@ class KeyOrder {
   bool ReadMustWait(const Request& request) const;
   bool ScriptMustWait(const Request& request) const;
   Verdict JudgeWrite(const Request& request);
+  bool WaitsForOtherKind(const Request& request) const;
   bool IsBeingRead(const Request& request) const;
   bool BeginsRun(const Request& request) const;
   uint16_t SlotOf(const Request& request, size_t index) const;
@@ -80,6 +86,8 @@ class KeyOrder {
   // list costs less than the table.
   std::vector<uint64_t> few_reads_;
   ClaimCounts all_;
+  std::array<uint32_t, kWriteKinds> of_kind_ = {};  // the calls that have such writes
+  uint8_t kinds_ = 0;                               // those whose count is above 0
   uint64_t layout_epoch_ = 0;    // Layouts::epoch when `slots_` got its first entry
   bool waits_for_slot_ = false;  // the next command
 };

@@ -274,7 +274,17 @@ bool RunBuilder::MayFollowEarlierCalls(CommandRun::Command* next) {
   // A write behind it would fix this read's reply, while an earlier one may still run again.
   if (place_ == RunPlace::kInLane && next->only_reads && next->keys.count > 1)
     takes_writes_ = false;
-  return !waits;
+  return !waits || WaitsWithinRun(*next);
+}
+
+// So the data behind a push leaves together with the data before it.
+bool RunBuilder::WaitsWithinRun(const CommandRun::Command& next) {
+  if (place_ != RunPlace::kInBatches || next.only_reads ||
+      WriteKindOf(*next.row, next.Has(CommandRun::kTransaction)) == WriteKind::kData)
+    return false;
+  if (first_waiting_ == SIZE_MAX && calls_->MayRunWait(next.db))
+    first_waiting_ = run_.commands.size();
+  return first_waiting_ != SIZE_MAX;
 }
 
 }  // namespace cartwheel

@@ -33,6 +33,8 @@ class RunBuilder {
   // Those of them that only read, and so have a ReplyBound.
   size_t bounded_reads() const { return bounded_reads_; }
   bool has_pops() const { return has_pops_; }
+  // As in RunPlan::Setting.
+  size_t first_waiting() const { return first_waiting_; }
 
  private:
   size_t MostBytes() const;
@@ -44,6 +46,7 @@ class RunBuilder {
   bool SuitsTracking(const CommandRun::Command& next) const;
   bool MayTravel(CommandRun::Command* next);
   bool MayFollowEarlierCalls(CommandRun::Command* next);
+  bool WaitsWithinRun(const CommandRun::Command& next);
   bool HasColdKey(const CommandRun::Command& next) const;
   bool StaysInSlot(const CommandRun::Command& next) const;
 
@@ -64,6 +67,7 @@ class RunBuilder {
   size_t parts_ = 0;      // ClientRun::kMostParts
   size_t reads_ = 0;
   size_t bounded_reads_ = 0;
+  size_t first_waiting_ = SIZE_MAX;
   size_t most_reads_ = 1;
   bool takes_writes_ = true;
 };

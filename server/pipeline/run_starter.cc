@@ -142,7 +142,8 @@ size_t RunStarter::Send(RunPlace place, const RunBuilder& builder, int64_t* stam
       builder.bounded_reads() == 0 ? 0 : BoundReads(place, builder.bounded_reads(), call);
   RunInFlight* const sent = server_->runs.Take();
   const bool is_followed = run.ends.back() < parts_.parser->rest().size();
-  sent->Begin(call, run, {place, is_followed}, *stamp_us);
+  sent->Begin(call, run, {place, is_followed, builder.first_waiting()}, *stamp_us);
+  if (builder.first_waiting() != SIZE_MAX) parts_.calls->LetWait(sent);
   parts_.calls->AppendRun(call, sent, builder.reads(), builder.reads() - bounded);
   for (size_t i = 0; i < run.commands.size() && !server_->monitors.empty(); ++i)
     ShowMonitors(*server_, *session_, run, run.commands[i]);

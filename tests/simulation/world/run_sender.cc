@@ -67,9 +67,9 @@ void RunSender::SendWave(const Turn& turn, RunPlace place, std::span<Asked> comm
   }
   RunPlan plan;
   plan.Make({place}, &run);
-  const SentRun wave = plan.NextWave(next_id_);
-  CHECK(!plan.HasNextWave());
-  turn.node->Step(turn.now, wave, turn.effects);
+  // The commands are of different clients, so no push waits for another slot's write.
+  CHECK(plan.size() == commands.size());
+  turn.node->Step(turn.now, SentRun{next_id_, &run}, turn.effects);
   for (size_t i = 0; i < commands.size(); ++i) {
     if (run.commands[i].Has(CommandRun::kMayRepeat)) repeatable_.insert(commands[i].id);
     sent_.emplace(next_id_++, std::move(commands[i]));
@@ -156,7 +156,8 @@ bool RunSender::MakeDelete(const Turn& turn, const DeleteOperation& removal, Ask
 
 bool RunSender::MakeProgram(const Turn& turn, const ProgramOperation& program, Asked* asked) {
   ProgramCall call;
-  if (!DecodeCall(program.call, &call) || call.may_wait || !call.watched.empty()) return false;
+  if (!DecodeCall(program.call, &call) || call.is_across || call.may_wait || !call.watched.empty())
+    return false;
   for (const ProgramCall::Command& command : call.commands) {
     if (!SuitsRun(program.key, command, call.transaction)) return false;
     asked->call.emplace_back(command.words.begin(), command.words.end());

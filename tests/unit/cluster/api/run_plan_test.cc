@@ -10,6 +10,7 @@
 
 #include "base/feature.h"
 #include "base/random.h"
+#include "cluster/api/write_kind.h"
 #include "commands/programs.h"
 
 namespace cartwheel {
@@ -70,6 +71,9 @@ class RunPlanTest : public testing::Test {
     const CommandRun::Command& first = run_.commands[earlier.command];
     const CommandRun::Command& second = run_.commands[later.command];
     const bool both_write = !first.only_reads && !second.only_reads;
+    if (both_write && first.at.slot != second.at.slot &&
+        WaitsBehind(WriteKindOf(*second.row, false), BitOf(WriteKindOf(*first.row, false))))
+      return earlier.wave < later.wave;
     if (first.at.slot != second.at.slot || (!both_write && !ShareKey(first, second))) return true;
     const auto home_orders = [](const CommandRun::Command& command) {
       return command.only_reads ? command.Has(CommandRun::kKeepsOrder) : command.GoesHome();
@@ -118,15 +122,23 @@ TEST_F(RunPlanTest, AReadBetweenWritesHasASpareForTheCaseThatTheFirstFails) {
   EXPECT_FALSE(plan_.MayUseSpare(2, [](size_t command) { return command != 0; }));
 }
 
+TEST_F(RunPlanTest, PushesTakeOneWaveBehindTheirData) {
+  EXPECT_EQ(Plan({"hset a f 1", "rpush q a", "hset b f 1", "rpush q b", "llen q"}), "02|13|4");
+  EXPECT_EQ(Plan({"zadd a 1 m", "zadd b 1 m", "incr c"}), "012");
+  EXPECT_EQ(Plan({"incr a", "zadd b 1 m", "eval x 1 c", "eval x 1 d"}), "0|1|23");
+  EXPECT_EQ(Plan({"hset a f 1", "rpush a2 a", "xadd a3 * f 1"}), "012");
+}
+
 TEST_F(RunPlanTest, ALaneStoresOnlyTheReadsThatAWriteFollows) {
   const std::vector<std::string> lines = {"get a", "get c", "mget a b", "incr b", "get b"};
   EXPECT_EQ(Plan(lines, RunPlace::kInLane), "01r234r");
 }
 
 TEST_F(RunPlanTest, RandomRunsKeepTheirOrder) {
-  const std::vector<std::string> all = {"get a",    "get a2",    "get b",      "set a 1",
-                                        "set a2 1", "set b 1",   "incr a",     "incr a2",
-                                        "incr b",   "mget a a2", "eval x 1 a", "eval_ro x 1 b"};
+  const std::vector<std::string> all = {"get a",     "get a2",     "get b",      "set a 1",
+                                        "set a2 1",  "set b 1",    "incr a",     "incr a2",
+                                        "incr b",    "mget a a2",  "eval x 1 a", "eval_ro x 1 b",
+                                        "rpush a 1", "rpush b2 1", "zadd c 1 m"};
   Random random(1);
   for (uint32_t round = 0; round < 5000; ++round) {
     std::vector<std::string> lines(1 + random.Below(12));

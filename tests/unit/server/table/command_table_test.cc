@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cluster/api/write_kind.h"
+
 namespace cartwheel {
 namespace {
 
@@ -33,6 +35,16 @@ TEST(CommandTableTest, CommandsAreInOrderDocumentedAndNumbered) {
     ids[command->id] = true;
   }
   EXPECT_EQ(All().size(), CommandCount());
+}
+
+TEST(CommandTableTest, TheKindOfAWriteFollowsItsGroup) {
+  for (const Command* command : All()) {
+    if ((command->flags & kWrite) == 0) continue;
+    const WriteKind kind = WriteKindOf(*command, false);
+    EXPECT_EQ(kind == WriteKind::kList, command->group == "list") << command->name;
+    EXPECT_EQ(kind == WriteKind::kStream, command->group == "stream") << command->name;
+    EXPECT_EQ(kind == WriteKind::kSortedSet, command->group == "sorted-set") << command->name;
+  }
 }
 
 TEST(CommandTableTest, AKeyIsAlwaysWithinTheLeastArity) {
