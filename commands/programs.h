@@ -12,23 +12,20 @@ namespace cartwheel {
 
 // Differences from Redis that several rows name.
 inline constexpr std::string_view kConcurrentUpdates =
-    "both sides of a network partition accept it, and the results become siblings";
+    "two sites may both accept it, and the results become siblings";
 inline constexpr std::string_view kEachForItself =
-    "over several slots it is not atomic: it handles each key separately";
-inline constexpr std::string_view kManySlots =
-    "over several slots it is not atomic: it reads all keys, then writes each";
+    "over several slots it is atomic only within MULTI";
 inline constexpr std::string_view kOwnClock =
     "an expiry is an absolute time, and the clocks of two nodes may be a second apart";
 inline constexpr std::string_view kAddsUp =
     "after a network partition, the increments of both sides add up";
 inline constexpr std::string_view kNoLock =
-    "both sides of a network partition may set the key, so it is no lock there";
+    "two sites may both set the key, so it is no lock between them";
 inline constexpr std::string_view kElementCursors = "a cursor works on every node";
 inline constexpr std::string_view kFewTimes = "a count of less than -10,000,000 is an error";
-inline constexpr std::string_view kBothMayTake =
-    "both sides of a network partition may take the same element";
+inline constexpr std::string_view kBothMayTake = "two sites may take the same element";
 inline constexpr std::string_view kDeliversAgain =
-    "both sides of a network partition may deliver the same entry; none is skipped";
+    "two sites may deliver the same entry; none is skipped";
 inline constexpr std::string_view kTwoWithOneId =
     "the sides of a network partition may give two entries one id; both stay";
 

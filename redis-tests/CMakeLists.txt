@@ -67,7 +67,7 @@ endforeach()
 foreach(name
     readme five_nodes merge_examples demo_failures  # README and the tutorial
     commands string_commands hashes_and_sets sorted_set_commands stream_commands later_commands
-    transactions scripts pubsub queues json search  # Redis's commands
+    transactions across scripts pubsub queues json search  # Redis's commands
     smoke redis_py modes sentinel_clients  # clients
     dynamo careful_writes counters collections ring_ctl  # the ring, and its faults
     strict_surface strict_operations sites_page eviction  # strict databases, sites, the cache

@@ -313,8 +313,7 @@ constexpr CommandRow kGeoSearchPrograms[] = {
      "Finds or stores the members within a circle around a point.",
      "key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] "
      "[WITHDIST] [WITHHASH] count-block:[COUNT count [ANY]] order:[ASC | DESC] store:[STORE "
-     "storekey=key:key#1 | STOREDIST storedistkey=key:key#2]",
-     kManySlots},
+     "storekey=key:key#1 | STOREDIST storedistkey=key:key#2]"},
     {"georadius_ro", -6, kReadonly, OneKey(kReadsKey), GeoRadiusRo, "3.2.10",
      "The members within a circle around a point.",
      "key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] "
@@ -323,8 +322,7 @@ constexpr CommandRow kGeoSearchPrograms[] = {
      "Finds or stores the members within a circle around a member.",
      "key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
      "count-block:[COUNT count [ANY]] order:[ASC | DESC] store:[STORE storekey=key:key#1 | "
-     "STOREDIST storedistkey=key:key#2]",
-     kManySlots},
+     "STOREDIST storedistkey=key:key#2]"},
     {"georadiusbymember_ro", -5, kReadonly, OneKey(kReadsKey), GeoRadiusByMemberRo, "3.2.10",
      "The members within a circle around a member.",
      "key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
@@ -341,8 +339,7 @@ constexpr CommandRow kGeoSearchPrograms[] = {
      "latitude:double)) "
      "by:(circle:((BYRADIUS radius:double) unit:(M | KM | FT | MI)) | "
      "box:((BYBOX width:double) height:double unit:(M | KM | FT | MI))) "
-     "order:[ASC | DESC] count-block:[COUNT count [ANY]] [STOREDIST]",
-     kManySlots},
+     "order:[ASC | DESC] count-block:[COUNT count [ANY]] [STOREDIST]"},
 };
 
 }  // namespace

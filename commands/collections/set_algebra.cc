@@ -122,19 +122,18 @@ constexpr CommandRow kSetAlgebraPrograms[] = {
     {"sdiff", -2, kReadonly, AllKeys(kReadsKey), SDiff, "1.0.0",
      "The members of the first set that no other set has.", "key ...", kEachForItself},
     {"sdiffstore", -3, kValueWrite, kStoresSet, SDiffStore, "1.0.0",
-     "Stores the members of the first set that no other set has.", "destination key ...",
-     kManySlots},
+     "Stores the members of the first set that no other set has.", "destination key ..."},
     {"sinter", -2, kReadonly, AllKeys(kReadsKey), SInter, "1.0.0", "The intersection of the sets.",
      "key ...", kEachForItself},
     {"sintercard", -3, kReadonly | kMovableKeys, CountedKeys(1, kReadsKey), SInterCard, "7.0.0",
      "How many members all sets have.", "numkeys:integer key ... [LIMIT limit:integer]",
      kEachForItself},
     {"sinterstore", -3, kValueWrite, kStoresSet, SInterStore, "1.0.0",
-     "Stores the intersection of the sets.", "destination key ...", kManySlots},
+     "Stores the intersection of the sets.", "destination key ..."},
     {"sunion", -2, kReadonly, AllKeys(kReadsKey), SUnion, "1.0.0", "The union of the sets.",
      "key ...", kEachForItself},
     {"sunionstore", -3, kValueWrite, kStoresSet, SUnionStore, "1.0.0",
-     "Stores the union of the sets.", "destination key ...", kManySlots},
+     "Stores the union of the sets.", "destination key ..."},
 };
 
 }  // namespace

@@ -284,7 +284,7 @@ constexpr CommandRow kSortedSetRangePrograms[] = {
      "key min:double max:double [WITHSCORES] [LIMIT limit:(offset count)]"},
     {"zrangestore", -5, kValueWrite, KeyRanges(OneKey(kStored), KeyRange{2, 2, 1, kReadsKey}),
      ZRangeStore, "6.2.0", "Makes a sorted set of the elements between two ranks, scores or names.",
-     "dst src min max sortby:[BYSCORE | BYLEX] [REV] [LIMIT limit:(offset count)]", kManySlots},
+     "dst src min max sortby:[BYSCORE | BYLEX] [REV] [LIMIT limit:(offset count)]"},
     {"zremrangebylex", 4, kWrite, OneKey(kShrinksKey), ZRemRangeByLex, "2.8.9",
      "Removes the elements between two names.", "key min max"},
     {"zremrangebyrank", 4, kWrite, OneKey(kShrinksKey), ZRemRangeByRank, "2.0.0",

@@ -290,8 +290,8 @@ constexpr CommandRow kSortedSetUnionPrograms[] = {
      "The elements of a sorted set that others lack.", "numkeys:integer key ... [WITHSCORES]",
      kEachForItself},
     {"zdiffstore", -4, kStoresJoined, kStoredAndJoinedKeys, ZDiffStore, "6.2.0",
-     "Stores the elements of a sorted set that others lack.", "destination numkeys:integer key ...",
-     kManySlots},
+     "Stores the elements of a sorted set that others lack.",
+     "destination numkeys:integer key ..."},
     {"zinter", -3, kJoins, kJoinedKeys, ZInter, "6.2.0", "The elements that all sorted sets have.",
      "numkeys:integer key ... [WEIGHTS weight:integer ...] "
      "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)] [WITHSCORES]",
@@ -302,8 +302,7 @@ constexpr CommandRow kSortedSetUnionPrograms[] = {
     {"zinterstore", -4, kStoresJoined, kStoredAndJoinedKeys, ZInterStore, "2.0.0",
      "Stores the elements that all sorted sets have.",
      "destination numkeys:integer key ... [WEIGHTS weight:integer ...] "
-     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)]",
-     kManySlots},
+     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)]"},
     {"zunion", -3, kJoins, kJoinedKeys, ZUnion, "6.2.0", "The elements of all sorted sets.",
      "numkeys:integer key ... [WEIGHTS weight:integer ...] "
      "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)] [WITHSCORES]",
@@ -311,8 +310,7 @@ constexpr CommandRow kSortedSetUnionPrograms[] = {
     {"zunionstore", -4, kStoresJoined, kStoredAndJoinedKeys, ZUnionStore, "2.0.0",
      "Stores the elements of all sorted sets.",
      "destination numkeys:integer key ... [WEIGHTS weight:integer ...] "
-     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)]",
-     kManySlots},
+     "[AGGREGATE aggregate:(SUM | MIN | MAX | COUNT)]"},
 };
 
 }  // namespace

@@ -138,7 +138,7 @@ constexpr CommandRow kJsonWritePrograms[] = {
      "Sets a document, or the values at a path.", "key path value condition:[NX | XX]",
      "after a network partition, writes to different paths all hold; there is no FPHA"},
     {"json.mset", -4, kValueWrite, KeyRange{1, -1, 3, kChangesKey}, JsonMSet, "8.0.0",
-     "Sets values in several documents.", "triplet:(key path value) ...", kManySlots},
+     "Sets values in several documents.", "triplet:(key path value) ..."},
     {"json.merge", 4, kValueWrite, OneKey(kChangesKey), OnJsonKey<JsonMerge>, "8.0.0",
      "Applies a merge patch (RFC 7396) at a path.", "key path value"},
     {"json.del", -2, kWrite, OneKey(kChangesKey), OnJsonKey<JsonDel>, "8.0.0",

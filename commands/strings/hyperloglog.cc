@@ -144,7 +144,7 @@ constexpr CommandRow kHyperLogLogPrograms[] = {
     {"pfmerge", -2, kValueWrite,
      KeyRanges(KeyRange{1, 1, 1, kKeyReadWrite | kKeyAccess | kKeyInsert},
                KeyRange{2, -1, 1, kReadsKey}),
-     PfMerge, "2.8.9", "Adds HyperLogLogs to another one.", "destkey [sourcekey ...]", kManySlots},
+     PfMerge, "2.8.9", "Adds HyperLogLogs to another one.", "destkey [sourcekey ...]"},
     {"pfselftest", 1, kAdmin, kNoKeys, PfSelfTest, "2.8.9",
      "Tests the HyperLogLogs of this server."},
 };

@@ -253,7 +253,7 @@ void StrLen(Execution& x) {
 }
 
 constexpr std::string_view kComparesNewest =
-    "compares the newest sibling; both sides of a network partition accept it";
+    "compares the newest sibling; two sites may both accept it";
 
 constexpr CommandRow kStringPrograms[] = {
     {"append", 3, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyInsert), Append, "2.0.0",
@@ -283,10 +283,9 @@ constexpr CommandRow kStringPrograms[] = {
     {"msetex", -4, kValueWrite | kMovableKeys, CountedKeys(1, kKeyOverwrite | kKeyUpdate, 2),
      MSetEx, "8.4.0", "Writes several keys with one expiry.",
      "numkeys:integer data:(key:key#0 value) ... condition:[NX | XX] expiration:[EX seconds | PX "
-     "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-     kManySlots},
+     "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]"},
     {"msetnx", -3, kValueWrite, EverySecondKey(kKeyOverwrite | kKeyInsert), MSetNx, "1.0.1",
-     "Writes several keys if none of them has a value.", "data:(key value) ...", kManySlots},
+     "Writes several keys if none of them has a value.", "data:(key value) ..."},
     {"psetex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), PSetEx, "2.6.0",
      "Writes a value with a time to live in milliseconds.", "key milliseconds value"},
     {"set", -3, kValueWrite, OneKey(kChangesKey | kKeyVariable), Set, "1.0.0",
@@ -294,8 +293,7 @@ constexpr CommandRow kStringPrograms[] = {
      "key value condition:[NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | "
      "IFDNE ifdne-digest] [GET] expiration:[EX seconds | PX "
      "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-     "both sides of a network partition accept conditions, GET and KEEPTTL, so it is no lock "
-     "there"},
+     "two sites may both accept a condition, so it is no lock between them"},
     {"setex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), SetEx, "2.0.0",
      "Writes a value with a time to live in seconds.", "key seconds value"},
     {"setnx", 3, kValueWrite | kFast, OneKey(kKeyOverwrite | kKeyInsert), SetNx, "1.0.0",

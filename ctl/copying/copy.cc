@@ -158,7 +158,7 @@ Result<void> WarnIfSpread(const ImportJob& job, const std::map<uint32_t, uint64_
   if (!is_used || !job.ring->IsSpread(job.choice.Target(db))) return {};
   return job.console->WarnAndAsk(fmt::format(
       "the source is a single Redis, and database {} of the ring is spread: scripts and moves over "
-      "several keys will get -CROSSSLOT, and a MULTI is not isolated. First run "
+      "several keys will get -CROSSSLOT. First run "
       "`cartwheelctl layout {} together`, or import with --db {} --into-db 1",
       job.choice.Target(db), job.choice.Target(db), db));
 }

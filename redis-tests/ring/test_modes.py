@@ -76,8 +76,7 @@ class Both(unittest.TestCase):
             client.pipeline(TRANSACTION + [("CONFIG", "RESETSTAT")] + TRANSACTION)
             client.pipeline([("SELECT", 1)] + TRANSACTION)
             self.assertEqual(ring.nodes[0].status("execs-over-slots"), 2)
-            ring.nodes[0].stop()
-            self.assertEqual(ring.nodes[0].log().count("redis-mode standalone"), 1)
+            self.assertEqual(ring.nodes[0].status("execs-without-isolation"), 0)
 
     def test_an_exec_lists_and_counts_keys_in_its_order(self):
         looks = [("DBSIZE",), ("KEYS", "*"), ("SCAN", 0), ("RANDOMKEY",), ("SCAN", "no cursor")]

@@ -71,15 +71,19 @@ class WriteOrder(unittest.TestCase):
             holder.read()
             self.assertEqual([producer.read()[1] for _ in range(4)][-1], [1, 1])
 
-    def test_an_exec_over_slots_breaks_off_at_a_write_that_the_ring_refuses(self):
+    def test_an_exec_without_isolation_breaks_off_at_a_write_that_the_ring_refuses(self):
         for node in self.ring.nodes:
             self.connect(node).call("CONFIG", "SET", "busy-reply-threshold", 10)
         holder, producer, _ = map(self.connect, self.ring.nodes)
         holder.send("EVAL", "while true do end", 1, "job")
         wait_until(lambda: str(producer.ask("HDEL", "job", "f")).startswith("BUSY"))
-        before, job, push, publish, read, select = producer.pipeline([
-            ("MULTI",), ("INCR", "before"), ("HSET", "job", "f", 1), ("LPUSH", "queue", "job"),
-            ("PUBLISH", "news", "job"), ("LLEN", "queue"), ("SELECT", 0), ("EXEC",)])[-1]
+        queued = [("INCR", "before"), ("HSET", "job", "f", 1), ("LPUSH", "queue", "job"),
+                  ("PUBLISH", "news", "job"), ("LLEN", "queue"), ("SELECT", 0), ("EXEC",)]
+        self.assertRegex(str(producer.pipeline([("MULTI",), *queued])[-1]), "^EXECABORT .* BUSY")
+        # No leader can run MIGRATE.
+        _, before, job, push, publish, read, select = producer.pipeline([
+            ("MULTI",), ("MIGRATE", "127.0.0.1", self.ring.nodes[0].port, "absent", 0, 100),
+            *queued])[-1]
         producer.call("SCRIPT", "KILL")
         self.assertEqual([str(error).split()[0] for error in (job, push, publish)],
                          ["BUSY", "EXECABORT", "EXECABORT"])

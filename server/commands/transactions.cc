@@ -8,12 +8,15 @@
 
 #include "base/text.h"
 #include "commands/key_options.h"
+#include "commands/node_programs.h"
 #include "commands/programs.h"
 #include "commands/scripting/key_listing.h"
 #include "commands/scripting/script_engine.h"
 #include "commands/siblings/sibling_host.h"
-#include "io/log/log.h"
 #include "server/commands/families.h"
+#include "server/commands/queued_flush.h"
+#include "server/commands/watch.h"
+#include "server/execution/across.h"
 #include "server/execution/command.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
@@ -59,15 +62,7 @@ void RunUnlessChanged(Call& call) {
 
 // The commands run one after the other, not isolated from other clients.
 void RunScattered(Call& call) {
-  if (call.server().counters.execs_over_slots++ == 0) {
-    LogEvent(LogLevel::kWarning,
-             "an EXEC of client {} runs without isolation (execs-over-slots): {}",
-             call.session().address,
-             call.server().node->cluster().state().settings.keys.together.Contains(call.db())
-                 ? "it uses several databases, or has a command such as FLUSHDB before others"
-                 : "give its keys one hash tag, or use a database that stays together, or a ring "
-                   "with `redis-mode standalone`");
-  }
+  ++call.server().counters.execs_without_isolation;
   const Transaction& transaction = call.session().transaction;
   if (transaction.watched.empty()) return Run(call);
   for (const auto& [place, version] : transaction.watched) {
@@ -91,15 +86,19 @@ bool IsProgram(const QueuedCommand& queued) {
 }
 
 bool WritesOutsideHome(const QueuedCommand& queued) {
-  return !IsProgram(queued) && !queued.in_script && (queued.command->flags & kWrite) != 0;
+  return !IsProgram(queued) && !queued.in_script && !queued.unlinks &&
+         (queued.command->flags & kWrite) != 0;
 }
 
 // Whether the command is a part of the EXEC's call.
-bool RunsAtHome(const QueuedCommand& queued) { return IsProgram(queued) || queued.in_script; }
+bool RunsAtHome(const QueuedCommand& queued) {
+  return (IsProgram(queued) || queued.in_script || queued.publishes || queued.unlinks) &&
+         !queued.is_refused;
+}
 
 // A single Redis also isolates the commands that list or count keys. A home runs those for scripts.
-// So outside `cluster` mode, each of them joins the call as a script of one line. In a strict
-// database, FLUSHDB does so too.
+// So outside `cluster` mode, each of them joins the call as a script of one line. FLUSHDB does so
+// too, in a strict database and in a small one.
 bool FitsScript(const QueuedCommand& queued) {
   constexpr size_t kMostWords = 100;  // Lua's stack is small
   return FindListing(queued.command->name) != nullptr && queued.words.size() <= kMostWords;
@@ -109,15 +108,15 @@ bool FitsScript(const QueuedCommand& queued) {
 void ChooseCommandsForScripts(Call& call) {
   const Node& node = *call.server().node;
   const bool is_strict = IsInStrictDatabase(call);
-  if ((!call.server().options.ActsAsOneRedis() && !is_strict) || !node.cluster().serves() ||
+  Transaction& transaction = call.session().transaction;
+  const bool flushes = is_strict || transaction.flushes_in_script;
+  if ((!call.server().options.ActsAsOneRedis() && !flushes) || !node.cluster().serves() ||
       !node.cluster().state().settings.keys.together.Contains(call.db()))
     return;
-  Transaction& transaction = call.session().transaction;
-  const bool stays_at_home =
-      std::ranges::none_of(transaction.queue, [is_strict](const auto& queued) {
-        return queued.command->name == "select" ||
-               (WritesOutsideHome(queued) && !(is_strict && FitsScript(queued)));
-      });
+  const bool stays_at_home = std::ranges::none_of(transaction.queue, [flushes](const auto& queued) {
+    return queued.command->name == "select" ||
+           (WritesOutsideHome(queued) && !(flushes && FitsScript(queued)));
+  });
   if (!stays_at_home) return;
   for (QueuedCommand& queued : transaction.queue) queued.in_script = FitsScript(queued);
 }
@@ -178,6 +177,16 @@ ProgramCall ProgramOf(Call& call, bool knows_scripts) {
     }
     if (!RunsAtHome(queued)) continue;
     program.commands.push_back({db, queued.command, {queued.words.begin(), queued.words.end()}});
+    if (queued.unlinks) {
+      ProgramCall::Command& unlink =
+          program.commands.back() = {db, FindProgram("unlink"), {"unlink"}};
+      unlink.words.insert(unlink.words.end(), transaction.flushed.begin(),
+                          transaction.flushed.end());
+    }
+    if (queued.publishes) {
+      program.commands.back().row =
+          queued.command->name == "publish" ? &kPublishAtHome : &kShardPublishAtHome;
+    }
     if (queued.in_script) WrapInScript(call.server(), &program.commands.back());
     if ((queued.command->flags & kRunsScript) != 0) {
       program.reports_reads = call.tracks_scripts();
@@ -199,7 +208,6 @@ ProgramCall ProgramOf(Call& call, bool knows_scripts) {
 // The commands have run, unless a watched key had changed. Merges their replies, in order, with
 // those of the commands that have no keys.
 void RunRest(Call& call, Answer& answer) {
-  // A command named a key of another slot late, as MOVE does: nothing was done.
   if (std::holds_alternative<Scattered>(answer.result)) return RunScattered(call);
   Transaction& transaction = call.session().transaction;
   const auto* const status = std::get_if<Status>(&answer.result);
@@ -231,30 +239,90 @@ void RunRest(Call& call, Answer& answer) {
     if (!RunsAtHome(queued)) continue;
     const size_t end = outcome.ends[next++];
     queued.reply = outcome.reply.substr(begin, end - begin);
+    if (queued.unlinks && queued.reply->starts_with(':')) queued.reply = "+OK\r\n";
     begin = end;
   }
   Run(call);
 }
 
+// For an EXEC in one slot that writes. Returns whether it has a PUBLISH.
+bool ChoosePublishing(Call& call, const ProgramCall& program, uint32_t db) {
+  const ClusterState& ring = call.server().node->cluster().state();
+  const auto writes = [](const ProgramCall::Command& one) {
+    return (one.row->flags & kReadonly) == 0;
+  };
+  std::vector<QueuedCommand>& queue = call.session().transaction.queue;
+  const auto publishes = [](const QueuedCommand& queued) {
+    return queued.command->name == "publish" || queued.command->name == "spublish";
+  };
+  if (std::ranges::none_of(queue, publishes) || std::ranges::none_of(program.commands, writes) ||
+      !Has(ring.level, Feature::kAcrossSlots) || ring.home_sites.contains(db) || call.sites() > 1)
+    return false;
+  // The client's own subscriptions must change first.
+  const auto subscribes = [](const QueuedCommand& queued) {
+    return queued.command->name.ends_with("subscribe");
+  };
+  if (std::ranges::any_of(queue, subscribes)) return false;
+  for (QueuedCommand& queued : queue) queued.publishes = publishes(queued);
+  return true;
+}
+
+// A command that gets -CROSSSLOT stays out of the call. Returns whether there is one.
+bool LeaveOutRefused(Call& call, const ProgramCall& program) {
+  bool leaves = false;
+  auto command = program.commands.begin();
+  for (QueuedCommand& queued : call.session().transaction.queue) {
+    if (!RunsAtHome(queued)) continue;
+    ProgramCall alone;
+    if (NeedsOneSlot(*command->row, command->words)) alone.commands.push_back(*command);
+    queued.is_refused = !ShareSlot(call.server(), alone);
+    leaves = leaves || queued.is_refused;
+    ++command;
+  }
+  return leaves;
+}
+
+void RunTransaction(Call& call, bool knows_scripts);
+
+// `counter` says whether the EXEC knows its scripts.
+void RunExecOverSlots(Call& call, ProgramCall program) {
+  if (LeaveOutRefused(call, program)) return RunTransaction(call, call.counter != 0);
+  ++call.server().counters.execs_over_slots;
+  const DynOptions quorums = ChooseDynPrograms(call);
+  RunAcross(call, std::move(program), quorums.r, quorums.w, RunRest);
+}
+
+// A command may name a key of another slot late, as MOVE does. Then nothing was done.
+void RunRestOfOneSlot(Call& call, Answer& answer) {
+  if (!std::holds_alternative<Scattered>(answer.result)) return RunRest(call, answer);
+  if (IsInStrictDatabase(call)) return RunScattered(call);
+  for (QueuedCommand& queued : call.session().transaction.queue) queued.publishes = false;
+  RunExecOverSlots(call, ProgramOf(call, call.counter != 0));
+}
+
 void RunTransaction(Call& call, bool knows_scripts) {
   const DynOptions quorums = ChooseDynPrograms(call);
   ChooseCommandsForScripts(call);
-  if (MustRunOneByOne(call.session().transaction)) return RunScattered(call);
-  const ProgramCall program = ProgramOf(call, knows_scripts);
+  call.counter = knows_scripts ? 1 : 0;
+  if (MustRunOneByOne(call.session().transaction)) {
+    const Joined again = [](Call& counted) { RunTransaction(counted, counted.counter != 0); };
+    if (!PrepareFlush(call, again)) RunScattered(call);
+    return;
+  }
+  ProgramCall program = ProgramOf(call, knows_scripts);
   std::optional<Key> first;
   program.ForEachKey([&](const KeyName& key) {
     if (!first) first = key.Copy();
   });
   if (!first && !program.commands.empty() && IsInStrictDatabase(call)) first = Key{call.db(), {}};
   if (!first) return Run(call);
-  if (ShareSlot(call.server(), program)) {
-    std::string bytes;
-    EncodeCall(program, &bytes);
-    call.set_sites(quorums.sites);
-    return call.Start(ProgramOperation{*std::move(first), std::move(bytes), quorums.r, quorums.w},
-                      RunRest);
-  }
-  RunScattered(call);
+  call.set_sites(quorums.sites);
+  if (!ShareSlot(call.server(), program)) return RunExecOverSlots(call, std::move(program));
+  if (ChoosePublishing(call, program, first->db)) program = ProgramOf(call, knows_scripts);
+  std::string bytes;
+  EncodeCall(program, &bytes);
+  call.Start(ProgramOperation{*std::move(first), std::move(bytes), quorums.r, quorums.w},
+             RunRestOfOneSlot);
 }
 
 void LearnScripts(Call& call) {
@@ -364,73 +432,19 @@ void DiscardCommand(Call& call) {
   call.Reply().Ok();
 }
 
-// The keys that a WATCH is reading.
-struct WatchState : CallState {
-  std::vector<Key> keys;
-};
-
-void NoteWatched(Call& call) {
-  if (!call.ExpectAll<ReadAnswer>()) return;
-  Transaction& transaction = call.session().transaction;
-  if (transaction.watched.empty())
-    transaction.layout_epoch = call.server().node->cluster().state().layouts.epoch;
-  std::vector<Key>& keys = call.StateAs<WatchState>().keys;
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const View view = call.server().node->keys().ViewOf(keys[i].db, call.now());
-    const auto& read = std::get<ReadAnswer>(call.answers()[i].result);
-    const uint64_t version = read.watched != 0 ? read.watched : WatchedVersion(read.object, view);
-    if (!transaction.missing_since_us && !IsLiveVersion(version)) {
-      transaction.missing_since_us = call.now().mono_us;
-    }
-    // If a key is watched twice, the first version stays.
-    const size_t bytes = keys[i].bytes.size() + Transaction::kWatchBytes;
-    if (transaction.watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)), version)
-            .second)
-      transaction.watched_bytes += bytes;
-  }
-  call.Reply().Ok();
-}
-
-void WatchCommand(Call& call) {
-  if (call.session().transaction.open) {
-    return call.Error("ERR WATCH inside MULTI is not allowed");
-  }
-  size_t bytes = call.session().transaction.watched_bytes;
-  for (const std::string_view key : call.args().subspan(1))
-    bytes += key.size() + Transaction::kWatchBytes;
-  if (bytes > call.server().options.budgets().Transaction())
-    return call.Error(call.server().options.TransactionTooLargeError());
-  auto state = std::make_unique<WatchState>();
-  for (size_t index = 1; index < call.arg_count(); ++index) {
-    state->keys.push_back(call.KeyAt(index));
-    call.JoinHead(ReadOperation{.key = call.KeyAt(index), .r = call.r(), .watches = true},
-                  NoteWatched);
-  }
-  call.state = std::move(state);
-}
-
-void UnwatchCommand(Call& call) {
-  call.session().transaction.watched.clear();
-  call.session().transaction.watched_bytes = 0;
-  call.session().transaction.missing_since_us.reset();
-  call.Reply().Ok();
-}
-
 constexpr uint32_t kAroundMulti = kNoScript | kAnytime | kFast | kAllowBusy;
 
 constexpr CommandRow kTransactionCommands[] = {
     {"discard", 1, kAroundMulti | kEndsMulti, kNoKeys, DiscardCommand, "2.0.0",
      "Forgets the queued commands and the watched keys."},
     {"exec", 1, kNoScript | kAnytime | kSkipSlowlog | kEndsMulti | kBarrier, kNoKeys, ExecCommand,
-     "1.2.0", "Runs the queued commands.", "",
-     "over several slots it keeps its order, but has no isolation"},
+     "1.2.0", "Runs the queued commands."},
     {"multi", 1, kAroundMulti | kEndsMulti, kNoKeys, MultiCommand, "1.2.0",
      "Begins to queue commands."},
     {"unwatch", 1, kAroundMulti, kNoKeys, UnwatchCommand, "2.2.0", "Forgets the watched keys."},
     // As a barrier, WATCH cannot see a later version than the reads behind it.
     {"watch", -2, kAroundMulti | kEndsMulti | kBarrier, AllKeys(kKeyRead), WatchCommand, "2.2.0",
-     "Lets EXEC run only if these keys have not changed.", "key ...",
-     "over several slots it misses a write between EXEC and the first queued command"},
+     "Lets EXEC run only if these keys have not changed.", "key ..."},
 };
 
 }  // namespace

@@ -20,10 +20,11 @@ struct ServerCounters {
   uint64_t wrong_passwords = 0;
   uint64_t passwords_not_read = 0;  // their addresses had sent too many wrong ones
   uint64_t busy_refusals = 0;       // commands on data that waited too long
-  uint64_t execs_over_slots = 0;    // EXECs that ran without isolation
-  uint64_t cold_commands = 0;       // commands that waited for the disk before they began
-  uint64_t changes = 0;             // writes of this node's clients that changed something
-  uint64_t keyspace_hits = 0;       // counted by the handlers of reads
+  uint64_t execs_over_slots = 0;
+  uint64_t execs_without_isolation = 0;
+  uint64_t cold_commands = 0;  // commands that waited for the disk before they began
+  uint64_t changes = 0;        // writes of this node's clients that changed something
+  uint64_t keyspace_hits = 0;  // counted by the handlers of reads
   uint64_t keyspace_misses = 0;
   // The refusals of ACL LOG, by reason.
   uint64_t denied_logins = 0;

@@ -178,6 +178,7 @@ void ResetStats(Server* server) {
   counters.wrong_passwords = server->counters.wrong_passwords;
   counters.passwords_not_read = server->counters.passwords_not_read;
   counters.execs_over_slots = server->counters.execs_over_slots;
+  counters.execs_without_isolation = server->counters.execs_without_isolation;
   counters.changes = server->counters.changes;  // the saves count from it
   server->stats.net_bytes_before_reset +=
       server->counters.input_bytes + server->counters.output_bytes;

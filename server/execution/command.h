@@ -107,6 +107,7 @@ class Call {
   uint8_t w() const { return session_->w; }
   // The call's next writes are answered when so many sites have them.
   void set_sites(uint8_t sites) { sites_ = sites; }
+  uint8_t sites() const { return sites_; }
 
   // --- operations of the core ---
   void Start(AnyOperation&& operation, Continuation then);

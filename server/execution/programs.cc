@@ -13,20 +13,17 @@
 #include "commands/node_programs.h"
 #include "commands/programs.h"
 #include "commands/sliced_call.h"
+#include "commands/spanning_call.h"
 #include "commands/streams/stream_group.h"
 #include "commands/string_parts.h"
-#include "io/log/log.h"
+#include "server/execution/across.h"
 #include "server/execution/key_by_key.h"
 #include "server/execution/key_transfer.h"
 #include "server/execution/new_layout.h"
-#include "server/execution/observers.h"
 #include "storage/collection/roots.h"
 
 namespace cartwheel {
 namespace {
-
-// A program may name more keys while it runs. This limits how often it then runs again.
-constexpr int kMostRuns = 16;
 
 // The state of a command whose keys lie in several slots.
 struct ScatteredState : LocalRunState {
@@ -66,9 +63,11 @@ bool IsBlockingPop(const Call& call) {
   return (call.command().flags & kFlags) == kFlags && !call.in_transaction();
 }
 
+void RunOverSlots(Call& call);
+
 void ReplyFromHome(Call& call, Answer& answer) {
   if (std::holds_alternative<Scattered>(answer.result)) {
-    if (call.state != nullptr) return ReadKeys(call);
+    if (call.state != nullptr) return RunOverSlots(call);
     if (RunsInNewLayout(call)) return;
   }
   auto* const program = call.Expect<ProgramAnswer>(answer);
@@ -78,6 +77,16 @@ void ReplyFromHome(Call& call, Answer& answer) {
     call.owner().NotePop(call.scratch, program->outcome.reply);
   }
   ReplyWith(call, program->outcome);
+}
+
+// The call's state is a ScatteredState.
+void RunOverSlots(Call& call) {
+  if ((call.command().flags & kWrite) == 0) return ReadKeys(call);
+  RunAcross(call, call.StateAs<ScatteredState>().program, call.r(), call.w(),
+            [](Call& c, Answer& answer) {
+              if (std::holds_alternative<Scattered>(answer.result)) return ReadKeys(c);
+              if (auto* const done = c.Expect<ProgramAnswer>(answer)) ReplyWith(c, done->outcome);
+            });
 }
 
 void StartAtHome(Call& call, const KeyName& key, std::string bytes) {
@@ -108,15 +117,11 @@ void RemoveWhenWritten(Call& call) {
 
 // Writes the program's result for the key.
 ProgramOperation Overwrite(Call& call, Workspace::Entry& entry, bool if_missing = false) {
-  const bool changes = !entry.changed;
-  const CommandRow& row = changes ? kChangeElements : kOverwrite;
-  const Rope what =
-      changes ? Rope(EncodeChanges(entry.events->delta, static_cast<ElementKind>(entry.type())))
-              : EncodeCopies(std::exchange(entry.versions, {}));
+  Rope what;
   ProgramCall program;
   program.needs_room = (call.command().flags & kDenyOom) != 0;
   if (if_missing) program.watched.push_back({entry.key, 0});
-  program.commands.push_back({entry.key.db, &row, {row.name, entry.key.bytes, {}}});
+  program.commands.push_back(CarryResult(entry.key, &entry, &what));
   std::string bytes;
   EncodeCall(program, what, &bytes);
   return {entry.key, std::move(bytes), call.r(), call.w()};
@@ -291,8 +296,11 @@ void AwaitSlices(Call& call) {
   if (reason.empty() && !state.sliced->done())
     return call.Later(Slicer::kPauseUs, AwaitSlices, true);
   const std::shared_ptr<SlicedCall> sliced = std::move(state.sliced);
-  if (!reason.empty()) return call.Error(std::string("ERR ").append(reason));
-  state.then(call, sliced->workspace(), sliced->outcome());
+  if (reason.empty()) return state.then(call, sliced->workspace(), sliced->outcome());
+  Workspace none;
+  ProgramOutcome killed;
+  ReplyWriter(&killed.reply, Resp::k2).Error(std::string("ERR ").append(reason));
+  state.then(call, &none, &killed);
 }
 
 ProgramCall ProgramOfCommand(Call& call) {
@@ -386,7 +394,7 @@ void RunProgram(Call& call) {
   }
   if (keys > 1 && !ShareSlot(call.server(), program)) {
     call.state = MakeState(std::move(bytes));
-    return ReadKeys(call);
+    return RunOverSlots(call);
   }
   // While it runs, the program may name keys of other slots.
   if ((command.flags & kAllKeys) != 0 && !one_slot) call.state = MakeState(bytes);
@@ -458,18 +466,6 @@ bool IsInStrictDatabase(const Call& call) {
   return node.cluster().state().strict.contains(call.db());
 }
 
-void ReplyWith(Call& call, ProgramOutcome& outcome) {
-  NoteOutcome(call, outcome);
-  if (!outcome.reply.starts_with('-')) {
-    return call.Reply().Encoded(std::move(outcome.reply));
-  }
-  const auto line = std::string_view(outcome.reply).substr(1, outcome.reply.size() - 3);
-  if (line.starts_with(NoRoomError(true)) || line.starts_with(NoRoomError(false))) {
-    call.NoteRingFailed();
-  }
-  call.Error(line);
-}
-
 ProgramSettings SettingsOf(const Server& server) {
   ProgramSettings settings = server.options.ForPrograms();
   settings.scripts = server.node->services().scripts;
@@ -478,19 +474,6 @@ ProgramSettings SettingsOf(const Server& server) {
   settings.siblings = server.node->services().siblings;
   if (server.node->cluster().serves()) settings.level = server.node->cluster().state().level;
   return settings;
-}
-
-void NoteOutcome(Call& call, const ProgramOutcome& outcome) {
-  Server& server = call.server();
-  CountOutcome(&server, outcome);
-  PublishEvents(&server, &call.session(), outcome.events);
-  for (const auto& [level, text] : outcome.logged) {
-    LogEvent(static_cast<LogLevel>(level), "script: {}", text);
-  }
-  for (const auto& [sharded, channel, text] : outcome.messages) {
-    server.pubsub.Publish(sharded, channel, text);
-    call.Start(PublishOperation{sharded, channel, text}, [](Call&, Answer&) {});
-  }
 }
 
 }  // namespace cartwheel

@@ -1,7 +1,8 @@
 // Programs of clients: the server carries out a command on keys (commands/).
 //   - A command that reads one key reads its replicas and runs on this node.
 //   - Any other command runs at the home of its slot, atomically over all its keys.
-//   - If the keys lie in several slots, this node reads them, runs the command and writes each key.
+//   - If the keys lie in several slots, a command that writes is a transaction (across.h). Where
+//     none can run, and for reads, this node reads the keys, runs the command and writes each key.
 #pragma once
 
 #include <memory>
@@ -25,6 +26,9 @@ inline void RunPlainWriteAtHome(Call& call) {
   RunAtHome(call, ReadQuorumWithin(call, call.w()), call.w());
 }
 
+// A program may name more keys while it runs. This limits how often it then runs again.
+inline constexpr int kMostRuns = 16;
+
 // The program has run. If the workspace misses keys, the program has done nothing.
 using AfterRun = void (*)(Call& call, Workspace* workspace, ProgramOutcome* outcome);
 struct LocalRunState : CallState {
@@ -32,7 +36,7 @@ struct LocalRunState : CallState {
   AfterRun then = nullptr;
 };
 // Runs a program on this node, in slices if it is long. The call's state must be a LocalRunState.
-// If the program is killed, the client gets an error and `then` is not called.
+// If the program is killed, its outcome is an error.
 void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, AfterRun then);
 
 // Runs the program of a command whose words are only keys. The command has read their objects.

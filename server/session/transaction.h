@@ -1,6 +1,5 @@
-// Transaction: a connection's queued commands between MULTI and EXEC, and its watched keys. When
-// all keys share a slot, their commands run at the slot's home as one program. They are then
-// isolated, and WATCH is exact. Over several slots each takes effect after those before it.
+// Transaction: a connection's queued commands between MULTI and EXEC, and its watched keys. The
+// commands on keys run as one program: at their slot's home, or as a transaction across slots.
 // Plain data.
 #pragma once
 
@@ -23,6 +22,9 @@ struct QueuedCommand {
   std::optional<std::string> reply = std::nullopt;
   std::string function = {};    // of an FCALL: a CalledFunction
   bool is_dyn_program = false;  // commands/siblings/dyn_programs.h
+  bool publishes = false;       // at the home
+  bool unlinks = false;         // this FLUSHDB deletes Transaction::flushed
+  bool is_refused = false;      // it gets -CROSSSLOT
   bool in_script = false;       // it is no program, so a script runs it at the home
 };
 
@@ -52,6 +54,10 @@ struct Transaction {
   WatchedKeys watched;
   uint64_t layout_epoch = 0;                // Layouts::epoch at the first WATCH
   std::optional<int64_t> missing_since_us;  // when WATCH first found a key missing
+  // server/commands/queued_flush.h sets these.
+  bool has_counted_keys = false;
+  bool flushes_in_script = false;
+  std::vector<std::string> flushed;
 };
 
 }  // namespace cartwheel

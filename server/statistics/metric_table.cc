@@ -35,8 +35,7 @@ constexpr uint64_t Microseconds(const timeval& time) {
 // Names that begin with redis_ are those of redis_exporter.
 // clang-format off
 constexpr Metric kRows[] = {
-    {kRing, kGauge, "left-over-slots",
-     "slots of which this node holds copies, though it is no replica",
+    {kRing, kGauge, "left-over-slots", "slots that this node holds, though it is no replica",
      [](Readings& r) -> uint64_t { return r.server.node->status().LeftOverSlots(); }},
     {kRequests, kCounter, "reads", "reads that this node has coordinated",
      OfCore<&StatusCounters::reads>},
@@ -125,8 +124,7 @@ constexpr Metric kRows[] = {
      OfCore<&StatusCounters::updates_too_late>},
     {kRequests, kCounter, "rounds-refused", "rounds that the peers refused, and that ran again",
      OfCore<&StatusCounters::rounds_refused>},
-    {kRequests, kCounter, "rounds-voided",
-     "rounds that it took back, because a silent peer may have stored them",
+    {kRequests, kCounter, "rounds-voided", "rounds that it took back, because a peer was silent",
      OfCore<&StatusCounters::rounds_voided>},
     {kRequests, kCounter, "programs-recovered",
      "programs whose home was silent, and whose outcome the witnesses knew",
@@ -236,8 +234,10 @@ constexpr Metric kRows[] = {
      OfEngine<&EngineStats::damaged_skipped>},
     {kRing, kGauge, "level", "the ring's feature level",
      [](Readings& r) -> uint64_t { return r.server.node->cluster().state().level; }},
-    {kPeers, kCounter, "execs-over-slots", "EXECs that ran without isolation",
+    {kPeers, kCounter, "execs-over-slots", "EXECs whose keys lay in several slots",
      OfServer<&ServerCounters::execs_over_slots>},
+    {kPeers, kCounter, "execs-without-isolation", "EXECs whose commands ran one by one",
+     OfServer<&ServerCounters::execs_without_isolation>},
     {kRing, kGauge, "foreign-rings",
      "other rings of this name that it has met in the last 15 gossip intervals",
      OfCore<&StatusCounters::foreign_rings>},

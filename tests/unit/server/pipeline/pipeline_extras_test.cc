@@ -47,6 +47,8 @@ TEST_F(PipelineTest, CommandsOfATransactionAreGrantedLikeOthers) {
 
 TEST_F(PipelineTest, AnExecWhoseClientIsGoneRunsOut) {
   Send("MULTI\r\nSET a 1\r\nSET a 2\r\nSET b 1\r\nEXEC\r\nSET c 1\r\n");
+  core_.Scatter("a");
+  Turn();
   EXPECT_EQ(core_.Waiting(), "a");
   EXPECT_TRUE(pipeline_->Replaying());
   pipeline_->RunOut();
@@ -78,6 +80,7 @@ TEST_F(PipelineTest, PushesGoBetweenReplies) {
 TEST_F(PipelineTest, NothingIsPushedIntoTheArrayOfExec) {
   const std::string_view words[] = {"m"};
   Send("MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n");
+  core_.Scatter("a");
   Output();
   core_.Answer("a");
   pipeline_->Push(words);
@@ -137,6 +140,8 @@ TEST_F(PipelineTest, NothingIsPushedIntoTheArraysOfPipelinedTransactions) {
   const std::string_view words[] = {"m"};
   Send("MULTI\r\nSET a 1\r\nEXEC\r\nMULTI\r\nSET b 1\r\nSET c 1\r\nEXEC\r\nMULTI\r\nEXEC\r\n");
   core_.Answer("a");
+  Turn();
+  core_.Scatter("b");
   Turn();
   core_.Answer("b");
   pipeline_->Push(words);

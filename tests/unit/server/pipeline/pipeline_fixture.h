@@ -100,6 +100,11 @@ class FakeCore {
     waiting_.erase(found);
     Reply(op, std::move(failure), 0);
   }
+  // The EXEC with that first key can run neither in place nor as a transaction.
+  void Scatter(std::string_view key) {
+    Fail(key, Scattered{});
+    Fail(key, Scattered{});
+  }
   void AnswerAll() {
     while (!waiting_.empty()) Answer(KeyOf(waiting_.front()));
   }
