@@ -1,10 +1,14 @@
-"""The mutants of votes, for mutant_table.py. Each breaks a rule of docs/internals/votes.md."""
+"""The mutants of votes and transactions, for mutant_table.py. Each breaks a rule of
+docs/internals/votes.md or across.md."""
 
 VOTES = "cluster/programs/rounds/votes.cc"
 VOTER = "cluster/programs/votes/voter.cc"
 VOIDS = "cluster/programs/votes/voids.cc"
+ATTEMPT = "cluster/programs/across/attempt.cc"
+PARTICIPANT = "cluster/programs/across/participant.cc"
 RACES = ("cartwheel-sim", "--races", "--no-strict", "--seed", "0", "--seeds", "400",
          "--seconds", "10", "--failures", "1")
+ACROSS = (*RACES, "--across")
 
 
 def story(test: str) -> tuple[str, ...]:
@@ -37,4 +41,19 @@ VOTE_MUTANTS = [
     ("votes: a node that was cut off trusts its fallbacks at once",
      "cluster/quorum/operations/operation_table.cc", "now.mono_us >= until_us ||", "true ||",
      RACES),
+    ("across: a promise keeps no key", PARTICIPANT,
+     "  context_->holds.Promise(*places);\n", "", ACROSS),
+    ("across: the coordinator asks no judge", ATTEMPT,
+     "if (head_.judges[0] == 0) return Commit(step, 0);", "return Commit(step, 0);",
+     story("StruckTransaction")),
+    ("across: one abort decides", PARTICIPANT,
+     "  if (!verdict.is_final && !HaveAllAborted(open.head, open.aborting)) return;\n", "", ACROSS),
+    ("across: nobody settles", PARTICIPANT,
+     "!IsDeserted(step, open, may_doubt)) continue;", "(may_doubt || true)) continue;",
+     story("StruckTransaction")),
+    ("across: a changed watched key stops only its slot", ATTEMPT,
+     "if (is_sound && !part->HasRun())", "if (false)", story("AChangedWatchedKey")),
+    ("across: a backup freezes nothing", PARTICIPANT,
+     "    if (gate.before_commit) gate.before_commit(step.now);\n", "",
+     story("TearsNoTransferAcrossSlots")),
 ]

@@ -29,6 +29,7 @@ struct SimulationOptions {
   bool runs = true;           // the seed chooses how many operations go as commands of runs
   bool strict = true;         // the database of `--races`
   bool two_faults = false;    // `--races` strikes two nodes at once
+  bool across = false;        // the keys of a race lie in two slots
   uint8_t read_lease_ms = 0;  // of the new ring; 0: off
   Mutant mutant = Mutant::kNone;
   std::function<void(const std::string&)> trace;  // lines with the time in front

@@ -84,6 +84,11 @@ class Forger {
   void Fill(VoteRequest* m);
   void Fill(VoteResponse* m);
   void Fill(HandedRound* m);
+  void Fill(TransactionHead* head);
+  void Fill(PrepareRequest* m);
+  void Fill(PrepareResponse* m);
+  void Fill(TransactionWord* m);
+  void Fill(TransactionVerdict* m);
   void Fill(DutyNotice* m);
   void Fill(DutyHeard* m);
   void Fill(TicketWake* m);

@@ -289,6 +289,7 @@ void Forger::Fill(BackupRequest* m) {
         Flag(),
         Flag(),
         static_cast<BackupTerms>(Number() % 4)};
+  if (Chance(1, 4)) m->step = static_cast<BackupStep>(Small(4));
 }
 void Forger::Fill(BackupResponse* m) {
   *m = {Request(), Number(), static_cast<BackupStatus>(Number() % 4), Flag(), Db(), Db(), Bytes()};

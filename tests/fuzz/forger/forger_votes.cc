@@ -1,4 +1,4 @@
-// Forger: the messages of votes.
+// Forger: the messages of votes and transactions.
 #include "cluster/messages/written.h"
 #include "tests/fuzz/forger/forger.h"
 
@@ -33,6 +33,7 @@ void Forger::Fill(VoteRequest* m) {
         .receipts = round.receipts,
         .pops = round.pops,
         .writes = Chance(1, 4) ? "" : round.writes};
+  if (Chance(1, 4)) Fill(&m->transaction);
 }
 
 void Forger::Fill(VoteResponse* m) {
@@ -52,6 +53,53 @@ void Forger::Fill(HandedRound* m) {
   WritesRequest round;
   Fill(&round);
   *m = {Epoch(), SentNow(), Small<uint16_t>(kSlotCount - 1), Node(), round.receipts, round.writes};
+}
+
+void Forger::Fill(TransactionHead* head) {
+  *head = {kFirstTransaction + Small(3), Node(), {Node(), Node()}, Small(1000)};
+}
+
+void Forger::Fill(PrepareRequest* m) {
+  std::string calls;
+  for (int left = Small(2); left >= 0; --left) {
+    const std::string_view key = Key();
+    PutVarint(&calls, Small(3));
+    PutVarint(&calls, Mostly(PositionOf(0, key, known_.state->settings.keys).slot));
+    PutBytes(&calls, EncodedCall(key));
+  }
+  *m = {Epoch(),
+        SentNow(),
+        {},
+        kFirstTransaction + Small(3),
+        Small<uint8_t>(8),
+        Small<uint8_t>(8),
+        Flag(),
+        Flag(),
+        Flag(),
+        Flag(),
+        KeepEncoded(std::move(calls))};
+  Fill(&m->transaction);
+}
+
+void Forger::Fill(PrepareResponse* m) {
+  *m = {.transaction = Request() | kFirstTransaction,
+        .status = static_cast<PrepareStatus>(Small(static_cast<int>(PrepareStatus::kFailed))),
+        .ran_in = Epoch(),
+        .promisers = Bytes(),
+        .outcomes = Bytes()};
+}
+
+void Forger::Fill(TransactionWord* m) {
+  *m = {Epoch(),
+        SentNow(),
+        kFirstTransaction + Small(3),
+        static_cast<Saying>(Small(static_cast<int>(Saying::kAskStored))),
+        Small(1000),
+        Small(1000)};
+}
+
+void Forger::Fill(TransactionVerdict* m) {
+  *m = {kFirstTransaction + Small(3), Flag(), Flag(), Flag()};
 }
 
 }  // namespace cartwheel

@@ -63,7 +63,7 @@ constexpr std::string_view kUsage =
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
     "              [--cold] [--fields] [--forced] [--pipelines] [--sites] [--strict] [--layouts]\n"
     "              [--documents] [--search] [--siblings] [--leases] [--read-lease MS]\n"
-    "              [--races [--no-strict] [--two-faults]]\n"
+    "              [--races [--no-strict [--across]] [--two-faults]]\n"
     "              [--no-runs] [--cells] [--trace] [--probes] [--reaches PROBE]...\n";
 
 struct MutantName {
@@ -185,6 +185,10 @@ Arguments Parse(int argc, char** argv) {
       (flag == "--probes" ? arguments.lists_probes : arguments.one.two_faults) = true;
       continue;
     }
+    if (flag == "--across") {
+      arguments.one.across = true;
+      continue;
+    }
     if (i + 1 == argc) Refuse("no value for", flag);
     const std::string_view value = argv[++i];
     const auto parsed = ParseUnsigned(value);
@@ -230,6 +234,7 @@ Arguments Parse(int argc, char** argv) {
   const bool races = arguments.mode != nullptr && arguments.mode->flag == "--races";
   if (!arguments.one.strict && !races) Refuse("--no-strict needs", "--races");
   if (arguments.one.two_faults && !races) Refuse("--two-faults needs", "--races");
+  if (arguments.one.across && arguments.one.strict) Refuse("--across needs", "--no-strict");
   return arguments;
 }
 
@@ -257,6 +262,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
   if (!one.runs) line += " --no-runs";
   if (!one.strict) line += " --no-strict";
   if (one.two_faults) line += " --two-faults";
+  if (one.across) line += " --across";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
   return line;
 }

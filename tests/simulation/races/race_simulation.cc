@@ -62,8 +62,8 @@ class RaceRun : public SeedRun {
   World world_{DrawWorld(), this};
   races::Racers racers_{&world_,
                         random_.Next(),
-                        {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0, (lap_ & 4) != 0,
-                         options_.two_faults}};
+                        {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0 && !options_.across,
+                         (lap_ & 4) != 0, options_.two_faults, options_.across}};
   int64_t down_until_us_ = 0;
 };
 
@@ -71,6 +71,7 @@ WorldOptions RaceRun::DrawWorld() {
   WorldOptions world = WorldOptionsOf(options_);
   world.seed = random_.Next();
   world.nodes = options_.nodes != 0 ? options_.nodes : 3 + 2 * static_cast<int>(lap_ % 2);
+  if (options_.nodes == 0 && options_.across && lap_ % 4 == 3) world.nodes = 7;
   world.spares = 1;
   if (world.nodes >= 5 && !options_.strict && (lap_ & 8) != 0) {
     world.settings.n = (lap_ & 16) != 0 ? 4 : 5;

@@ -99,7 +99,8 @@ Words Racers::Fill(std::string_view pattern, const RacedKey& key, Race* race) {
 }
 
 Words Racers::Draw(Race* race) {
-  const RacedKey& key = random_.Chance(3, 4) ? race->keys.front() : race->keys.back();
+  const RacedKey& key =
+      random_.Chance(habits_.goes_across ? 2 : 3, 4) ? race->keys.front() : race->keys.back();
   const auto patterns = SplitAt(key.type->commands, ";");
   return Fill(patterns[random_.Below(patterns.size())], key, race);
 }
@@ -108,6 +109,7 @@ Words Racers::Draw(Race* race) {
 AnyOperation Racers::OperationOf(const std::vector<Words>& commands) {
   const Words& words = commands[0];
   const Key key{habits_.db, words[1]};
+  if (commands.size() > 1 && habits_.goes_across) return MakeAcross(key.db, commands);
   if (commands.size() > 1) return MakeTransaction(key, commands);
   if (IsPlainSet(commands)) return PutOperation{key, std::nullopt, Kind::kValue, Bytes(words[2])};
   if (words[0] == "del" && habits_.has_plain_dels) return DeleteOperation{key};
@@ -118,6 +120,13 @@ AnyOperation Racers::OperationOf(const std::vector<Words>& commands) {
 void Racers::Send(Client client, std::vector<Words> commands) {
   AnyOperation operation = OperationOf(commands);
   client.node = AnyReadyNode();
+  client.hold = 0;
+  if (habits_.goes_across && commands.size() > 1 && random_.Chance(1, 8)) {
+    std::vector<Words> looks;
+    for (const Words& words : commands) looks.push_back({"exists", words[1]});
+    client.hold = ++last_number_;
+    operation = MakeAcross(habits_.db, looks, client.hold, true);
+  }
   client.request = client.race->history.size();
   client.race->history.push_back({.commands = std::move(commands), .began = ++moment_});
   const uint64_t id = ++counts_.operations;
@@ -133,7 +142,8 @@ void Racers::GoOn(Client client) {
   const int64_t longest_us = random_.Chance(1, 8) ? 100 * kMs : 2 * kMs;
   world_->Call(world_->now_us() + static_cast<int64_t>(random_.Below(longest_us)), [client, this] {
     std::vector<Words> commands{Draw(client.race)};
-    while (commands.size() < 3 && random_.Chance(1, 5)) commands.push_back(Draw(client.race));
+    while (commands.size() < 3 && random_.Chance(habits_.goes_across ? 3 : 1, 5))
+      commands.push_back(Draw(client.race));
     Send(client, std::move(commands));
   });
 }
@@ -145,7 +155,9 @@ void Racers::BeginRace() {
   for (const char name : {'x', 'y'}) {
     // Most races are on strings, where plain writes meet programs.
     const size_t type = random_.Chance(1, 3) ? 0 : random_.Below(std::size(kRacedTypes));
-    race.keys.push_back({fmt::format("{{{}}}{}", tag, name), &kRacedTypes[type]});
+    race.keys.push_back(
+        {habits_.goes_across ? fmt::format("{}{}", tag, name) : fmt::format("{{{}}}{}", tag, name),
+         &kRacedTypes[type]});
   }
   if (habits_.meets_two_faults) {
     race.keys.pop_back();
@@ -170,8 +182,16 @@ void Racers::ReadResults() {
 void Racers::OnAnswer(const Answer& answer) {
   const auto found = open_.extract(answer.id);
   if (found.empty()) return;
-  const Client& client = found.mapped();
+  Client client = found.mapped();
   Request& request = client.race->history[client.request];
+  if (const uint64_t hold = std::exchange(client.hold, 0)) {
+    const uint64_t id = ++counts_.operations;
+    open_.emplace(id, client);
+    return world_->Call(world_->now_us() + 1, [=, this, commands = request.commands] {
+      if (open_.contains(id))
+        world_->Submit(client.node, {id, MakeAcross(habits_.db, commands, hold)});
+    });
+  }
   if (std::optional<Texts> replies = RepliesIn(answer)) {
     request.replies = *std::move(replies);
     request.ended = ++moment_;

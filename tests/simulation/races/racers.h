@@ -1,5 +1,5 @@
-// Racers: the clients of `--races`. A *race* is a few requests of three clients on two new keys of
-// one slot. Each client waits for its answer, and may then choose another node. A last request
+// Racers: the clients of `--races`. A *race* is a few requests of three clients on two new keys.
+// Each client waits for its answer, and may then choose another node. A last request
 // reads all that the race has left.
 #pragma once
 
@@ -31,6 +31,8 @@ class Racers {
     bool has_plain_dels = false;
     // Each race then has one key, and only the commands that FindConflict knows.
     bool meets_two_faults = false;
+    // The keys then lie in two slots, and more requests are transactions.
+    bool goes_across = false;
   };
 
   Racers(World* world, uint64_t seed, Habits habits)
@@ -65,6 +67,7 @@ class Racers {
     int requests_left = 0;
     int node = 0;
     size_t request = 0;  // the open one, in the race's history
+    uint64_t hold = 0;   // if set, only the hold of that request is under way
   };
 
   int AnyReadyNode();

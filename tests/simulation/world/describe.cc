@@ -221,7 +221,10 @@ struct Words {
     return "wake ticket " + std::to_string(m.ticket);
   }
   std::string operator()(const VoteRequest& m) const {
-    return (m.only_claims ? "claim" : "vote") + Keys(m.bases) +
+    return (m.transaction.id != 0 ? "promise" + Named(m.transaction.id)
+            : m.only_claims       ? "claim"
+                                  : "vote") +
+           Keys(m.bases) +
            (m.writes.empty() ? "" : ": " + (*this)(WritesRequest{.stamp = {}, .writes = m.writes}));
   }
   std::string operator()(const VoteResponse& m) const {
@@ -231,6 +234,26 @@ struct Words {
   }
   std::string operator()(const HandedRound& m) const {
     return "handed on: " + (*this)(WritesRequest{.stamp = {}, .writes = m.writes});
+  }
+  std::string operator()(const PrepareRequest& m) const {
+    return "prepare" + Named(m.transaction.id);
+  }
+  std::string operator()(const PrepareResponse& m) const {
+    constexpr const char* kStates[] = {"prepared",  "under way", "stored", "unstored",
+                                       "again",     "taken",     "apart",  "full",
+                                       "scattered", "busy",      "failed"};
+    return kStates[static_cast<int>(m.status)] + Named(m.transaction);
+  }
+  std::string operator()(const TransactionWord& m) const {
+    constexpr const char* kWords[] = {"goes on", "commit?",  "abort?", "committed",
+                                      "aborted", "released", "stored?"};
+    return kWords[static_cast<int>(m.word)] + Named(m.transaction);
+  }
+  std::string operator()(const TransactionVerdict& m) const {
+    return (m.has_stored ? "has stored" : m.commits ? "commit!" : "abort!") + Named(m.transaction);
+  }
+  static std::string Named(uint64_t transaction) {
+    return " T" + std::to_string(transaction % 1'000'000);
   }
   static std::string Keys(std::string_view bases) {
     std::string keys;

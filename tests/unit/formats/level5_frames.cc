@@ -33,6 +33,16 @@ void CheckFramesOfLevel5(Frames* frames) {
   frames->Check("VoteResponse",
                 VoteResponse{kId, Vote::kDenied, 3, 300, "lacked", "denied", "holders"});
   frames->Check("HandedRound", HandedRound{kOfState, kSent, 300, kRingId, "receipts", "writes"});
+  constexpr TransactionHead kHead{kFirstTransaction + 1, kRingId, {5, 6}, 300};
+  frames->Check("VoteRequest.transaction", VoteRequest{.stamp = kSent, .transaction = kHead});
+  frames->Check("PrepareRequest", PrepareRequest{kOfState, kSent, kHead, kId, 2, 3, true, false,
+                                                 true, true, "calls"});
+  frames->Check("PrepareResponse", PrepareResponse{kHead.id, PrepareStatus::kTaken, 300, kOfState,
+                                                   kId, 400, true, "promisers", "outcomes"});
+  frames->Check("TransactionWord",
+                TransactionWord{kOfState, kSent, kHead.id, Saying::kAskStored, 300, 400});
+  frames->Check("TransactionVerdict", TransactionVerdict{kHead.id, true, false, true, 300});
+  frames->Check("BackupRequest.step", BackupRequest{.backup = kId, .step = BackupStep::kResume});
 }
 
 }  // namespace cartwheel::frozen

@@ -61,6 +61,11 @@ std::vector<DataMessage> Samples() {
           4, 5, 6, {7, 8}, 9, true, true, true, true, true, 10, "names", "bases", "r", "pops", "w"},
       VoteResponse{4, Vote::kBroken, 5, 6, "lacked", "denied", "holders"},
       HandedRound{4, {5, 6}, 7, UINT64_MAX, "receipts", "writes"},
+      PrepareRequest{
+          4, {5, 6}, {UINT64_MAX, 7, {8, 9}, 10}, 11, 2, 3, true, true, true, true, "calls"},
+      PrepareResponse{4, PrepareStatus::kFailed, 5, 6, 7, 8, true, "promisers", "outcomes"},
+      TransactionWord{4, {5, 6}, 7, Saying::kAskStored, 8, 9},
+      TransactionVerdict{4, true, true, true, 5},
       LargeAnswer{4, UINT32_MAX},
       SameRequest{4, 5, "keys", true},
       ValuesRequest{4, 5, "keys"},
@@ -294,6 +299,8 @@ void AddEndAboutLeases(DataMessage* message) {
 }
 
 void AddEndOfLevel5(DataMessage* message) {
+  if (auto* const vote = std::get_if<VoteRequest>(message)) vote->transaction.id = UINT64_MAX;
+  if (auto* const backup = std::get_if<BackupRequest>(message)) backup->step = BackupStep::kCut;
   if (auto* const ping = std::get_if<Ping>(message)) ping->ring = 1;
   if (auto* const pong = std::get_if<Pong>(message)) pong->forgotten_ms = 2;
   if (auto* const request = std::get_if<ReapRequest>(message)) request->latest_ms = 3;
