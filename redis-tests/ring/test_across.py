@@ -183,18 +183,29 @@ class OnOneNode(unittest.TestCase):
         count = 100_000
         self.assertEqual(execute(self.one, *(("INCR", key) for key in range(count))), [1] * count)
         value = b"v" * (8 << 20)
-        execute(self.one, *(("SET", key, value) for key in "abcde"), ("RENAME", "a", "f"))
+        sets = [("SET", key, value) for key in "abcde"]
+        self.assertEqual(execute(self.one, *sets, ("RENAME", "a", "f")), ["OK"] * 6)
         self.assertEqual(execute(self.other, *(("STRLEN", key) for key in "abcdef")),
                          [0] + [len(value)] * 5)
 
     def test_a_client_that_leaves_holds_no_key(self):
         for _ in range(30):
             with self.ring.nodes[0].connect() as client:
+                client.call("CLIENT", "SETNAME", "leaves")
                 client.send_bytes(b"".join(encoded(*words) for words in (
                     ("MULTI",), ("INCR", "a"), ("COPY", "a", "b", "REPLACE"), ("INCR", "c"),
                     ("EXEC",))))
             self.assertEqual(len(set(execute(self.other, ("MGET", "a", "b", "c"))[0])), 1)
-        wait_until(lambda: self.one.ask("SET", "a", 1, "XX") == "OK")
+        wait_until(lambda: b"name=leaves" not in self.one.call("CLIENT", "LIST"))
+        self.assertEqual(self.one.call("SET", "a", 1, "XX"), "OK")
+
+
+class PastTheBound(unittest.TestCase):
+    def test_an_exec_is_refused_whole(self):
+        with Cluster(3, engine="memory", maxmemory="128mb") as ring, ring.nodes[0].connect() as ours:
+            reply = execute(ours, *(("SET", key, b"v" * (1 << 20)) for key in range(20)))
+            self.assertRegex(str(reply), "^ERR a transaction over several slots may have")
+            self.assertEqual(ours.call("EXISTS", *range(20)), 0)
 
 
 class OnThreeNodes(OnOneNode):

@@ -12,7 +12,7 @@ namespace cartwheel {
 namespace {
 
 constexpr uint64_t kMostFlushedKeys = 100'000;
-constexpr size_t kMostFlushedNameBytes = 16 << 20;
+constexpr size_t kMostFlushedNameBytes = 8 << 20;
 constexpr uint32_t kFlushedPageKeys = 1000;
 
 struct QueuedFlushState : CallState {

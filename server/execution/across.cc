@@ -1,5 +1,7 @@
 #include "server/execution/across.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -16,9 +18,10 @@ namespace {
 
 // From the second on, only a fault or a plain SET can change the keys.
 constexpr int kMostConflicts = 8;
+constexpr uint64_t kLeastBoundOfCall = 8 << 20;
 
 struct AcrossState : LocalRunState {
-  std::string bytes;
+  Bytes bytes;
   ProgramCall whole;
   Key first;
   uint8_t r = 0;
@@ -38,7 +41,7 @@ struct AcrossState : LocalRunState {
 
 void Divide(Call& call);
 
-void SendCall(Call& call, std::string bytes, Continuation then) {
+void SendCall(Call& call, Bytes bytes, Continuation then) {
   const auto& state = call.StateAs<AcrossState>();
   call.Start(ProgramOperation{state.first, std::move(bytes), state.r, state.w}, then);
 }
@@ -216,9 +219,11 @@ void OnInPlace(Call& call, Answer& answer) {
 void RunAcross(Call& call, ProgramCall program, uint8_t r, uint8_t w, Continuation then) {
   program.transaction = program.is_across = true;
   program.may_wait = false;
+  std::string bytes;
+  EncodeCall(program, &bytes);
   auto made = std::make_unique<AcrossState>();
   AcrossState& state = *made;
-  EncodeCall(program, &state.bytes);
+  state.bytes = std::move(bytes);
   CHECK(DecodeCall(state.bytes, &state.whole));
   state.whole.needs_room = NeedsRoom(state.bytes);
   std::optional<KeyName> first;
@@ -230,6 +235,15 @@ void RunAcross(Call& call, ProgramCall program, uint8_t r, uint8_t w, Continuati
   const ClusterState& ring = call.server().node->cluster().state();
   state.layout_epoch = ring.layouts.epoch;
   state.before = std::exchange(call.state, std::move(made));
+  // On its way, this node has several copies of it.
+  const uint64_t most_bytes =
+      std::max(kLeastBoundOfCall, call.server().options.budgets().Transaction() / 3);
+  if (state.bytes.size() > most_bytes && MayRunAcross(call)) {
+    return FinishWith(call, Status{ErrorCode::kInvalid,
+                                   fmt::format("a transaction over several slots may have {} bytes "
+                                               "here: split it, or send it without MULTI",
+                                               most_bytes)});
+  }
   // A lone node mostly runs all of it in place. A late key may belong to any database.
   const bool is_alone = ring.members.size() == 1 && ring.strict.empty() && ring.home_sites.empty();
   is_alone&& MayRunAcross(call) ? SendCall(call, state.bytes, OnInPlace) : Divide(call);
