@@ -147,6 +147,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ProgramCall all;
   all.transaction = true;
   std::string replies;
+  bool refuses_result = false;
   while (in.ok() && !in.done() && all.commands.size() < kMostCommands) {
     ProgramCall call;
     call.commands.push_back(all.commands.emplace_back(ReadCommand(&in)));
@@ -159,9 +160,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     CHECK(!outcome.reply.empty() && !(outcome.reply[0] == '-' && outcome.changed));
     CheckValues(&one_by_one, call.commands[0], outcome.changed, &longest);
     replies += outcome.reply;
+    refuses_result |= outcome.reply[0] == '-' && CarriesResult(*call.commands[0].row);
   }
   const ProgramOutcome outcome = Run(all, &together);
-  CHECK(outcome.reply == replies && outcome.ends.size() == all.commands.size());
+  if (refuses_result) {
+    CHECK(outcome.reply[0] == '-' && outcome.ends.empty() && !outcome.changed);
+  } else {
+    CHECK(outcome.reply == replies && outcome.ends.size() == all.commands.size());
+  }
   return 0;
 }
 

@@ -110,7 +110,9 @@ class Scripts(unittest.TestCase):
         counts = counts_in(output)
         seeds = int(re.search(r"simulation: (\d+) seeds", output)[1])
         counts["--races"] -= counts["--no-strict"]  # it is played in both kinds of database
-        self.assertEqual({counts[mode] for mode in [*modes, "--no-strict"]}, {2 * seeds})
+        counts["--no-strict"] -= counts["--two-faults"] + counts["--across"]
+        modes += ["--no-strict", "--two-faults", "--across"]
+        self.assertEqual({counts[mode] for mode in modes}, {2 * seeds})
         self.assertIn("never", counts)
         self.assertIn("--probes", counts)
 
