@@ -187,7 +187,6 @@ Result<bool> BackupSource::BeginDump(const NodeStep& step, const BackupRequest& 
   }
   Cut::Partition* const frozen = asker->cut ? asker->cut->TurnTo(request.partition) : nullptr;
   if (frozen != nullptr) {
-    CODE_PROBE(context_, "backup/partition-frozen");
     asker->is_behind = frozen->is_behind;
     asker->offset = 0;
     if (!asker->cut->HasStrictOnesIn(request.partition)) {

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "cluster/api/types.h"
+#include "base/clock.h"
 
 namespace cartwheel {
 

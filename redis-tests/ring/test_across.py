@@ -138,6 +138,13 @@ class OnOneNode(unittest.TestCase):
             self.assertEqual(task.result(), [["OK"] * 3] * 20)
             self.assertEqual(self.other.call("KEYS", "*"), [b"price"])
 
+    def test_a_flush_takes_the_keys_of_an_earlier_script(self):
+        script = ("EVAL", "redis.call('SET', '{a}undeclared', 1)", 1, "a")
+        with Cluster(self.NODES) as ring, ring.nodes[0].connect() as client:
+            execute(client, script, ("FLUSHDB",), ("SET", "b", 1))
+            listed, *_ = execute(client, ("KEYS", "*"), ("FLUSHDB",), ("SET", "c", 1))
+            self.assertEqual(listed, [b"b"])
+
     def test_a_push_does_not_overtake_its_data(self):
         for number in range(150):
             job, body = f"job:{number}", "x" * (10, 10_000, 100_000)[number % 3]
@@ -204,8 +211,17 @@ class PastTheBound(unittest.TestCase):
     def test_an_exec_is_refused_whole(self):
         with Cluster(3, engine="memory", maxmemory="128mb") as ring, ring.nodes[0].connect() as ours:
             reply = execute(ours, *(("SET", key, b"v" * (1 << 20)) for key in range(20)))
-            self.assertRegex(str(reply), "^ERR a transaction over several slots may have")
+            self.assertRegex(str(reply), "^EXECABORT")
             self.assertEqual(ours.call("EXISTS", *range(20)), 0)
+
+
+class InClusterMode(unittest.TestCase):
+    def test_a_publish_counts_the_subscribers_of_the_asked_node(self):
+        with Cluster(3, redis_mode="cluster") as ring, ring.nodes[0].connect() as client, \
+                ring.nodes[0].connect() as subscriber:
+            subscriber.call("SUBSCRIBE", "news")
+            for key in range(12):
+                self.assertEqual(execute(client, ("SET", key, 1), ("PUBLISH", "news", 1))[1], 1)
 
 
 class OnThreeNodes(OnOneNode):

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "commands/scripting/key_listing.h"
 
 namespace cartwheel {
 namespace {
@@ -25,6 +26,15 @@ bool IsFlushDb(const QueuedCommand& queued) {
   return queued.command->name == "flushdb" &&
          (words.size() == 1 || (words.size() == 2 && (EqualsIgnoreCase(words[1], "SYNC") ||
                                                       EqualsIgnoreCase(words[1], "ASYNC"))));
+}
+
+// A script may make keys that it does not name, and KEYS would run behind the transaction.
+bool MayListFirst(const std::vector<QueuedCommand>& queue) {
+  const auto needs_order = [](const QueuedCommand& queued) {
+    return (queued.command->flags & kRunsScript) != 0 ||
+           (FindListing(queued.command->name) != nullptr && !IsFlushDb(queued));
+  };
+  return std::none_of(std::ranges::find_if(queue, needs_order), queue.end(), IsFlushDb);
 }
 
 void EndPreparing(Call& call) {
@@ -52,7 +62,7 @@ void ListFlushed(Call& call, uint64_t cursor) {
     size_t& bytes = listing.StateAs<QueuedFlushState>().name_bytes;
     if (page == nullptr || bytes > kMostFlushedNameBytes) return EndPreparing(listing);
     for (ScanAnswer::Found& found : page->keys) {
-      bytes += sizeof(found.key) + found.key.size();
+      bytes += sizeof(ScanAnswer::Found) + found.key.size();
       listing.session().transaction.flushed.push_back(std::move(found.key));
     }
     page->cursor != 0 ? ListFlushed(listing, page->cursor) : EndListing(listing);
@@ -64,7 +74,8 @@ void OnFlushedCounted(Call& call, Answer& answer) {
   const auto* const count = std::get_if<CountAnswer>(&answer.result);
   if (count == nullptr || count->keys > kMostFlushedKeys) return EndPreparing(call);
   if (!call.server().node->cluster().state().settings.keys.together.Contains(call.db()))
-    return ListFlushed(call, 0);
+    return MayListFirst(call.session().transaction.queue) ? ListFlushed(call, 0)
+                                                          : EndPreparing(call);
   call.session().transaction.flushes_in_script = true;
   EndPreparing(call);
 }

@@ -205,6 +205,18 @@ ProgramCall ProgramOf(Call& call, bool knows_scripts) {
   return program;
 }
 
+// In `cluster` mode, a PUBLISH counts the subscribers of this node, and not those of the home.
+std::string OwnReceiversOf(const PubSub& pubsub, const QueuedCommand& publish) {
+  const std::string& channel = publish.words[1];
+  WorkMeter meter;
+  std::string reply;
+  ReplyWriter(&reply, Resp::k2)
+      .Integer(publish.command->name == "publish"
+                   ? pubsub.CountReceivers(channel, &meter)
+                   : static_cast<int64_t>(pubsub.SubscribersOf(Subscription::kShard, channel)));
+  return reply;
+}
+
 // The commands have run, unless a watched key had changed. Merges their replies, in order, with
 // those of the commands that have no keys.
 void RunRest(Call& call, Answer& answer) {
@@ -239,6 +251,8 @@ void RunRest(Call& call, Answer& answer) {
     if (!RunsAtHome(queued)) continue;
     const size_t end = outcome.ends[next++];
     queued.reply = outcome.reply.substr(begin, end - begin);
+    if (queued.publishes && call.server().options.mode == RedisMode::kCluster)
+      queued.reply = OwnReceiversOf(call.server().pubsub, queued);
     if (queued.unlinks && queued.reply->starts_with(':')) queued.reply = "+OK\r\n";
     begin = end;
   }

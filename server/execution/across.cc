@@ -1,7 +1,5 @@
 #include "server/execution/across.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -18,7 +16,6 @@ namespace {
 
 // From the second on, only a fault or a plain SET can change the keys.
 constexpr int kMostConflicts = 8;
-constexpr uint64_t kLeastBoundOfCall = 8 << 20;
 
 struct AcrossState : LocalRunState {
   Bytes bytes;
@@ -235,15 +232,6 @@ void RunAcross(Call& call, ProgramCall program, uint8_t r, uint8_t w, Continuati
   const ClusterState& ring = call.server().node->cluster().state();
   state.layout_epoch = ring.layouts.epoch;
   state.before = std::exchange(call.state, std::move(made));
-  // On its way, this node has several copies of it.
-  const uint64_t most_bytes =
-      std::max(kLeastBoundOfCall, call.server().options.budgets().Transaction() / 3);
-  if (state.bytes.size() > most_bytes && MayRunAcross(call)) {
-    return FinishWith(call, Status{ErrorCode::kInvalid,
-                                   fmt::format("a transaction over several slots may have {} bytes "
-                                               "here: split it, or send it without MULTI",
-                                               most_bytes)});
-  }
   // A lone node mostly runs all of it in place. A late key may belong to any database.
   const bool is_alone = ring.members.size() == 1 && ring.strict.empty() && ring.home_sites.empty();
   is_alone&& MayRunAcross(call) ? SendCall(call, state.bytes, OnInPlace) : Divide(call);

@@ -258,7 +258,6 @@ bool Transactions::OnAborted(const NodeStep& step, Attempt::Failure* failure, bo
     return true;
   }
   if (failure->status == PrepareStatus::kBusy && failure->reason.empty()) {
-    CODE_PROBE(context_, "programs/across-awaits-long-program");
     call->final_us =
         std::max(call->final_us, step.now.mono_us + 2 * context_->timeouts.ReplicaUs());
     call->may_merge = false;

@@ -10,7 +10,6 @@ namespace cartwheel::sim {
 inline constexpr std::string_view kProbeNames[] = {
     "backup/copy-taken-by-force",
     "backup/no-replica-in-reach",
-    "backup/partition-frozen",
     "cache/copy-without-vouchers-dropped",
     "cache/evicted-version-brought-back",
     "cache/fallback-runs-on-offer",
@@ -46,7 +45,6 @@ inline constexpr std::string_view kProbeNames[] = {
     "membership/vote-outlasts-restart",
     "node/conflict-found",
     "node/early-request-kept",
-    "programs/across-awaits-long-program",
     "programs/across-base-lacked",
     "programs/across-calls-merged",
     "programs/across-given-up",

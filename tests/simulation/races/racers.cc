@@ -123,6 +123,7 @@ void Racers::Send(Client client, std::vector<Words> commands) {
   client.hold = 0;
   if (habits_.goes_across && commands.size() > 1 && random_.Chance(1, 8)) {
     std::vector<Words> looks;
+    looks.reserve(commands.size());
     for (const Words& words : commands) looks.push_back({"exists", words[1]});
     client.hold = ++last_number_;
     operation = MakeAcross(habits_.db, looks, client.hold, true);
