@@ -29,8 +29,9 @@ class Messages(SharedRing):
         return self.received() - before
 
     def expect_few_messages(self, user=None, listens=False):
-        """A request that travels alone needs at least two messages."""
-        keys = ["app:{%d}%d" % (i % 2, i) for i in range(8)]
+        """A request that travels alone needs at least two messages. A script or an EXEC waits for
+        the earlier writes of another slot, so the pipeline changes its slot only once."""
+        keys = ["app:{%d}%d" % (i // 4, i) for i in range(8)]
         requests = [request for key in keys for request in requests_on(key)]
         for db, place in itertools.product(self.databases, (0, -1)):
             with self.subTest(db=db, at_home=place == 0):
