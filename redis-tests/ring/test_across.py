@@ -209,7 +209,8 @@ class OnOneNode(unittest.TestCase):
 
 class PastTheBound(unittest.TestCase):
     def test_an_exec_is_refused_whole(self):
-        with Cluster(3, engine="memory", maxmemory="128mb") as ring, ring.nodes[0].connect() as ours:
+        with Cluster(3, engine="memory", maxmemory="128mb") as ring, \
+                ring.nodes[0].connect() as ours:
             reply = execute(ours, *(("SET", key, b"v" * (1 << 20)) for key in range(20)))
             self.assertRegex(str(reply), "^EXECABORT")
             self.assertEqual(ours.call("EXISTS", *range(20)), 0)
