@@ -33,6 +33,7 @@ class ThreeCounters {
   }
   ClientOp OnAll(const std::string& command, uint64_t hold = 0, bool only_holds = false) const {
     std::vector<std::vector<std::string>> commands;
+    commands.reserve(keys.size());
     for (const std::string& key : keys) commands.push_back({command, key});
     return {0, MakeAcross(0, commands, hold, only_holds)};
   }
