@@ -115,7 +115,7 @@ struct NodeContext : KnownRing, HigherParts {
   uint32_t event_flags = 0;
   OtherSites* other_sites = nullptr;
   TransactionGate transaction_gate;
-  // Until then the members may be deciding a change, of which this node has heard.
+  // This node has heard of a change. The members may need until then to decide it.
   int64_t undecided_until_us = 0;
   std::function<int64_t()> unsent_since_us;  // UnsentSince
   Forgetting forgetting{&options, this};

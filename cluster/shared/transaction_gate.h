@@ -13,7 +13,7 @@ namespace cartwheel {
 struct TransactionGate {
   // --- a backup sets these
   int64_t closed_until_us = 0;  // until then this node begins none
-  // Runs before this node stores its share of one. While it is set, none runs in place.
+  // Runs before this node stores its share of one.
   std::function<void(const Now&)> before_commit;
 
   // --- the transactions set these
