@@ -34,6 +34,8 @@ enum class Feature : uint32_t {
   kReturnedLeases = 5,    // a cache's node that stops says that it vouches no more
   kVotes = 5,             // peers vote on a round before its home stores it
   kAcrossSlots = 5,       // a call over several slots is one transaction
+  kEarlyReaping = 5,      // in one site, tombstones stay for 30 s by default
+  kWideBatches = 5,       // slots share a batch whatever the order of their later replicas
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -5,11 +5,6 @@
 #include "cluster/ring/state_rules.h"
 
 namespace cartwheel {
-namespace {
-
-constexpr int64_t kFarewellUs = 10'000'000;
-
-}  // namespace
 
 void OwnRing::Set(ClusterState state) {
   state_ = std::move(state);

@@ -7,6 +7,9 @@
 
 namespace cartwheel {
 
+// A node that has left or was removed still counts as a member for this long.
+inline constexpr int64_t kFarewellUs = 10'000'000;
+
 enum class Standing : uint8_t {
   kMember,
   kFormer,    // it left or was removed, and may not know

@@ -83,6 +83,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->prober.Start(now);
   parts->context.expired_events.Start(now);
   if (!control.empty()) parts->context.grants.DoubtEarlierRun(now);
+  if (!control.empty()) parts->context.replica.erasing()->NoteRestart(now.wall_ms);
   parts->context.witness = Witness(now.mono_us);
   parts->context.replica.set_knows_time(false);
   parts->ApplyOptions(now, !control.empty());

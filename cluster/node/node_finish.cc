@@ -64,12 +64,15 @@ void NodeParts::AdoptState(const NodeStep& step) {
   context.replica.set_notes_removals(whole.members.size() > 1);
   context.replica.set_is_alone(!whole.has_several_sites() &&
                                (context.ring->n() == 1 || state.members.size() == 1));
+  context.timeouts.FollowRing(!whole.has_several_sites() && whole.Has(Feature::kEarlyReaping),
+                              step.now.mono_us);
   context.liveness.SetMembers(whole.members, step.now.mono_us, context.site);
   context.options.programs.site =
       whole.has_several_sites() ? std::optional(context.site) : std::nullopt;
   context.grants.OnState(step.now);
   context.leases.Forget(step.now);
   sites.OnState(step);
+  FollowSolitude(step.now);
   strict.OnState(step);
   if (moved && context.replica.is_cache()) MoveCache(step, before ? &*before : nullptr);
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
@@ -86,6 +89,20 @@ void NodeParts::AdoptState(const NodeStep& step) {
     AdoptState(step);
   }
   early.Resume(step, std::bind_front(&NodeParts::DispatchAgain, this));
+}
+
+void NodeParts::FollowSolitude(const Now& now) {
+  const ClusterState& whole = context.whole();
+  const bool is_only = whole.members.size() == 1 && whole.members[0].id == context.self() &&
+                       !whole.in_motion() && context.other_sites == nullptr;
+  // A removed member may go on sending for a while.
+  Erasing* const erasing = context.replica.erasing();
+  erasing->SetAlone(is_only, now.mono_us + kFarewellUs + context.timeouts.OldestDataUs());
+  // A copy of the directory from before an erasure is an old copy for all later members.
+  const int64_t erased_ms = erasing->TakeLatestMs();
+  if (erased_ms == 0 || !whole.Has(Feature::kToldForgetting)) return;
+  context.forgetting.OnPoll(now, erased_ms);
+  context.forgetting.OnDropped(erased_ms);
 }
 
 void NodeParts::MoveCache(const NodeStep& step, const Ring* before) {

@@ -421,6 +421,7 @@ struct NodeParts {
   void Probe(const NodeStep& step);
   void AdoptState(const NodeStep& step);
   const ClusterState& AdoptView();
+  void FollowSolitude(const Now& now);
   void MoveCache(const NodeStep& step, const Ring* before);
   void MovePlacement(const NodeStep& step, uint64_t before);
   std::string EncodedControl();

@@ -34,6 +34,12 @@ std::optional<Release> ClusterView::ReleaseOf(NodeId member) const {
   return parts_->membership.releases().Of(member);
 }
 
+int64_t ClusterView::TombstoneAgeMs() const { return parts_->context.timeouts.TombstoneAgeMs(); }
+
+int64_t ClusterView::RemembersUs(const Now& now) const {
+  return parts_->context.timeouts.RememberedUs(now.mono_us);
+}
+
 int64_t ClusterView::ClockSkewMs(NodeId node) const {
   const RingClock& clock = parts_->context.ring_clock;
   return node == parts_->context.self() ? clock.OwnSkew() : clock.SkewOf(node).value_or(0);

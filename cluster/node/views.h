@@ -48,6 +48,10 @@ class ClusterView {
   std::optional<Address> AddressOf(NodeId member) const;
   // The release that the member last said it runs. Nothing until that member has spoken.
   std::optional<Release> ReleaseOf(NodeId member) const;
+  // `tombstone-min-age`, as it holds in this ring.
+  int64_t TombstoneAgeMs() const;
+  // The ring still has the tombstone of each key that has died within this time.
+  int64_t RemembersUs(const Now& now) const;
   // How far that node's clock is ahead of the ring's time. 0 until that node has answered.
   int64_t ClockSkewMs(NodeId node) const;
   // The nodes that a ring in motion waits for, as far as this node has heard. These are gainers

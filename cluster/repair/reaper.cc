@@ -99,7 +99,7 @@ std::optional<std::vector<Reaper::Entry>> Reaper::Decode(std::string_view bytes)
 // pruned once the key has had no write for as long.
 bool Reaper::MayGo(const Now& now, uint32_t db, const Object& object) const {
   const View view = context_->ViewOf(db, now);
-  const int64_t before_ms = now.wall_ms - context_->options.tombstone_min_age_ms;
+  const int64_t before_ms = now.wall_ms - context_->timeouts.TombstoneAgeMs();
   if (object.elements) {
     // The home deletes any other collection by an event, which leaves only a tombstone. A cold
     // page could hide a live element from IsAlive, but not from HoldsValue.
@@ -128,7 +128,7 @@ std::optional<int64_t> Reaper::Patience(uint16_t slot) const {
 }
 
 bool Reaper::IsOld(const Now& now, int64_t wall_ms) const {
-  return wall_ms <= now.wall_ms - context_->options.tombstone_min_age_ms;
+  return wall_ms <= now.wall_ms - context_->timeouts.TombstoneAgeMs();
 }
 
 // `is_seen`: this node has just found that very version fit to go.
@@ -274,7 +274,7 @@ void Reaper::Tick(const NodeStep& step) {
 void Reaper::Find(const NodeStep& step) {
   const bool may_poll = MayPoll();
   const bool begins = !std::exchange(finds_, true);
-  const int64_t age_ms = context_->options.tombstone_min_age_ms;
+  const int64_t age_ms = context_->timeouts.TombstoneAgeMs();
   const int64_t new_ms = context_->replica.TakeNewDue(DueKind::kReaping);
   const SliceTimer timer(context_->options.stopwatch);
   int64_t pause_us = kMaxPauseUs;

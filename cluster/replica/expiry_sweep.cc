@@ -9,6 +9,16 @@
 #include "storage/collection/removal.h"
 
 namespace cartwheel {
+namespace {
+
+// Whether the key has expired, and needs no program. The end of a stream may wake clients.
+bool EndsQuietly(const Object& object, int64_t wall_ms) {
+  const int64_t at_ms = KeyExpiryOf(object);
+  return at_ms != 0 && at_ms <= wall_ms && HoldsValue(object) && !IsAlive(object, {wall_ms, 0}) &&
+         (!object.elements || object.elements->Find(ElementKind::kStream) == nullptr);
+}
+
+}  // namespace
 
 int64_t ExpirySweep::NextDeadline() const {
   if (!active_ || !replica_->knows_time()) return INT64_MAX;
@@ -38,7 +48,7 @@ void ExpirySweep::Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<
   const int64_t wall_ms = now.wall_ms - kGraceMs;
   const size_t ended_before = ended->size();
   slice(&emptying_, {std::min(Due::LastAt(wall_ms), telling_.passed()),
-                     [&](const Due& due) { Empty(due, wall_ms, gone, ended); }});
+                     [&](const Due& due) { Empty(due, now, gone, ended); }});
   told_.erase(told_.begin(), told_.upper_bound(emptying_.passed()));
   const auto deletions = static_cast<int64_t>(ended->size() - ended_before);
   next_us_ = std::max(next_us_, now.mono_us + deletions * kDeletionUs);
@@ -52,8 +62,9 @@ void ExpirySweep::Tell(const Due& due, std::vector<EndedKey>* gone) {
     gone->push_back({std::move(record->key), KeyExpiryOf(record->object)});
 }
 
-void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* gone,
+void ExpirySweep::Empty(const Due& due, const Now& now, std::vector<EndedKey>* gone,
                         std::vector<EndedKey>* ended) {
+  int64_t wall_ms = now.wall_ms - kGraceMs;
   const auto record = replica_->RecordAt(due.position);
   if (!record) return;
   const auto& [key, object, hash] = *record;
@@ -61,6 +72,11 @@ void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* 
   if (wall_ms < due.at_ms) emptying_.PutOff(due);  // until its import has ended
   if (wall_ms >= due.at_ms && replica_->LeaveToHome(key.db, key.bytes)) emptying_.PutOff(due);
   if (replica_->IsStrict(key.db)) return;
+  if (replica_->MayErase(key.db, now.mono_us) && EndsQuietly(object, wall_ms)) {
+    if (!told_.contains(due)) gone->push_back({key, KeyExpiryOf(object)});
+    replica_->Erase({due.position, key.db, key.bytes}, hash, now.wall_ms);
+    return;
+  }
   const bool is_empty = LacksTombstone(object);
   int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
   if (object.elements && !is_empty && over_ms == 0) over_ms = RemnantsEndOf(object);

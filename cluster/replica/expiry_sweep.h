@@ -47,7 +47,7 @@ class ExpirySweep {
 
   const ProbeListener& on_probe() const { return on_probe_; }
   void Tell(const Due& due, std::vector<EndedKey>* gone);
-  void Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* gone,
+  void Empty(const Due& due, const Now& now, std::vector<EndedKey>* gone,
              std::vector<EndedKey>* ended);
 
   Replica* replica_;

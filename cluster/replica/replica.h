@@ -24,6 +24,7 @@
 #include "cluster/replica/births.h"
 #include "cluster/replica/due_walk.h"
 #include "cluster/replica/ends.h"
+#include "cluster/replica/erasing.h"
 #include "cluster/replica/fallback_marks.h"
 #include "cluster/replica/floors.h"
 #include "cluster/replica/hint_index.h"
@@ -158,6 +159,14 @@ class Replica {
 
   // Drops the copy if it still has that hash. Returns false if the copy has changed.
   bool Drop(const KeyRef& key, uint64_t hash);
+  // Whether Erase may take the place of a tombstone in this database.
+  bool MayErase(uint32_t db, int64_t mono_us) const {
+    return erasing_.IsOn(mono_us) && hints_.records() == 0 && db < kSelectableDatabases &&
+           !IsStrict(db);
+  }
+  // Drops the copy, which has that hash. Returns the sequence.
+  uint64_t Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms);
+  Erasing* erasing() { return &erasing_; }
   // Drops one of the node's own records, whatever it holds.
   void DropLeftOver(const Position& position);
 
@@ -473,6 +482,7 @@ class Replica {
   Births births_;
   ReplicaLimits limits_;
   ReapedVersions reaped_;
+  Erasing erasing_;
   bool knows_time_ = true;
   std::map<uint32_t, int64_t> standing_ms_;
   SiblingWatch sibling_watch_{engine_, counters_, limits_.siblings_warn};

@@ -68,6 +68,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
   if (!found) return std::unexpected(found.error());
   if (!found->has_value()) {
     if (!missing_.empty() && missing_.contains(place)) return Damaged();
+    head->sequence = erasing_.sequence();
     return std::nullopt;
   }
   const auto record = ParseRecord((*found)->image);
@@ -316,6 +317,14 @@ bool Replica::Drop(const KeyRef& key, uint64_t hash) {
   if (watcher_ != nullptr && key.hint_for == 0) watcher_->OnChange(key);
   engine_->DropIntact(key.place());
   return true;
+}
+
+[[gnu::noinline]] uint64_t Replica::Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms) {
+  CountSinceFlush(key, nullptr);
+  NoteStoring(key, ~hash);
+  const uint64_t sequence = engine_->DropIntact(key.position);
+  erasing_.Note(sequence, wall_ms);
+  return sequence;
 }
 
 void Replica::DropLeftOver(const Position& position) {

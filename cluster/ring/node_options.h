@@ -58,7 +58,8 @@ struct NodeOptions : LiveOptions {
   uint64_t object_max_bytes = 1ULL << 30;
   uint64_t hints_max_bytes = 1ULL << 30;
   int64_t hints_max_age_ms = 10'800'000;
-  int64_t tombstone_min_age_ms = 600'000;
+  int64_t tombstone_min_age_ms = 0;  // 0: the ring decides (Timeouts::TombstoneAgeMs)
+  bool stores_in_turn = true;        // a write counts as stored without a sync
   uint64_t seed = 0;              // of the node's own generator
   bool shares_users = false;      // the driver has clients that log in
   Stopwatch stopwatch = nullptr;  // for scripts and slices

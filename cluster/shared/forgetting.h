@@ -15,14 +15,15 @@
 #include "cluster/messages/messages.h"
 #include "cluster/ring/node_options.h"
 #include "cluster/shared/known_ring.h"
+#include "cluster/shared/timeouts.h"
 
 namespace cartwheel {
 
 class Forgetting {
  public:
-  // Both outlive this.
-  Forgetting(const NodeOptions* options, const KnownRing* known)
-      : options_(*options), known_(*known) {}
+  // All three outlive this.
+  Forgetting(const NodeOptions* options, const Timeouts* timeouts, const KnownRing* known)
+      : options_(*options), timeouts_(*timeouts), known_(*known) {}
 
   // The times are those of the control image. A node without records brings no value back.
   void Restore(int64_t voted_ms, int64_t forgotten_ms, bool has_records);
@@ -57,10 +58,11 @@ class Forgetting {
 
   bool IsMember(NodeId node) const { return known_.whole().Find(node) != nullptr; }
   // Each of the two times is written at most once in this period.
-  int64_t PauseMs() const { return options_.tombstone_min_age_ms / 4; }
+  int64_t PauseMs() const { return timeouts_.TombstoneAgeMs() / 4; }
   void Judge(const Now& now, const Claim& claim, Effects* effects);
 
   const NodeOptions& options_;
+  const Timeouts& timeouts_;
   const KnownRing& known_;
   int64_t voted_ms_ = 0;
   int64_t forgotten_ms_ = 0;

@@ -89,7 +89,7 @@ struct NodeContext : KnownRing, HigherParts {
   NodeContext& operator=(const NodeContext&) = delete;
 
   NodeOptions options;
-  const Timeouts timeouts{&options};
+  Timeouts timeouts{&options};
   StatusCounters counters;
   Random random;
   HybridClock clock;
@@ -118,7 +118,7 @@ struct NodeContext : KnownRing, HigherParts {
   // This node has heard of a change. The members may need until then to decide it.
   int64_t undecided_until_us = 0;
   std::function<int64_t()> unsent_since_us;  // UnsentSince
-  Forgetting forgetting{&options, this};
+  Forgetting forgetting{&options, &timeouts, this};
 
   // The answers that could leave in turns before this time have left the process.
   int64_t SentBeforeUs(const Now& now) const {

@@ -1,10 +1,12 @@
-// Timeouts: the times that follow from a node's options, and from the size of a value. It has no
-// state of its own, so it follows CONFIG SET.
+// Timeouts: the times that follow from a node's options, its ring, and the size of a value. It
+// keeps no copy of an option, so it follows CONFIG SET.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <utility>
 
 #include "cluster/ring/node_options.h"
 
@@ -37,10 +39,26 @@ class Timeouts {
   int64_t StallUs() const { return std::max(options_->node_timeout_ms * 1000 / 3, ReplicaUs()); }
   // The longest way of a call to its home site, or of its answer.
   int64_t FarTransitUs(size_t bytes) const { return 2 * ReplicaUs() + TransferUs(bytes); }
-  // The node refuses data that was delayed for longer. Tombstones outlive this time.
-  int64_t OldestDataUs() const {
-    return std::min<int64_t>(60'000, options_->tombstone_min_age_ms / 2) * 1000;
+
+  // `reaps_early`: the ring has one site, and all members know the shorter default age.
+  void FollowRing(bool reaps_early, int64_t mono_us) {
+    if (std::exchange(reaps_early_, reaps_early) && !reaps_early) early_until_us_ = mono_us;
   }
+  int64_t TombstoneAgeMs() const {
+    if (options_->tombstone_min_age_ms != 0) return options_->tombstone_min_age_ms;
+    return reaps_early_ ? kEarlyAgeMs : kLateAgeMs;
+  }
+  // No data travels for longer. Tombstones outlive this time.
+  int64_t OldestDataUs() const { return std::min<int64_t>(60'000, TombstoneAgeMs() / 2) * 1000; }
+  // The ring still has the tombstone of each key that has died within this time.
+  int64_t RememberedUs(int64_t mono_us) const {
+    return Grown(kEarlyAgeMs * 1000, TombstoneAgeMs() * 1000, mono_us);
+  }
+  // The node refuses data that was delayed for longer.
+  int64_t AcceptedUs(int64_t mono_us) const {
+    return Grown(kEarlyAgeMs * 500, OldestDataUs(), mono_us);
+  }
+
   // Each MissesResponse gives a lease (cluster/cache/cache_watch.h). The lease lasts this long,
   // counted from the request.
   int64_t LeaseUs() const { return 2 * ReplicaUs(); }
@@ -48,7 +66,18 @@ class Timeouts {
   int64_t SettleMs() const { return 4 * options_->replica_timeout_ms; }
 
  private:
+  static constexpr int64_t kEarlyAgeMs = 30'000;
+  static constexpr int64_t kLateAgeMs = 600'000;
+
+  // A longer age brings back no tombstone. So what rests on it grows only as the time passes.
+  int64_t Grown(int64_t from_us, int64_t to_us, int64_t mono_us) const {
+    if (!early_until_us_ || options_->tombstone_min_age_ms != 0) return to_us;
+    return std::min(to_us, from_us + mono_us - *early_until_us_);
+  }
+
   const NodeOptions* options_;
+  bool reaps_early_ = false;
+  std::optional<int64_t> early_until_us_;
 };
 
 }  // namespace cartwheel

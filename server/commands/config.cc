@@ -66,6 +66,8 @@ void ConfigGet(Call& call) {
   }
   // As in Redis, tools expect bytes. REWRITE keeps a percentage.
   if (found.contains("maxmemory")) found["maxmemory"] = std::to_string(options.maxmemory.bytes);
+  if (const auto age = found.find("tombstone-min-age"); age != found.end())
+    age->second = std::to_string(call.server().node->cluster().TombstoneAgeMs() / 1000);
   for (const auto& [name, value] : Facts(options)) {
     if (wanted(name)) found.emplace(name, value);
   }

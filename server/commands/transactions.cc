@@ -428,7 +428,7 @@ void ExecCommand(Call& call) {
     }
   }
   // A missing key may have come and gone. After this long its tombstone may be gone, too.
-  const int64_t min_age_us = call.server().options.tombstone_min_age_s * 1'000'000;
+  const int64_t min_age_us = call.server().node->cluster().RemembersUs(call.now());
   if ((transaction.missing_since_us &&
        call.now().mono_us - *transaction.missing_since_us >= min_age_us) ||
       WatchesOldLayout(transaction, call.server().node->cluster().state().layouts)) {

@@ -80,7 +80,7 @@ bool MemoryBound::Hold(int64_t now_us, uint64_t passing_bytes, const std::functi
   return true;
 }
 
-std::string AdviceOnTombstones(const DiskState& engine, const Options& options) {
+std::string AdviceOnTombstones(const DiskState& engine, int64_t age_ms) {
   constexpr uint64_t kLeastShare = 10;
   const EngineStats stats = engine.stats();
   if (stats.tombstones == 0 || stats.tombstones < stats.records / kLeastShare) return {};
@@ -88,7 +88,7 @@ std::string AdviceOnTombstones(const DiskState& engine, const Options& options) 
       "{} of this node's {} records are tombstones of deleted or expired keys. Each stays for "
       "`tombstone-min-age` ({} s), and while a member is down: lower that option, or raise "
       "`maxmemory`",
-      stats.tombstones, stats.records, options.tombstone_min_age_s);
+      stats.tombstones, stats.records, age_ms / 1000);
 }
 
 }  // namespace cartwheel

@@ -39,6 +39,6 @@ class MemoryBound {
 };
 
 // A line for the operator of a full node, if tombstones take much of its memory. Otherwise empty.
-std::string AdviceOnTombstones(const DiskState& engine, const Options& options);
+std::string AdviceOnTombstones(const DiskState& engine, int64_t age_ms);
 
 }  // namespace cartwheel

@@ -57,6 +57,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.hints_max_bytes = options.hints_max_bytes;
   node.hints_max_age_ms = options.hints_max_age_s * 1000;
   node.tombstone_min_age_ms = options.tombstone_min_age_s * 1000;
+  node.stores_in_turn = options.fsync != FsyncPolicy::kAlways;
   node.shares_users = true;
   node.stopwatch = MonotonicUs;
   node.seed = RandomNumber();

@@ -56,6 +56,20 @@ std::string PrintInteger(const Options& options) {
   return std::to_string(FieldOf<kMember>(options));
 }
 
+// `auto` is 0.
+template <auto kMember, int64_t kMost>
+std::string ReadIntegerOrAuto(Options* options, Words words) {
+  if (words.size() != 1 || !EqualsIgnoreCase(words[0], "auto"))
+    return ReadInteger<kMember, 1, kMost>(options, words);
+  FieldOf<kMember>(*options) = 0;
+  return {};
+}
+
+template <auto kMember>
+std::string PrintIntegerOrAuto(const Options& options) {
+  return FieldOf<kMember>(options) == 0 ? "auto" : PrintInteger<kMember>(options);
+}
+
 template <auto kMember, uint64_t kLeast>
 std::string ReadBytes(Options* options, Words words) {
   if (words.size() != 1) return std::string(kWrongCount);

@@ -159,7 +159,7 @@ struct Options : PlainOptions {
   uint64_t object_max_bytes = 1ULL << 30;
   uint64_t hints_max_bytes = 1ULL << 30;
   int64_t hints_max_age_s = 10'800;
-  int64_t tombstone_min_age_s = 600;
+  int64_t tombstone_min_age_s = 0;  // 0: auto
   int64_t upgrade_delay_s = 3600;
   int64_t max_clock_skew_s = 60;
   bool compression = true;

@@ -49,7 +49,8 @@ void Chores::LogFullness() {
   full_ = full;
   LogText(LogLevel::kWarning, full ? "no room: new values are refused, deletions still work"
                                    : "there is room again: new values are accepted");
-  if (const std::string advice = full ? AdviceOnTombstones(*server_->engine, server_->options) : "";
+  const int64_t age_ms = server_->node->cluster().TombstoneAgeMs();
+  if (const std::string advice = full ? AdviceOnTombstones(*server_->engine, age_ms) : "";
       !advice.empty()) {
     LogText(LogLevel::kWarning, advice);
   }

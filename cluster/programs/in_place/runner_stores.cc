@@ -5,6 +5,7 @@
 #include "cluster/messages/written.h"
 #include "cluster/programs/in_place/runner.h"
 #include "storage/collection/edit.h"
+#include "storage/collection/liveness.h"
 
 namespace cartwheel {
 namespace {
@@ -78,9 +79,16 @@ std::optional<uint64_t> Runner::Store(const KeyRef& key, Workspace::Entry* entry
     if (taken->is_lent()) context_->replica.GiveBack(key, taken, &entry->object, false);
     return std::nullopt;
   }
+  Replica& replica = context_->replica;
+  if (writes_ == nullptr && (entry->changed ? entry->versions.empty() : !HoldsValue(entry->object)) &&
+      replica.MayErase(key.db, step_->now.mono_us)) {
+    replica.GiveBack(key, taken, &entry->object, true);
+    if (taken->head.hash == 0 && !replica.notes_changes()) return std::nullopt;
+    return replica.Erase(key, taken->head.hash != 0 ? taken->head.hash : context_->NewOperation(),
+                         step_->now.wall_ms);
+  }
   if (entry->events) taken->mark = entry->events->next.actor.birth;
   if (!entry->changed && entry->events->Journals()) return StoreJournal(key, entry, taken);
-  Replica& replica = context_->replica;
   Versions& versions = entry->versions;
   NoteVote(&versions);
   const bool is_small = versions.empty() ||

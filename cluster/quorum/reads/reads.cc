@@ -25,6 +25,11 @@ bool MayReadInBatch(const Operation& op) {
 
 void Reads::Start(const NodeStep& step, uint64_t client, const ReadOperation& operation) {
   ++context_->counters.reads;
+  // Only a tombstone tells EXEC that a missing key has come and gone.
+  if (operation.watches) {
+    context_->replica.erasing()->PauseUntil(step.now.mono_us +
+                                            2000 * context_->timeouts.TombstoneAgeMs());
+  }
   Begin(step, client, operation, true);
 }
 

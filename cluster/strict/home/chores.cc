@@ -73,7 +73,7 @@ void Chores::Sweep(const KeyRef& key) {
     const bool is_tombstone = !HoldsValue(object) && !LacksTombstone(object);
     const uint64_t latest = object.LatestTime();
     const int64_t age_ms = step.now.wall_ms - HybridClock::ToWall(latest);
-    const bool is_young = age_ms < context->options.tombstone_min_age_ms;
+    const bool is_young = age_ms < context->timeouts.TombstoneAgeMs();
     if (is_tombstone && is_young) return;
     context->counters.tombstones_dropped += is_tombstone ? 1 : 0;
     context->expired_events.OnRead(step, {key.db, key.bytes}, object);
