@@ -110,11 +110,15 @@ Result<int64_t> ExpiryTime(const ExpiryWord& expiry, std::string_view command, i
   return ms;
 }
 
-std::optional<int64_t> ExpiryOfPlainSet(std::span<const std::string_view> words, int64_t wall_ms) {
+std::optional<int64_t> ExpiryOfPlainSet(std::string_view command, std::span<const std::string_view> words, int64_t wall_ms) {
   if (words.size() == 3) return 0;
-  const auto options = ParseSetOptions(words.subspan(3));
-  if (!options || options->flags != 0) return std::nullopt;
-  const auto time = ExpiryTime(options->expiry, "set", wall_ms);
+  ExpiryWord expiry{.given = true, .seconds = command == "setex", .number = words[2]};
+  if (command == "set") {
+    const auto options = ParseSetOptions(words.subspan(3));
+    if (!options || options->flags != 0) return std::nullopt;
+    expiry = options->expiry;
+  }
+  const auto time = ExpiryTime(expiry, command, wall_ms);
   return time ? std::optional(*time) : std::nullopt;
 }
 

@@ -19,8 +19,8 @@ class Cell {
  public:
   // Each restart of a minter adds an actor.
   static constexpr size_t kMostActors = 16;
-  // A larger value gains nothing.
-  static constexpr size_t kMostValueBytes = 16 << 10;
+  // The record of a larger value may have pieces.
+  static constexpr size_t kMostValueBytes = 56 << 10;
 
   // Returns false for any other object, and for malformed bytes. Of a counter it checks only the
   // cuts. The cell keeps views of the bytes.

@@ -114,7 +114,13 @@ class Replica {
                            StoredVersion* version);
   // Like Load, without the object. It does not check a large record for damage. If the record is
   // small and not open, `object` gets its encoded object, as from Encoded.
-  Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr);
+  Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr) {
+    return HeadUpTo(object != nullptr ? kSmallBytes : 0, key, object);
+  }
+  // The same, but it reads no record of kLargeObjectBytes or more.
+  Result<VersionHead> SmallHead(const KeyRef& key, std::string_view* object) {
+    return HeadUpTo(kLargeObjectBytes - 1, key, object);
+  }
   // Like Load, without decoding. The view is valid until the key is written or the turn ends.
   Result<VersionHead> Encoded(const KeyRef& key, std::string_view* object);
   // Appends the object that Encoded has just given. A large one is shared if the engine allows it.
@@ -382,6 +388,7 @@ class Replica {
   // bytes, the caller may read only its head. With `open`, an open record goes there instead.
   Result<std::optional<RecordView>> Find(const KeyRef& key, VersionHead* head, size_t most,
                                          const OpenRecord** open);
+  Result<VersionHead> HeadUpTo(size_t most, const KeyRef& key, std::string_view* object);
   // If the record has over `most` bytes, and `by` does not replace it, reads only its head.
   Result<void> LoadUpTo(size_t most, const KeyRef& key, StoredVersion* version,
                         const Replacing& by);

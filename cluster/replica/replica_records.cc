@@ -85,13 +85,13 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
   return *record;
 }
 
-[[gnu::flatten, gnu::noinline]] Result<VersionHead> Replica::Head(const KeyRef& key,
+[[gnu::flatten, gnu::noinline]] Result<VersionHead> Replica::HeadUpTo(size_t most, const KeyRef& key,
                                                                   std::string_view* object) {
   VersionHead head;
   const OpenRecord* open = nullptr;
-  const auto record = Find(key, &head, object != nullptr ? kSmallBytes : 0, &open);
+  const auto record = Find(key, &head, most, &open);
   if (!record) return std::unexpected(record.error());
-  if (object != nullptr && record->has_value() && head.record_bytes <= kSmallBytes) {
+  if (object != nullptr && record->has_value() && head.record_bytes <= most) {
     *object = (*record)->object;
   }
   return head;

@@ -17,9 +17,14 @@ namespace {
 int64_t ExpiryOfPut(const NodeContext& context, const Now& now, const CommandRun& run,
                     const CommandRun::Command& command) {
   // A time that was valid for the run's first wave may overflow by a later one.
-  const int64_t at_ms = ExpiryOfPlainSet(run.WordsOf(command), now.wall_ms).value_or(INT64_MAX);
+  const int64_t at_ms =
+      ExpiryOfPlainSet(command.row->name, run.WordsOf(command), now.wall_ms).value_or(INT64_MAX);
   if (at_ms == 0 || !command.Has(CommandRun::kImports)) return at_ms;
   return std::max(at_ms, context.ViewOf(command.db, now).wall_ms + 1);  // Execution::KeptExpiry
+}
+
+std::string_view ValueOfPut(const CommandRun& run, const CommandRun::Command& command) {
+  return run.WordsOf(command)[command.words == 4 ? 3 : 2];  // SETEX and PSETEX have four words
 }
 
 uint8_t ROfProgram(const NodeContext& context, const CommandRun& run,
@@ -42,7 +47,7 @@ ReadOperation ReadOfCommand(const CommandRun& run, const CommandRun::Command& co
 PutOperation PutOfCommand(int64_t expires_at_ms, const CommandRun& run,
                           const CommandRun::Command& command) {
   return {KeyOfCommand(run, command), std::nullopt,  Kind::kValue,
-          run.WordsOf(command)[2],    expires_at_ms, run.w};
+          ValueOfPut(run, command),    expires_at_ms, run.w};
 }
 
 ProgramOperation ProgramOfCommand(const NodeContext& context, const CommandRun& run,
@@ -211,7 +216,7 @@ void Runs::StartPut(const NodeStep& step, uint64_t client, const CommandRun& run
                     const CommandRun::Command& command) {
   const auto words = run.WordsOf(command);
   const BatchedPut put{command.db, ExpiryOfPut(*context_, step.now, run, command), words[1],
-                       words[2]};
+                       ValueOfPut(run, command)};
   // Only a PutAnswer says whether the key is new.
   const bool may_batch =
       !command.Has(CommandRun::kWantsEvents) || (context_->event_flags & kNotifyNew) == 0;

@@ -1,4 +1,4 @@
-// Direct paths: GET, SET, DEL, MGET and MSET without a home. A plain SET needs no read, and each
+// Direct paths: GET, SET, SETEX, DEL, MGET and MSET without a home. A plain SET needs no read, and each
 // key gets its own operation. In three cases the command's program runs at the home instead. Its
 // several keys share a slot and must be atomic. It depends on what it reads. Or it must keep its
 // place among the pipelined writes of its slot (server/pipeline/key_order.h).
@@ -86,13 +86,21 @@ void StartSet(Call& call, size_t value, int64_t expires_at_ms) {
              ReplyPutOk);
 }
 
+void StartExpiringSet(Call& call, size_t value, const ExpiryWord& expiry) {
+  const auto time = ExpiryTime(expiry, call.command().name, call.now().wall_ms);
+  time ? StartSet(call, value, *time) : call.Error(time.error().message);
+}
+
 void Set(Call& call) {
   if (call.arg_count() == 3) return StartSet(call, 2, 0);
   const auto options = ParseSetOptions(call.args().subspan(3));
   if (!options || options->flags != 0) return RunProgram(call);
-  const auto time = ExpiryTime(options->expiry, "set", call.now().wall_ms);
-  if (!time) return call.Error(time.error().message);
-  StartSet(call, 2, *time);
+  StartExpiringSet(call, 2, options->expiry);
+}
+
+void SetExpiring(Call& call) {
+  const bool seconds = call.command().name == "setex";
+  StartExpiringSet(call, 3, {.given = true, .seconds = seconds, .number = call.arg(2)});
 }
 
 // True if the command has several keys that all share a slot. Its program is then atomic.
@@ -175,7 +183,7 @@ void MSet(Call& call) {
 
 Handler DirectPathOf(std::string_view name) {
   constexpr std::pair<std::string_view, Handler> kPaths[] = {
-      {"get", Get}, {"set", Set}, {"del", Del}, {"mget", MGet}, {"mset", MSet}, {"unlink", Del}};
+      {"get", Get}, {"set", Set}, {"setex", SetExpiring}, {"psetex", SetExpiring}, {"del", Del}, {"mget", MGet}, {"mset", MSet}, {"unlink", Del}};
   for (const auto& [command, handler] : kPaths) {
     if (command == name) return handler;
   }

@@ -26,10 +26,9 @@ using RunWay = CommandRun::Way;
     return (command.flags & kWrite) != 0 ? RunWay::kProgram : RunWay::kRead;
   if ((command.flags & kRunsScript) != 0) return RunWay::kProgram;
   if ((command.flags & kWrite) == 0) return RunWay::kGet;
-  if (command.name == "set")
-    return ExpiryOfPlainSet(words, wall_ms) ? RunWay::kPut : RunWay::kProgram;
-  if (command.name != "mset") return RunWay::kDelete;
-  return words.size() % 2 != 0 ? RunWay::kPut : RunWay::kProgram;
+  if (command.name == "mset") return words.size() % 2 != 0 ? RunWay::kPut : RunWay::kProgram;
+  if (command.name == "del" || command.name == "unlink") return RunWay::kDelete;
+  return ExpiryOfPlainSet(command.name, words, wall_ms) ? RunWay::kPut : RunWay::kProgram;
 }
 
 uint8_t FlagsOfCommands(const Server& server, const Session& session) {

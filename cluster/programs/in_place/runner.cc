@@ -26,14 +26,6 @@ constexpr size_t kMostUnstoredBytes = 2 << 20;
          !(command.queued == 0 ? is_special(*command.row, {}) : run.AnyPart(command, is_special));
 }
 
-// ExpiredAt of the stored object.
-[[gnu::noinline]] int64_t ExpiredAtOf(Workspace::Entry* entry) {
-  if (entry->cell != nullptr && (!entry->cell->has_value() || entry->cell->LiveAt(entry->view)))
-    return 0;
-  entry->Inflate();
-  return ExpiredAt(entry->object, entry->view);
-}
-
 // A script that gives up runs again in a round, so its work here is lost.
 uint64_t WorkOf(const ProgramCall& call, const ProgramSettings& settings) {
   constexpr uint64_t kShareOfScripts = 4;
@@ -69,6 +61,7 @@ void Runner::Begin(const NodeStep& step, RunHost* host) {
 
 Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
   Begin(step, host);
+  reads_cells_ = !is_strict_ && writes_ == nullptr && !context_->expired_events.AreWanted();
   size_t ran = 0;
   for (bool goes_on = true;
        goes_on && ran < run.commands.size() && !context_->replica.Refuses(true);) {
@@ -92,7 +85,10 @@ Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
     const size_t count = workspace_.entries().size();
     size_t number = 0;
     while (number < count && lows[number] != key.position.low) ++number;
-    if (number == count) {
+    if (number == count && MayReadCells(command)) {
+      if (group_.size() >= kMostGroupKeys) return;
+      number = kNoEntry;
+    } else if (number == count) {
       if (count == kMostGroupKeys || !Take(key, index)) return;
       lows[number] = key.position.low;
     } else if (KeyName(workspace_.entries()[number].key) == KeyName(key.db, key.bytes)) {
@@ -130,9 +126,15 @@ Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
   for (size_t i = 0; i < group_.size(); ++i) {
     if (i % BlockList::kMostLookedAhead == 0) LookAtElements(run, *ran, i);
     const CommandRun::Command& command = run.commands[*ran];
+    first_key_ = group_[i];
+    if (first_key_ == kNoEntry && ReadCells(run, command)) {
+      ++*ran;
+      if (!host_->OnRan(&outcome_)) return false;
+      continue;
+    }
+    if (first_key_ == kNoEntry && !TakeFirstKey(run, *ran)) return false;
     FillCall(run, command, &call_);
     slot_ = command.at.slot;
-    first_key_ = group_[i];
     workspace_.Expect(&workspace_.entries()[first_key_], {command.db, run.KeyOf(command)});
     if (!RunCall(call_, work, step_->now.wall_ms)) return false;
     ++*ran;
@@ -144,6 +146,7 @@ Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
 // Most commands on one element name it in their third word. ZADD names it last.
 [[gnu::noinline]] void Runner::LookAtElements(const CommandRun& run, size_t first,
                                               size_t in_group) const {
+  if (group_[in_group] == kNoEntry) return;
   const Boxed<Elements>& elements = workspace_.entries()[group_[in_group]].object.elements;
   const BlockList* const blocks = elements ? elements->FindScattered() : nullptr;
   if (blocks == nullptr) return;
@@ -160,6 +163,13 @@ Ran Runner::RunAll(const NodeStep& step, const CommandRun& run, RunHost* host) {
 
 bool Runner::RunOther(const CommandRun& run, size_t* ran) {
   const CommandRun::Command& command = run.commands[*ran];
+  if (MayReadCells(command)) {
+    StoreAll();
+    if (ReadCells(run, command)) {
+      ++*ran;
+      return host_->OnRan(&outcome_);
+    }
+  }
   const ProgramSettings& settings = context_->options.programs;
   FillCall(run, command, &call_);
   slot_ = command.at.slot;
@@ -177,14 +187,19 @@ bool Runner::RunOther(const CommandRun& run, size_t* ran) {
       is_script && kept_slot_ == slot_ && workspace_.entries().size() <= kMostGroupKeys;
   if (!keeps && unstored_ == nullptr) StoreAll();
   if (is_script) kept_slot_ = slot_;
+  if (!TakeFirstKey(run, *ran) || !RunCall(call_, WorkOf(call_, settings), step_->now.wall_ms))
+    return false;
+  ++*ran;
+  return host_->OnRan(&outcome_);
+}
+
+[[gnu::noinline]] bool Runner::TakeFirstKey(const CommandRun& run, size_t index) {
+  const CommandRun::Command& command = run.commands[index];
   const KeyRef key{command.at, command.db, run.KeyOf(command)};
   const Workspace::Entry* const kept = workspace_.FindAdded({key.db, key.bytes});
   first_key_ = kept != nullptr ? kept->number : workspace_.entries().size();
   if (kept != nullptr) UseAgain(key, kept->number);
-  if (kept == nullptr && !Take(key, *ran)) return false;
-  if (!RunCall(call_, WorkOf(call_, settings), step_->now.wall_ms)) return false;
-  ++*ran;
-  return host_->OnRan(&outcome_);
+  return kept != nullptr || Take(key, index);
 }
 
 Ran Runner::RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot, RunHost* host) {
@@ -202,41 +217,8 @@ Ran Runner::RunOne(const NodeStep& step, const ProgramCall& call, uint16_t slot,
   return {has_run ? 1U : 0U, after_};
 }
 
-[[gnu::flatten, gnu::noinline]] const ProgramOutcome* Runner::Read(
-    const Now& now, const CommandRun& run, const CommandRun::Command& command,
-    std::string_view object) {
-  if (taken_.empty()) taken_.emplace_back();
-  Cell& cell = taken_.front().cell;
-  const bool is_cell = !object.empty() && cell.Read(object);
-  const View view = context_->ViewOf(command.db, now);
-  // The most common read needs no program. An MGET here has one key.
-  if (is_cell && command.way == CommandRun::Way::kGet && cell.LiveAt(view.ForClients())) {
-    outcome_.Clear();
-    outcome_.hits = 1;
-    ReplyWriter reply(&outcome_.reply, command.resp);
-    if (command.row->name == "mget") reply.Array(1);
-    reply.Bulk(cell.value());
-    return &outcome_;
-  }
-  host_ = nullptr;
-  unstored_ = nullptr;
-  FillCall(run, command, &call_);
-  Workspace::Entry& entry = workspace_.Add({command.db, run.KeyOf(command)}, view);
-  workspace_.Expect(&entry, {command.db, run.KeyOf(command)});
-  bool has_run = true;
-  if (is_cell) {
-    entry.cell = &cell;
-  } else if (!object.empty()) {
-    has_run = DecodeIntactObject(object, &entry.object) && IsUnited(entry.object);
-  }
-  has_run = has_run && !(context_->expired_events.AreWanted() && ExpiredAtOf(&entry) != 0);
-  workspace_.Seed(context_->random.Next());
-  has_run = has_run && RunCall(call_, context_->options.programs.inline_work, now.wall_ms);
-  workspace_.Clear();
-  return has_run && !outcome_.changed && outcome_.events.empty() ? &outcome_ : nullptr;
-}
-
 void Runner::CountSiblings(StatusCounters* counters) {
+  if (first_key_ == kNoEntry) return void(++counters->reads_by_siblings[0]);
   const Workspace::Entry& entry = workspace_.entries()[first_key_];
   const size_t shown = entry.cell != nullptr ? 1 : entry.object.siblings.size();
   if (shown > 0)
@@ -319,6 +301,13 @@ bool Runner::RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms) {
   entry.use = replica.Use(key, peeks_);
   if (!IsUnited(entry.object)) entry.Unite();
   return true;
+}
+
+[[gnu::noinline]] int64_t Runner::ExpiredAtOf(Workspace::Entry* entry) {
+  if (entry->cell != nullptr && (!entry->cell->has_value() || entry->cell->LiveAt(entry->view)))
+    return 0;
+  entry->Inflate();
+  return ExpiredAt(entry->object, entry->view);
 }
 
 [[gnu::noinline]] void Runner::AnnounceIfExpired(Workspace::Entry* entry) {

@@ -18,6 +18,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "cluster/api/run.h"
 #include "cluster/programs/in_place/copies.h"
@@ -109,6 +110,9 @@ class Runner {
  private:
   static constexpr size_t kMostGroupKeys = 16;
   static constexpr size_t kLowBits = 2048;
+  static constexpr uint32_t kNoEntry = UINT32_MAX;  // the command reads cells where they lie
+  // A larger reply needs a program, which counts its work.
+  static constexpr size_t kMostCellReplyBytes = 256 << 10;
   struct Taken : TakenKey {
     Position position;
     uint32_t later_uses = 0;  // while it has no record that could count them
@@ -122,6 +126,17 @@ class Runner {
   bool MayBeTaken(const Position& position) const { return taken_lows_[position.low % kLowBits]; }
   bool RunGroup(const CommandRun& run, size_t* ran);
   bool RunOther(const CommandRun& run, size_t* ran);
+  bool MayReadCells(const CommandRun::Command& command) const {
+    return reads_cells_ && command.way == CommandRun::Way::kGet && command.flags == 0;
+  }
+  bool ReadCells(const CommandRun& run, const CommandRun::Command& command);
+  ReplyWriter BeginReplyOfCells(const CommandRun::Command& command);
+  // nullptr is a miss.
+  void ReplyWithCell(const Cell* live, ReplyWriter reply);
+  // Takes the command's first key, unless the workspace has it. Sets `first_key_`.
+  bool TakeFirstKey(const CommandRun& run, size_t index);
+  // ExpiredAt of the stored object.
+  static int64_t ExpiredAtOf(Workspace::Entry* entry);
   bool MayUseAll(const ProgramCall& call);
   bool RunCall(const ProgramCall& call, uint64_t work, int64_t wall_ms);
   bool Take(const KeyRef& key, std::optional<size_t> command);
@@ -147,7 +162,10 @@ class Runner {
   std::vector<uint32_t> group_;  // for each command of the present group: the number of its key
   ProgramCall call_;
   ProgramOutcome outcome_;
+  Cell read_cell_;
+  std::vector<Position> read_places_;
   // Of the present run:
+  bool reads_cells_ = false;
   const NodeStep* step_ = nullptr;
   RunHost* host_ = nullptr;
   WriteHost* write_host_ = nullptr;

@@ -31,8 +31,8 @@ bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const ClientRea
       head->record_bytes > read.bound.bytes())
     return false;
   // The server runs the command on any other record, in slices if need be.
-  const bool is_small =
-      head->record_bytes <= ReadBatches::kMostRecordBytes && (head->hash == 0 || !encoded.empty());
+  const bool is_small = ReadBatches::Suits(head->record_bytes, encoded, read.bound, &cell_) &&
+                        (head->hash == 0 || !encoded.empty());
   StoredVersion version;
   if (!is_small && !replica.LoadSmall(key, &version)) return false;
   const ReadRepair::Found found{head->hash, is_small ? encoded : "",
@@ -42,9 +42,12 @@ bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const ClientRea
     if (read.may_wait) Wait(step.now, client, read);
     return read.may_wait;
   }
-  if (is_cache && !read.peeks) repair_->ShareUse(step, key.position, found);
-  if (is_small && TryReply(step, client, head->sequence, reply(encoded))) {
-    context_->counters.reads_by_siblings[0] += step.effects->replies.list.back().hits != 0 ? 1 : 0;
+  if (is_cache && !read.peeks && head->hash != 0) repair_->ShareUse(step, key.position, found);
+  const ProgramOutcome* const outcome = is_small ? reply(encoded) : nullptr;
+  if (ReadBatches::SuitsReply(outcome, encoded)) {
+    step.effects->replies.Add({client, head->sequence, 0, outcome->hits, outcome->misses},
+                              outcome->reply);
+    context_->counters.reads_by_siblings[0] += outcome->hits != 0 ? 1 : 0;
   } else {
     if (is_small && !replica.LoadSmall(key, &version)) return false;
     Object& object = AddReadAnswer(step, client, head->sequence).object;
@@ -56,18 +59,15 @@ bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const ClientRea
   return true;
 }
 
-// In a cache, another replica may have a key that this one lacks.
+// In a cache, another replica may have a key that this one lacks. That is not so if the last write
+// that this node has seen is a deletion, which then stands for the copy.
 bool LeasedReads::IsCovered(const Now& now, const KeyRef& key, const ReadRepair::Found& found) {
-  return found.hash != 0 && context_->FloorOf(key.position, found.hash, now) == 0 &&
-         context_->leases.CoversCopy(now, key.position.slot, found.hash,
-                                     [&] { return repair_->TimeOf(found); });
-}
-
-bool LeasedReads::TryReply(const NodeStep& step, uint64_t client, uint64_t after,
-                           const ProgramOutcome* outcome) {
-  if (outcome == nullptr || outcome->reply.size() > ReadBatches::kMostReplyBytes) return false;
-  step.effects->replies.Add({client, after, 0, outcome->hits, outcome->misses}, outcome->reply);
-  return true;
+  const uint64_t deleted = found.hash != 0 ? 0 : context_->replica.floors()->DeletedAt(key.position);
+  const uint64_t hash = found.hash != 0 ? found.hash : deleted;
+  return hash != 0 && context_->FloorOf(key.position, hash, now) == 0 &&
+         context_->leases.CoversCopy(now, key.position.slot, hash, [&] {
+           return deleted != 0 ? deleted : repair_->TimeOf(found);
+         });
 }
 
 void LeasedReads::Wait(const Now& now, uint64_t client, const ClientRead& read) {

@@ -45,13 +45,12 @@ class LeasedReads {
 
   bool IsCovered(const Now& now, const KeyRef& key, const ReadRepair::Found& found);
   void Wait(const Now& now, uint64_t client, const ClientRead& read);
-  static bool TryReply(const NodeStep& step, uint64_t client, uint64_t after,
-                       const ProgramOutcome* outcome);
 
   NodeContext* context_;
   OperationTable* operations_;
   ReadRepair* repair_;
   OpenReads* open_;
+  Cell cell_;
   std::vector<Waiting> waiting_;  // oldest first
 };
 

@@ -16,6 +16,7 @@ namespace cartwheel {
 namespace {
 
 constexpr uint8_t kBatchR = 2;
+constexpr size_t kMostBatchBytes = 384 << 10;
 
 // In a cache, a miss needs the floors of all replicas.
 bool VouchesForCopy(const NodeContext& context, const KeyRef& key, uint64_t hash, const Now& now) {
@@ -60,15 +61,19 @@ int64_t ReadBatches::DueUs(const Batch& batch) const {
 [[gnu::always_inline]] inline ReadBatches::Batch* ReadBatches::Add(const NodeStep& step,
                                                                    uint64_t client,
                                                                    const KeyRef& key, uint8_t r,
-                                                                   ReplyBound bound) {
+                                                                   ReplyBound bound, bool deletes) {
   const uint16_t slot = key.position.slot;
   Replica& replica = context_->replica;
   if (context_->ROf(r) != kBatchR) return nullptr;
   if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return nullptr;
   std::string_view object;
-  const size_t most = std::min(kMostRecordBytes, context_->options.large_value_bytes);
-  const auto head = replica.Head(key, &object);
-  if (!head || head->record_bytes + key.bytes.size() > most) return nullptr;
+  const auto head = replica.SmallHead(key, &object);
+  if (!head) return nullptr;
+  // A DEL sends its cell to the minter.
+  const size_t bytes = head->record_bytes + key.bytes.size();
+  if (bytes > context_->options.large_value_bytes ||
+      !(deletes ? bytes <= kMostRecordBytes : Suits(bytes, object, bound, &own_)))
+    return nullptr;
   // An open collection has no encoded object at hand.
   if (head->hash != 0 && object.empty()) return nullptr;
   if (replica.is_cache() && !VouchesForCopy(*context_, key, head->hash, step.now)) return nullptr;
@@ -88,27 +93,27 @@ int64_t ReadBatches::DueUs(const Batch& batch) const {
 
 bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r,
                          MakeReply reply, ReplyBound bound) {
-  Batch* const batch = Add(step, client, key, r, bound);
+  Batch* const batch = Add(step, client, key, r, bound, false);
   if (batch == nullptr) return false;
   Read& read = batch->reads.back();
   read.is_open_read = context_->MayLease(r);
   if (read.is_open_read) open_->AddAsking(key.position);
   const ProgramOutcome* const outcome = reply(batch->ObjectOf(read));
-  if (outcome != nullptr && outcome->reply.size() <= kMostReplyBytes) {
+  if (SuitsReply(outcome, {batch->bytes.data(), read.object_bytes})) {
     read.reply_bytes = static_cast<uint32_t>(outcome->reply.size());
     read.hits = static_cast<uint8_t>(outcome->hits);
     read.misses = static_cast<uint8_t>(outcome->misses);
     batch->bytes.append(outcome->reply);
   }
   context_->replica.Touch(key);
-  if (batch->reads.size() == kMostReads) Send(step, batch);
+  if (batch->reads.size() == kMostReads || batch->bytes.size() >= kMostBatchBytes) Send(step, batch);
   return true;
 }
 
 bool ReadBatches::TryAddDeletion(const NodeStep& step, uint64_t client, const KeyRef& key,
                                  uint8_t r, uint8_t w) {
   // It suits any bound, so it does not end the batches of the reads around it.
-  Batch* const batch = Add(step, client, key, r, unsent_bound_);
+  Batch* const batch = Add(step, client, key, r, unsent_bound_, true);
   if (batch == nullptr) return false;
   ++context_->counters.writes;
   batch->reads.back().deletes_with_w = context_->WOf(w);
@@ -148,7 +153,7 @@ ReadBatches::Batch* ReadBatches::BatchFor(const Now& now, uint16_t slot) {
 // A buffer that grows copies its values again, and takes fresh pages.
 void ReadBatches::KeepBuffersOf(Batch&& ended) {
   constexpr size_t kMostSpares = 8;
-  constexpr size_t kMostSpareBytes = 256 << 10;
+  constexpr size_t kMostSpareBytes = 2 * kMostBatchBytes;
   if (spares_.size() == kMostSpares || ended.bytes.capacity() > kMostSpareBytes) return;
   ended.reads.clear();
   ended.bytes.clear();

@@ -28,9 +28,18 @@ namespace cartwheel {
 class ReadBatches {
  public:
   static constexpr size_t kMostReads = 256;
+  // Of a record that travels in a batch, or that a command decodes at once.
   static constexpr size_t kMostRecordBytes = 4096;
+
+  // Whether a read may answer from this encoded record without an Operation. A cell stays encoded.
+  static bool Suits(size_t record_bytes, std::string_view object, ReplyBound bound, Cell* cell) {
+    return record_bytes <= kMostRecordBytes ||
+           (record_bytes <= bound.bytes() && !object.empty() && cell->Skim(object));
+  }
   // A command may show one element many times.
-  static constexpr size_t kMostReplyBytes = 4 * kMostRecordBytes;
+  static bool SuitsReply(const ProgramOutcome* outcome, std::string_view object) {
+    return outcome != nullptr && outcome->reply.size() <= object.size() + 3 * kMostRecordBytes;
+  }
 
   ReadBatches(NodeContext* context, OperationTable* operations, ReadQuorum* quorum,
               ReadRepair* repair, OpenReads* open, BatchedDeletions* deletions)
@@ -108,7 +117,8 @@ class ReadBatches {
   };
 
   int64_t DueUs(const Batch& batch) const;
-  Batch* Add(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r, ReplyBound bound);
+  Batch* Add(const NodeStep& step, uint64_t client, const KeyRef& key, uint8_t r, ReplyBound bound,
+             bool deletes);
   Batch* BatchFor(const Now& now, uint16_t slot);
   void KeepBuffersOf(Batch&& ended);
   void Send(const NodeStep& step, Batch* batch);
