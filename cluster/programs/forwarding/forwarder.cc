@@ -187,7 +187,7 @@ void Forwarder::RunHere(const NodeStep& step, ForwardedProgram* program) {
   head.request = program->id;
   head.sent_us = step.now.mono_us;
   head.placement = 0;
-  home_->Run(step, head, Bytes(program->call));
+  home_->RunOne(step, head, Bytes(program->call));
 }
 
 void Forwarder::SendTo(const NodeStep& step, ForwardedProgram* program, NodeId node) {
@@ -249,7 +249,7 @@ void Forwarder::RunForPeer(const NodeStep& step, ForwardedProgram* program) {
   const ProgramHead head = program->head;
   Bytes call = std::move(program->call);
   programs_->Free(program);
-  home_->Run(step, head, std::move(call));
+  home_->RunOne(step, head, std::move(call));
 }
 
 void Forwarder::StepAside(const NodeStep& step, ForwardedProgram* program) {

@@ -13,7 +13,7 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/programs/forwarding/program_table.h"
-#include "cluster/programs/home/home.h"
+#include "cluster/programs/home/batch_home.h"
 #include "cluster/programs/rounds/round_answers.h"
 #include "cluster/programs/shared/hand_over.h"
 #include "cluster/programs/waiting/lost_pops.h"
@@ -26,7 +26,7 @@ namespace cartwheel {
 class Forwarder {
  public:
   Forwarder(NodeContext* context, ProgramTable* programs, const HandOver* hand_over,
-            RoundAnswers* answers, Home* home, WaitingClients* clients, LostPops* lost_pops,
+            RoundAnswers* answers, BatchHome* home, WaitingClients* clients, LostPops* lost_pops,
             PopKeeper* keeper)
       : context_(context),
         programs_(programs),
@@ -146,7 +146,7 @@ class Forwarder {
   ProgramTable* programs_;
   const HandOver* hand_over_;
   RoundAnswers* answers_;
-  Home* home_;
+  BatchHome* home_;
   WaitingClients* clients_;
   LostPops* lost_pops_;
   PopKeeper* keeper_;

@@ -132,7 +132,7 @@ void PeerPrograms::Take(const NodeStep& step, NodeId from, const ProgramRequest&
                         (reaches || context_->StandInFor(home, slot, head.w) == context_->self()));
   const bool may_go = is_home ? hands_over || !hand_over_->holds() : reaches;
   if (is_home && may_go && last_kept_.empty())
-    return home_->Run(step, head, step.source.Keep(request.call));
+    return batch_home_->RunOne(step, head, step.source.Keep(request.call));
   const bool only_reads = OnlyReads(request.call, context_->options.programs);
   const Line line{from, slot, request.passed, only_reads};
   // The gate of a woken client may hold up the programs before it.
@@ -144,7 +144,7 @@ void PeerPrograms::Take(const NodeStep& step, NodeId from, const ProgramRequest&
       may_go && !MustFollow(head, earlier, follows_rounds, is_home ? context_->self() : home);
   if (is_home && goes) {
     if (last != last_kept_.end()) last_kept_.erase(last);
-    return home_->Run(step, head, step.source.Keep(request.call));
+    return batch_home_->RunOne(step, head, step.source.Keep(request.call));
   }
   head.passed = static_cast<uint8_t>(std::min(head.passed + 1, kMostPassed));
   ForwardedProgram* const program = programs_->Add(step, head, step.source.Keep(request.call));

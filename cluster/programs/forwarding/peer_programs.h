@@ -31,7 +31,7 @@ namespace cartwheel {
 class PeerPrograms {
  public:
   PeerPrograms(NodeContext* context, ProgramTable* programs, RoundLines* lines,
-               const HandOver* hand_over, IndirectProbe* hearsay, RoundAnswers* answers, Home* home,
+               const HandOver* hand_over, IndirectProbe* hearsay, RoundAnswers* answers,
                BatchHome* batch_home, Forwarder* forwarder)
       : context_(context),
         programs_(programs),
@@ -39,7 +39,6 @@ class PeerPrograms {
         hand_over_(hand_over),
         hearsay_(hearsay),
         answers_(answers),
-        home_(home),
         batch_home_(batch_home),
         forwarder_(forwarder) {}
 
@@ -80,7 +79,6 @@ class PeerPrograms {
   const HandOver* hand_over_;
   IndirectProbe* hearsay_;
   RoundAnswers* answers_;
-  Home* home_;
   BatchHome* batch_home_;
   Forwarder* forwarder_;
   std::vector<Held> held_;                     // programs that wait for PassOnHeld

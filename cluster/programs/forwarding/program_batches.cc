@@ -37,7 +37,7 @@ bool ProgramBatches::TryAdd(const NodeStep& step, uint64_t client, const Command
   if (command.NamesScript()) AddScriptName(run.WordsOf(command)[1], &batch->scripts);
   if (batch->items.size() == BatchRequest::kMostCommands || batch->commands.size() >= kMostBytes ||
       batch->scripts.size() == kMostScripts) {
-    Send(step, HashOfList(context_->ring->PreferenceList(slot)));
+    Send(step, GroupOfSlot(*context_, slot, batch->home));
   }
   return true;
 }
@@ -48,9 +48,12 @@ ProgramBatches::Batch* ProgramBatches::BatchFor(const NodeStep& step, uint16_t s
   if (!unsent_.empty() &&
       (unsent_.begin()->second.head.r != r || unsent_.begin()->second.head.w != w))
     SendAll(step);
-  const uint64_t list = HashOfList(context_->ring->PreferenceList(slot));
-  if (const auto found = unsent_.find(list); found != unsent_.end()) return &found->second;
   const NodeId home = context_->homes.Of(slot);
+  const uint64_t list = GroupOfSlot(*context_, slot, home);
+  if (const auto found = unsent_.find(list); found != unsent_.end()) {
+    if (found->second.home == home) return &found->second;
+    Send(step, list);
+  }
   const bool is_ready = home == context_->self()
                             ? !hand_over_->holds() && !context_->replica.disk().Full()
                             : context_->liveness.IsPrompt(home);

@@ -88,7 +88,7 @@ class ProgramBatches final : public OwnAnswers {
   const HandOver* hand_over_;
   Forwarder* forwarder_;
   BatchHome* home_;
-  std::map<uint64_t, Batch> unsent_;  // by HashOfList; all have the same quorums
+  std::map<uint64_t, Batch> unsent_;  // by GroupOfSlot; all have the same quorums
   Sent sent_;                         // an unfolded one stays until its programs have ended
   SentScripts sent_scripts_;
   int64_t due_us_ = kNoDeadline;  // no batch is due earlier

@@ -23,17 +23,79 @@ bool MayTakeLong(const Operation& op) {
 
 bool BatchHome::Run(const NodeStep& step, const ProgramHead& head, std::string_view commands) {
   const auto source = std::make_shared<const std::string>(commands);
-  const uint64_t list = HashOfList(context_->ring->PreferenceList(head.slot));
+  const uint64_t list = GroupOfSlot(*context_, head.slot, context_->self());
   CommandRun run = std::move(spare_);
   run.Clear();
   for (Reader in(*source); !in.done();) {
     if (run.commands.size() == BatchRequest::kMostCommands || !ReadCommand(&in, &run)) return false;
   }
   if (!Locate(&run, list)) return false;
+  Add(step, {head, source, step.now.mono_us}, list, std::move(run));
+  return true;
+}
+
+void BatchHome::RunOne(const NodeStep& step, const ProgramHead& head, Bytes&& call) {
+  const bool is_first_try = head.may_wait() && head.since == 0 && head.ticket.node == head.from;
+  if (is_first_try && call.size() <= CommandRun::kMostCommandBytes) {
+    auto source = std::make_shared<const std::string>(call.view());
+    const uint64_t list = GroupOfSlot(*context_, head.slot, context_->self());
+    spare_.Clear();
+    if (ReadPop(head, *source, &spare_) && Locate(&spare_, list) &&
+        spare_.commands[0].at.slot == head.slot && HasWork(spare_))
+      return Add(step, {head, std::move(source), step.now.mono_us}, list, std::exchange(spare_, {}));
+  }
+  home_->Run(step, head, std::move(call));
+}
+
+bool BatchHome::ReadPop(const ProgramHead& head, std::string_view call, CommandRun* run) const {
+  const NodeId self = context_->self();
+  if (head.passed != 0 || head.when_full || context_->ring->in_motion() ||
+      (head.placement != 0 && head.placement != context_->placement()) ||
+      context_->homes.Of(head.slot) != self || !context_->Replicates(head.slot, self))
+    return false;
+  ProgramCall pop;
+  if (!DecodeCall(call, &pop) || pop.commands.size() != 1 || pop.transaction || pop.no_touch ||
+      pop.imports || !pop.watched.empty() || !PopsOrWaits(*pop.commands[0].row))
+    return false;
+  const ProgramCall::Command& first = pop.commands[0];
+  run->words.assign(first.words.begin(), first.words.end());
+  run->commands.push_back({.row = first.row,
+                           .at = {},
+                           .db = first.db,
+                           .words = static_cast<uint32_t>(first.words.size()),
+                           .keys = KeysOf(*first.row, run->words),
+                           .resp = pop.resp,
+                           .flags = static_cast<uint8_t>(
+                               pop.wants_events ? CommandRun::kWantsEvents : 0)});
+  bool is_sound = run->commands[0].keys.count != 0;
+  pop.ForEachKey([&](const KeyName& key) { is_sound = is_sound && MayName(key.db, key.bytes); });
+  return is_sound;
+}
+
+// A pop that finds nothing makes the commands behind it leave the round.
+bool BatchHome::HasWork(const CommandRun& run) const {
+  const CommandRun::Command& pop = run.commands[0];
+  Replica& replica = context_->replica;
+  // The second key of a move is its destination.
+  const bool moves = pop.row->keys[1].first != 0;
+  bool has_work = false;
+  run.ForEachKey(pop, [&](std::string_view key) {
+    if (has_work || (moves && key != run.KeyOf(pop))) return;
+    const Position place = context_->Locate(pop.db, key).position;
+    if (replica.IsCold(place, Reach::kAll)) return;
+    auto found = replica.Look(place);
+    has_work = found && *found && (*found)->record.Head() && (*found)->record.Head()->has_value;
+  });
+  return has_work;
+}
+
+void BatchHome::Add(const NodeStep& step, Batched::Part part_of_run, uint64_t list, CommandRun run) {
+  const ProgramHead head = part_of_run.head;
+  const auto source = part_of_run.source;
   Operation* const op = RoundFor(step, head, list);
   Batched& batched = RoundOf(*op).batched;
   const auto part = static_cast<uint32_t>(batched.parts.size());
-  batched.parts.push_back({head, source, step.now.mono_us});
+  batched.parts.push_back(std::move(part_of_run));
   batched.bytes += source->size();
   const auto first_word = static_cast<uint32_t>(batched.run.words.size());
   batched.run.words.insert(batched.run.words.end(), run.words.begin(), run.words.end());
@@ -68,10 +130,9 @@ bool BatchHome::Run(const NodeStep& step, const ProgramHead& head, std::string_v
     own.request += index;
     if (own.name != 0) own.name += index;
     own.slot = run.commands[index].at.slot;
-    home_->Run(step, own, CallOf(run, run.commands[index]));
+    home_->Run(step, own, head.may_wait() ? Bytes(*source) : CallOf(run, run.commands[index]));
   }
   spare_ = std::move(run);
-  return true;
 }
 
 bool BatchHome::Locate(CommandRun* run, uint64_t list) const {
@@ -83,8 +144,8 @@ bool BatchHome::Locate(CommandRun* run, uint64_t list) const {
       command.at = before->at;
     } else {
       command.at = context_->Locate(command.db, key).position;
-      const Ring& ring = *context_->ring;
-      if (HashOfList(ring.PreferenceList(command.at.slot)) != list || ring.Moves(command.at.slot))
+      const uint16_t slot = command.at.slot;
+      if (GroupOfSlot(*context_, slot, context_->self()) != list || context_->ring->Moves(slot))
         return false;
     }
     if (command.keys.count > 1 && !run->StaysInSlot(command, context_->state->settings.keys))

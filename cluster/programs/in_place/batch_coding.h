@@ -20,6 +20,7 @@
 #include "base/coding.h"
 #include "base/feature.h"
 #include "cluster/api/run.h"
+#include "cluster/shared/known_ring.h"
 #include "cluster/api/types.h"
 #include "commands/program_call.h"
 
@@ -62,11 +63,17 @@ inline BatchReply ReadReply(Reader* in) {
   return {index, form == 1, form > 1, in->Byte(), in->Byte(), in->Bytes()};
 }
 
-// The slots of one batch have the same preference list, and so the same home and witnesses.
-inline uint64_t HashOfList(std::span<const NodeId> list) {
+// The slots of one batch have the same home, witnesses and fallbacks, and so the same result here.
+// If the first replica is that home, the order of the other replicas does not matter.
+inline uint64_t GroupOfSlot(const KnownRing& known, uint16_t slot, NodeId home) {
   constexpr uint64_t kOdd = 0x9e3779b97f4a7c15;
-  uint64_t hash = 0;
-  for (const NodeId node : list) hash = (hash ^ hash >> 32 ^ node) * kOdd;
+  const auto mixed = [](uint64_t hash, NodeId node) { return (hash ^ hash >> 32 ^ node) * kOdd; };
+  const auto list = known.ring->PreferenceList(slot);
+  const bool is_wide = list.front() == home && known.state->Has(Feature::kWideBatches);
+  const size_t unordered = is_wide ? known.ring->Replicas(slot).size() : 0;
+  uint64_t hash = mixed(0, list.front());
+  for (size_t i = 1; i < list.size(); ++i)
+    hash = i < unordered ? hash + mixed(mixed(0, list[i]), 0) : mixed(hash, list[i]);
   return hash;
 }
 

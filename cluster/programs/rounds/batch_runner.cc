@@ -47,15 +47,23 @@ bool BatchRunner::OnRan(ProgramOutcome* outcome) {
   Batched& batched = round_->batched;
   const Batched::Origin& origin = batched.origins[ran_];
   const CommandRun::Command& command = batched.run.commands[ran_];
+  Batched::Part& part = batched.parts[origin.part];
+  // It has left no trace, and runs again as a program that may wait.
+  if (part.head.may_wait() && !outcome->changed) return false;
   if (batched.has_more_keys) {
     round_->binds = round_->binds || parts_.runner->WroteSeveralKeys();
     if (!outcome->logged.empty()) round_->Log(step_, outcome);
     std::ranges::move(outcome->messages, std::back_inserter(batched.messages));
   }
-  AppendReply(origin.index, *outcome, !HasShortForm(command), &batched.replies);
-  batched.parts[origin.part].replies_end = batched.replies.size();
-  if (has_receipts_)
+  if (has_receipts_ || part.head.may_wait())
     round_->AddReceipt(batched.NameOf(ran_), command.Has(CommandRun::kKeepsOrder), *outcome);
+  if (part.head.may_wait()) {
+    CODE_PROBE(parts_.context, "programs/pop-runs-in-batched-round");
+    part.popped = std::make_unique<ProgramOutcome>(std::move(*outcome));
+  } else {
+    AppendReply(origin.index, *outcome, !HasShortForm(command), &batched.replies);
+    part.replies_end = batched.replies.size();
+  }
   ++ran_;
   return batched.replies.size() < kMostBytes && round_->writes.size() < kMostBytes;
 }

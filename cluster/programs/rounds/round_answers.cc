@@ -91,17 +91,7 @@ void RoundAnswers::Release(const NodeStep& step, std::vector<uint64_t> rounds) {
 void RoundAnswers::AnswerBatches(const NodeStep& step, const Operation& op) {
   const Round& round = RoundOf(op);
   if (round.doomed) {
-    return round.ForEachBatched([&](const ProgramHead& head) {
-      Respond(step, head.from,
-              {.request = head.request,
-               .status = ProgramStatus::kNoQuorum,
-               .which = 'W',
-               .needed = op.w,
-               .answered = op.write.answered(),
-               .outcome = {},
-               .slot = head.slot},
-              op.after);
-    });
+    return round.ForEachBatched([&](const ProgramHead& head) { AnswerProgram(step, op, head, {}); });
   }
   if (!round.batched.messages.empty()) {
     ProgramOutcome of_all;
@@ -110,6 +100,7 @@ void RoundAnswers::AnswerBatches(const NodeStep& step, const Operation& op) {
   }
   size_t begin = 0;
   for (const Batched::Part& part : round.batched.parts) {
+    if (part.popped) AnswerProgram(step, op, part.head, std::move(*part.popped));
     if (part.replies_end == 0) continue;
     const std::string_view replies =
         std::string_view(round.batched.replies).substr(begin, part.replies_end - begin);
@@ -141,17 +132,23 @@ void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
         context_->expired_events.PublishOwn(step, key, name, event_class);
       }
     }
-    ProgramResponse response{.request = entry.request,
-                             .status = doomed ? ProgramStatus::kNoQuorum : ProgramStatus::kDone,
-                             .which = 'W',
-                             .needed = op->w,
-                             .answered = op->write.answered(),
-                             .sloppy = op->sloppy,
-                             .outcome = std::move(entry.outcome),
-                             .home = context_->other_sites != nullptr ? context_->self() : 0,
-                             .slot = entry.slot};
-    Respond(step, entry.from, std::move(response), op->after);
+    AnswerProgram(step, *op, entry, std::move(entry.outcome));
   }
+}
+
+void RoundAnswers::AnswerProgram(const NodeStep& step, const Operation& op, const ProgramHead& head,
+                                 ProgramOutcome&& outcome) {
+  const bool doomed = RoundOf(op).doomed;
+  ProgramResponse response{.request = head.request,
+                           .status = doomed ? ProgramStatus::kNoQuorum : ProgramStatus::kDone,
+                           .which = 'W',
+                           .needed = op.w,
+                           .answered = op.write.answered(),
+                           .sloppy = op.sloppy,
+                           .outcome = std::move(outcome),
+                           .home = context_->other_sites != nullptr ? context_->self() : 0,
+                           .slot = head.slot};
+  Respond(step, head.from, std::move(response), op.after);
 }
 
 void RoundAnswers::RefuseAll(const NodeStep& step, Operation* op, const ProgramResponse& refusal) {

@@ -84,6 +84,8 @@ class RoundAnswers {
 
  private:
   void Release(const NodeStep& step, std::vector<uint64_t> rounds);
+  void AnswerProgram(const NodeStep& step, const Operation& op, const ProgramHead& head,
+                     ProgramOutcome&& outcome);
   void AnswerBatches(const NodeStep& step, const Operation& op);
   void AnswerRound(const NodeStep& step, Operation* op);
 

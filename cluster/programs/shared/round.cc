@@ -44,7 +44,8 @@ bool Round::AllHave(CommandFlag flag) const {
 bool Round::Entry::Peeks() const { return cartwheel::Peeks(call); }
 
 bool Round::HasTickets() const {
-  return std::ranges::any_of(entries, [](const Entry& entry) { return entry.ticket.number != 0; });
+  return std::ranges::any_of(entries, &ProgramHead::may_wait) ||
+         std::ranges::any_of(batched.parts, &ProgramHead::may_wait, &Batched::Part::head);
 }
 
 bool Round::HasProgramOf(NodeId sender, uint16_t slot) const {
@@ -171,9 +172,12 @@ void Round::Unfold() {
 
 void Round::UnfoldFrom(size_t first) {
   for (size_t i = first; i < batched.size(); ++i) {
-    Entry& entry = entries.emplace_back(
-        Entry{batched.HeadOf(i), CallOf(batched.run, batched.run.commands[i])});
-    entry.joined_us = batched.parts[batched.origins[i].part].joined_us;
+    Batched::Part& part = batched.parts[batched.origins[i].part];
+    Entry& entry = entries.emplace_back(Entry{
+        batched.HeadOf(i),
+        part.head.may_wait() ? Bytes(*part.source) : CallOf(batched.run, batched.run.commands[i])});
+    entry.joined_us = part.joined_us;
+    part.popped.reset();
     CHECK(entry.Decode());
   }
   batched.origins.resize(first);

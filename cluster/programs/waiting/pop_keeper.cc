@@ -33,31 +33,42 @@ Key AnyKeyOf(std::string_view encoded) {
   return key;
 }
 
-// If another node has passed the program on, that node keeps the pop.
-bool IsPopToKeep(const Round::Entry& entry) {
-  return entry.ticket.node == entry.from && entry.name != 0 && entry.outcome.changed &&
-         TakesElementsAway(entry.call);
+// Calls visit(head, call, reply, joined_us). If another node has passed a program on, that node
+// keeps the pop.
+template <typename Visit>
+void ForEachPopToKeep(const Round& round, const Visit& visit) {
+  const auto is_direct = [](const ProgramHead& head) {
+    return head.ticket.node == head.from && head.name != 0;
+  };
+  for (const Round::Entry& entry : round.entries) {
+    if (is_direct(entry) && entry.outcome.changed && TakesElementsAway(entry.call))
+      visit(entry, entry.bytes, entry.outcome.reply, entry.joined_us);
+  }
+  for (const Batched::Part& part : round.batched.parts) {
+    if (part.popped && is_direct(part.head) && TakesElementsAway(*part.source))
+      visit(part.head, *part.source, part.popped->reply, part.joined_us);
+  }
 }
 
 }  // namespace
 
 void PopKeeper::ListOwnPops(Round* round) const {
-  for (const Round::Entry& entry : round->entries) {
-    const std::string& reply = entry.outcome.reply;
-    if (entry.from != context_->self() || !IsPopToKeep(entry) ||
-        round->pops.size() + entry.bytes.size() + reply.size() > kMostRoundBytes)
-      continue;
-    PutFixed64(&round->pops, entry.name);
-    PutBytes(&round->pops, entry.bytes);
+  ForEachPopToKeep(*round, [&](const ProgramHead& head, std::string_view call,
+                               std::string_view reply, int64_t /*joined_us*/) {
+    if (head.from != context_->self() ||
+        round->pops.size() + call.size() + reply.size() > kMostRoundBytes)
+      return;
+    PutFixed64(&round->pops, head.name);
+    PutBytes(&round->pops, call);
     PutBytes(&round->pops, reply);
-  }
+  });
 }
 
 void PopKeeper::KeepRound(const Round& round, const Now& now) {
-  for (const Round::Entry& entry : round.entries) {
-    if (entry.from != context_->self() && IsPopToKeep(entry))
-      Keep(entry.from, entry.name, entry.bytes, entry.outcome.reply, entry.joined_us, now);
-  }
+  ForEachPopToKeep(round, [&](const ProgramHead& head, std::string_view call,
+                              std::string_view reply, int64_t joined_us) {
+    if (head.from != context_->self()) Keep(head.from, head.name, call, reply, joined_us, now);
+  });
 }
 
 void PopKeeper::Keep(NodeId coordinator, uint64_t name, std::string_view call,

@@ -62,8 +62,11 @@ void WriteBatches::Add(const NodeStep& step, uint64_t client, const Position& po
   constexpr size_t kUsualPuts = 16;
   constexpr size_t kUsualBytes = 1000;
   const auto replicas = context_->ring->Replicas(position.slot);
-  const auto [unsent, is_new] = unsent_.try_emplace(
-      {NodeList(replicas.begin(), replicas.end()), w, deletes_since_us.has_value()});
+  NodeList nodes(replicas.begin(), replicas.end());
+  // Only the minter has a part of its own.
+  if (nodes.size() == 3 && nodes[1] > nodes[2]) std::swap(nodes[1], nodes[2]);
+  const auto [unsent, is_new] =
+      unsent_.try_emplace({std::move(nodes), w, deletes_since_us.has_value()});
   Batch& batch = unsent->second;
   if (is_new) {
     batch.w = w;
