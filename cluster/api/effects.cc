@@ -8,7 +8,11 @@ constexpr size_t kKeptFrameBytes = 1 << 20;
 }  // namespace
 
 void Outbox::Add(NodeId to, bool response, uint64_t after, std::string_view frame) {
-  sends.push_back({to, after, response, false, false, frames.size(), frame.size()});
+  sends.push_back({.to = to,
+                   .after = after,
+                   .response = response,
+                   .begin = frames.size(),
+                   .bytes = frame.size()});
   frames.append(frame);
 }
 

@@ -29,6 +29,7 @@ struct Send {
   bool response = false;  // use the request's connection instead of our own link
   bool synced = false;    // `after` must be on the disk, whatever the fsync policy
   bool large = false;     // `begin` is an index into Outbox::large_frames
+  bool lazy = false;      // only until Node::EndTurn (cluster/shared/lazy_frames.h)
   size_t begin = 0;       // the offset of the frame in Outbox::frames
   size_t bytes = 0;
 };

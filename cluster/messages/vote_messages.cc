@@ -18,7 +18,7 @@ bool Layout(auto& frame, Is<VoteRequest> auto& m) {
       .Number(m.epoch)
       .Number(m.placement)
       .Sent(m.stamp)
-      .Flags(m.is_confirmed, m.reserves, m.is_void, m.only_claims, m.peeks)
+      .Flags(m.is_confirmed, m.reserves, m.is_void, m.only_claims, m.peeks, m.is_lazy)
       .Micros(m.names_age_us);
   const bool is_sound =
       !frame.GoesOn(m.transaction.id != 0) || TransactionPart(frame, m.transaction);

@@ -43,6 +43,7 @@ struct VoteRequest {
   bool is_void = false;         // it takes another round back
   bool only_claims = false;     // it has no writes. After a yes, the keys wait for them.
   bool peeks = false;           // it counts as no use of the keys
+  bool is_lazy = false;         // no client waits for this peer, so its yes may be lazy too
   int64_t names_age_us = 0;     // of the oldest name
   std::string_view names = {};  // for Witness::Note
   std::string_view bases = {};  // a BaseOfKey for each key that the round has used

@@ -244,12 +244,16 @@ void Node::EndTurn(const Now& now, Effects* effects) {
   parts_->reporter.Flush(step);
   parts_->coordinator.keeper().EndTurn(step);
   if (parts_->sites.is_in_use()) parts_->sites.Collect(step);
-  parts_->context.work_sum.EndTurn(now.mono_us);
+  NodeContext& context = parts_->context;
+  context.work_sum.EndTurn(now.mono_us);
+  context.lazy_frames.EndTurn(now.mono_us, &effects->outbox);
+  context.applied_in_last_turn = context.replica.disk().sequences().applied;
 }
 
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
 
 bool Node::MayEnd() const {
+  if (!parts_->context.lazy_frames.empty()) return false;
   if (!cluster().serves()) return true;
   // A node that has left its ring must settle its pops, too. Otherwise their elements go back.
   if (!parts_->coordinator.keeper().HasToldAll() || !parts_->strict.MayEnd()) return false;
@@ -280,7 +284,8 @@ NodeServices Node::services() const {
 int64_t Node::NextDeadline() const {
   const int64_t always =
       Earliest(parts_->membership.NextDeadline(), parts_->context.slicer.NextDeadline(),
-               parts_->survey.NextDeadline(), parts_->syncs.NextDeadline());
+               parts_->survey.NextDeadline(), parts_->syncs.NextDeadline(),
+               parts_->context.lazy_frames.NextDeadline());
   if (!cluster().serves()) return always;
   const int64_t serving =
       Earliest(always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),

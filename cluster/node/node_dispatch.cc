@@ -273,6 +273,7 @@ void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
 
 void NodeParts::Dispatch(const NodeStep& step, const Ending&) {
   coordinator.waiting_clients().EndAll();
+  context.lazy_frames.PauseUntil(INT64_MAX);
   context.slicer.End();
   context.leases.GiveBack(step);
   strict.OnEnding(step);

@@ -72,7 +72,6 @@ void NodeParts::AdoptState(const NodeStep& step) {
   context.grants.OnState(step.now);
   context.leases.Forget(step.now);
   sites.OnState(step);
-  FollowSolitude(step.now);
   strict.OnState(step);
   if (moved && context.replica.is_cache()) MoveCache(step, before ? &*before : nullptr);
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
@@ -82,6 +81,7 @@ void NodeParts::AdoptState(const NodeStep& step) {
   const bool has_joined = membership.TakeJoined();
   context.users.OnState(step, has_joined);
   context.forgetting.OnState(step.now, has_joined, step.effects);
+  FollowSolitude(step.now);
   settings_guard.OnState(step.now);
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
   for (ClientOp& op : strict.TakeReleased()) {
@@ -98,8 +98,9 @@ void NodeParts::FollowSolitude(const Now& now) {
   // A removed member may go on sending for a while.
   Erasing* const erasing = context.replica.erasing();
   erasing->SetAlone(is_only, now.mono_us + kFarewellUs + context.timeouts.OldestDataUs());
-  // A copy of the directory from before an erasure is an old copy for all later members.
-  const int64_t erased_ms = erasing->TakeLatestMs();
+  // A copy of the directory from before an erasure is an old copy for all later members. If this
+  // is such a copy, Forgetting has said so by now.
+  const int64_t erased_ms = is_only ? 0 : erasing->TakeLatestMs();
   if (erased_ms == 0 || !whole.Has(Feature::kToldForgetting)) return;
   context.forgetting.OnPoll(now, erased_ms);
   context.forgetting.OnDropped(erased_ms);

@@ -9,6 +9,12 @@
 
 namespace cartwheel {
 
+// A client that waits for copies once will do so again.
+void SyncSurvey::ExpectWaits(const NodeStep& step) {
+  constexpr int64_t kPromptUs = 60'000'000;
+  context_->lazy_frames.PauseUntil(step.now.mono_us + kPromptUs);
+}
+
 std::optional<SyncReport> SyncSurvey::ReportHere(std::span<const KeyRef> keys,
                                                  std::span<const uint16_t> slots) {
   Replica& replica = context_->replica;
@@ -31,6 +37,7 @@ std::optional<SyncReport> SyncSurvey::ReportHere(std::span<const KeyRef> keys,
 }
 
 void SyncSurvey::Start(const NodeStep& step, uint64_t client, const SyncOperation& operation) {
+  ExpectWaits(step);
   std::vector<KeyRef> keys;
   std::string encoded_keys;
   for (const Key& key : operation.keys) {
@@ -57,6 +64,7 @@ void SyncSurvey::Start(const NodeStep& step, uint64_t client, const SyncOperatio
 }
 
 void SyncSurvey::OnRequest(const NodeStep& step, NodeId from, const SyncRequest& request) {
+  ExpectWaits(step);
   bool is_sound = true;
   std::vector<KeyRef> keys;
   std::vector<Position> places;

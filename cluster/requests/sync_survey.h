@@ -31,6 +31,7 @@ class SyncSurvey {
     SyncAnswer answer = {};
   };
 
+  void ExpectWaits(const NodeStep& step);
   // Nothing if a record cannot be read.
   std::optional<SyncReport> ReportHere(std::span<const KeyRef> keys,
                                        std::span<const uint16_t> slots);

@@ -27,6 +27,7 @@
 #include "cluster/shared/key_holds.h"
 #include "cluster/shared/key_questions.h"
 #include "cluster/shared/known_ring.h"
+#include "cluster/shared/lazy_frames.h"
 #include "cluster/shared/liveness.h"
 #include "cluster/shared/load_gauge.h"
 #include "cluster/shared/local_writes.h"
@@ -98,6 +99,7 @@ struct NodeContext : KnownRing, HigherParts {
   Replica replica;
   KeyHolds holds;
   Waits waits{&options, &replica, &holds, &counters};
+  LazyFrames lazy_frames;
   Transit transit;
   RingClock ring_clock;
   LoadGauge load;
@@ -117,6 +119,7 @@ struct NodeContext : KnownRing, HigherParts {
   TransactionGate transaction_gate;
   // This node has heard of a change. The members may need until then to decide it.
   int64_t undecided_until_us = 0;
+  uint64_t applied_in_last_turn = 0;         // the engine's sequence at that turn's end
   std::function<int64_t()> unsent_since_us;  // UnsentSince
   Forgetting forgetting{&options, &timeouts, this};
 

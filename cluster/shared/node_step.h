@@ -41,6 +41,8 @@ struct NodeStep {
   void RespondSynced(NodeId to, const Message& message, uint64_t after) const {
     Add({.to = to, .after = after, .response = true, .synced = true}, message);
   }
+  // Says whether the last frame may wait for another one.
+  void SetLazy(bool is_lazy) const { effects->outbox.sends.back().lazy = is_lazy; }
 
   // The same with the message's body, a Rope or Bytes. The frame shares its large parts.
   template <typename Message, typename Body>

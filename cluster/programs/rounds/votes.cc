@@ -11,6 +11,7 @@
 #include "cluster/programs/in_place/script_output.h"
 #include "cluster/programs/shared/electorate.h"
 #include "cluster/quorum/operations/candidates.h"
+#include "cluster/quorum/operations/partners.h"
 #include "cluster/quorum/writes/holder_waits.h"
 
 namespace cartwheel {
@@ -63,6 +64,9 @@ Tally Votes::Begin(const NodeStep& step, Operation* op) {
   NodeList peers = voters.Peers([&](NodeId node) { return liveness.IsPrompt(node); });
   if (round.ballot.is_wide ? !voters.AreEnough(peers) : peers.empty())
     peers = voters.Peers([&](NodeId node) { return liveness.IsAlive(node); });
+  // A round that may bring a peer its bases, or that has lost before, waits for nobody's timer.
+  if (!is_part && !round.ballot.is_wide && !round.ballot.is_confirmed && peers.size() == 2)
+    round.ballot.lazy = LazyReplica(*context_, op->slot(), op->w);
   Ask(step, op, peers);
   return Tally::kOpen;
 }
@@ -76,7 +80,7 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
   auto& sends = step.effects->outbox.sends;
   for (const NodeId peer : peers) {
     op->asked.push_back({.node = peer});
-    if (peer != peers.front()) {  // all get the same frame
+    if (peer != peers.front() && round.ballot.lazy == 0) {  // all get the same frame
       sends.push_back(sends.back());
       sends.back().to = peer;
       continue;
@@ -93,6 +97,7 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
             .reserves = round.ballot.losses != 0,
             .only_claims = claims,
             .peeks = round.AnyPeeks(),
+            .is_lazy = peer == round.ballot.lazy,
             .names_age_us =
                 names.empty() ? 0 : std::max<int64_t>(step.now.mono_us - round.OldestNameUs(), 0),
             .names = names,
@@ -102,6 +107,7 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
             .transaction =
                 round.entries.empty() ? TransactionHead() : round.entries[0].transaction},
         claims ? none : round.writes);
+    step.SetLazy(peer == round.ballot.lazy);
   }
   op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs() + op->transfer_us;
   operations_->Schedule(*op);
@@ -174,15 +180,25 @@ Tally Votes::AddYes(const NodeStep& step, Operation* op, NodeId from, const Vote
     ballot.yeses.push_back({from, std::string(yes.lacked), std::string(yes.holders)});
   }
   if (RoundOf(*op).transaction() != 0) return CountPromises(step, op);
+  if (!yes.lacked.empty()) Hurry(step, op);
   if (!ballot.is_wide) return Win(step, op);
   const bool has_won =
       !ballot.claims && Electorate(*context_, op->slot()).AreEnough(ballot.Agreeing());
   return has_won ? Win(step, op) : Count(step, op);
 }
 
+// A ping takes the lazy request along, and its pong the answer.
+void Votes::Hurry(const NodeStep& step, Operation* op) {
+  const NodeId lazy = std::exchange(RoundOf(*op).ballot.lazy, 0);
+  if (lazy == 0 || !IsOpen(*op, lazy)) return;
+  CODE_PROBE(context_, "programs/vote-lazy-peer-hurried");
+  step.Request(lazy, context_->MakePing(step.now));
+}
+
 // The round has not won so far.
 Tally Votes::Count(const NodeStep& step, Operation* op) {
   const Round& round = RoundOf(*op);
+  Hurry(step, op);
   if (round.transaction() != 0) return CountPromises(step, op);
   if (round.ballot.is_wide) return CountWide(step, op);
   const Liveness& liveness = context_->liveness;

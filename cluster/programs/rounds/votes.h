@@ -67,6 +67,7 @@ class Votes {
   // Whether the peer's answer may still come.
   static bool IsOpen(const Operation& op, NodeId peer);
   void Ask(const NodeStep& step, Operation* op, const NodeList& peers);
+  void Hurry(const NodeStep& step, Operation* op);
   Tally Count(const NodeStep& step, Operation* op);
   Tally AddYes(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& yes);
   // These two are in wide_votes.cc.

@@ -38,6 +38,7 @@ struct RoundBallot {
   bool claims = false;       // the peers are asked only to keep the keys free
   bool met_news = false;     // a peer has a write or a denial that the round must heed
   bool is_prepared = false;  // it is a part of a transaction, and awaits only the decision
+  NodeId lazy = 0;           // this peer's request and answer may still wait for other frames
   std::vector<Yes> yeses;
   NodeList refusers;
   bool met_hold = false;
@@ -56,6 +57,7 @@ struct RoundBallot {
     refusers.clear();
     yeses.clear();
     claims = met_news = met_hold = has_offer = is_prepared = false;
+    lazy = 0;
     denied.clear();
     said.logged.clear();
     voiding.reset();

@@ -83,6 +83,7 @@ bool Voter::Answer(const NodeStep& step, NodeId from, const VoteRequest& request
   response.denied = denied;
   response.holders = context_->grants.HoldersOf(step.now, places_, &Position::slot);
   step.Respond(from, response, stored.after ? std::max(*stored.after, after_) : 0);
+  step.SetLazy(request.is_lazy && response.vote == Vote::kYes && lacked.empty());
   return stored.after.has_value();
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/leases/held_leases.h"
 #include "cluster/messages/asked_key.h"
 #include "cluster/quorum/operations/client_answers.h"
+#include "cluster/quorum/operations/partners.h"
 
 namespace cartwheel {
 namespace {
@@ -106,7 +107,8 @@ bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const KeyRef& ke
     batch->bytes.append(outcome->reply);
   }
   context_->replica.Touch(key);
-  if (batch->reads.size() == kMostReads || batch->bytes.size() >= kMostBatchBytes) Send(step, batch);
+  if (batch->reads.size() == kMostReads || batch->bytes.size() >= kMostBatchBytes)
+    Send(step, batch);
   return true;
 }
 
@@ -124,20 +126,17 @@ bool ReadBatches::TryAddDeletion(const NodeStep& step, uint64_t client, const Ke
 // Chooses the peer that ReadQuorum would ask. So a client's reads of one key reach the same
 // replicas in their order, and a later read never finds an older version.
 ReadBatches::Batch* ReadBatches::BatchFor(const Now& now, uint16_t slot) {
-  const auto replicas = context_->ring->Replicas(slot);
-  const auto peer = std::ranges::find_if(replicas, [this](NodeId node) {
-    return node != context_->self() && context_->liveness.IsPrompt(node);
-  });
-  if (peer == replicas.end()) return nullptr;
+  const NodeId peer = PartnerOfReads(*context_, slot);
+  if (peer == 0) return nullptr;
   auto batch = batches_.rbegin();
   for (size_t left = unsent_; left > 0; ++batch) {
     if (batch->request != 0) continue;
-    if (batch->peer == *peer) return &*batch;
+    if (batch->peer == peer) return &*batch;
     --left;
   }
   ++unsent_;
   Batch& begun = batches_.emplace_back();
-  begun.peer = *peer;
+  begun.peer = peer;
   begun.started = now;
   begun.asked_us = now.mono_us;
   begun.bound = unsent_bound_;
@@ -340,8 +339,11 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
   absl::InlinedVector<Position, ReadBatches::kMostReads> places;
   Replica& replica = context->replica;
   // A version that is cold, or not stored yet, gets its own response, so that the others need not
-  // wait.
-  const Sequences reached = replica.disk().sequences();
+  // wait. But the end of this turn costs no time.
+  Sequences reached = replica.disk().sequences();
+  const bool awaits_turn = context->options.stores_in_turn && reached.stored < reached.applied &&
+                           reached.stored >= context->applied_in_last_turn;
+  if (awaits_turn) reached.stored = reached.applied;
   const bool trusts_sums = request.has_sums && reached.stored == reached.applied &&
                            !context->options.programs.in_memory && !replica.is_cache();
   std::string same;
@@ -383,7 +385,8 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
     replica.Touch(key);
   }
   out.Flush();
-  step.Respond(from, SameResponse{request.request, context->placement(), same, others});
+  step.Respond(from, SameResponse{request.request, context->placement(), same, others},
+               awaits_turn ? reached.applied : 0);
   for (const auto& [key, have, i, is_answered] : asked) {
     if (is_answered) continue;
     // This step has no frame of its own.

@@ -7,6 +7,7 @@
 #include "cluster/links/pulls.h"
 #include "cluster/messages/asked_key.h"
 #include "cluster/quorum/operations/candidates.h"
+#include "cluster/quorum/operations/partners.h"
 
 namespace cartwheel {
 namespace {
@@ -140,6 +141,9 @@ ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
 NodeId ReadQuorum::NextReader(const Operation& op) const {
   if (op.asked.empty() && ReadsFromAfar(*context_, op)) {
     if (const NodeId node = PromptReplicaInZone(*context_, op.slot()); node != 0) return node;
+  }
+  if (!op.is_round() && op.asked.size() == 1 && op.asked[0].node == context_->self()) {
+    if (const NodeId node = PartnerOfReads(*context_, op.slot()); node != 0) return node;
   }
   const NodeId next = NextCandidate(*context_, op, true);
   if (context_->ring->Replicas(op.slot()).size() >= op.r) return next;

@@ -98,6 +98,7 @@ void ReadRepair::Compare(const NodeStep& step, const KeyRef& key, uint64_t hash,
                                       .db = key.db,
                                       .key = key.bytes,
                                       .slot = key.position.slot});
+  sender.SetLazy(true);
 }
 
 void ReadRepair::CompareUnasked(const NodeStep& step, const KeyRef& key, const Found& found,

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "cluster/leases/grants.h"
+#include "cluster/quorum/operations/partners.h"
 #include "cluster/quorum/writes/batch_minter.h"
 #include "cluster/quorum/writes/holder_waits.h"
 #include "cluster/quorum/writes/put_checks.h"
@@ -292,19 +293,21 @@ void WriteBatches::SendInPlaceOfMinter(const NodeStep& step, Batch* batch) {
 void WriteBatches::SendWrites(const NodeStep& step, const Batch& batch) {
   auto& sends = step.effects->outbox.sends;
   bool has_frame = false;
+  const NodeId lazy = LazyReplica(*context_, batch.items.front().position.slot, batch.w);
   for (const NodeId node : batch.replicas) {
     if (batch.write.HasStored(node)) continue;
     if (std::exchange(has_frame, true)) {  // all get the same frame
       sends.push_back(sends.back());
       sends.back().to = node;
-      continue;
+    } else {
+      step.Request(node, WritesRequest{.request = batch.WritesId(),
+                                       .epoch = context_->epoch(),
+                                       .stamp = context_->StampOf(step.now),
+                                       .writes = batch.writes,
+                                       .slot = batch.items.front().position.slot,
+                                       .is_plain = !batch.deletes});
     }
-    step.Request(node, WritesRequest{.request = batch.WritesId(),
-                                     .epoch = context_->epoch(),
-                                     .stamp = context_->StampOf(step.now),
-                                     .writes = batch.writes,
-                                     .slot = batch.items.front().position.slot,
-                                     .is_plain = !batch.deletes});
+    step.SetLazy(lazy != 0 && (node == lazy || batch.write.Enough(batch.replicas)));
   }
 }
 

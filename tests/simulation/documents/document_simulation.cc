@@ -179,7 +179,7 @@ void DocumentRun::AwaitRest() {
   constexpr int64_t kPatienceUs = 180 * kSecond;
   const int64_t until_us = world_.now_us() + kPatienceUs;
   // Elements that await a lost root stay as long as a tombstone.
-  AwaitCalm(kPatienceUs + shape_.tombstone_min_age_ms * kMs, [&] {
+  AwaitCalm(kPatienceUs + shape_.LeastTombstoneAgeUs(), [&] {
     if (world_.now_us() > until_us) FailIf(WhyRestless(false));
     return WhyRestless(true);
   });

@@ -62,7 +62,7 @@ void WatchClients::AddWatch() {
 bool WatchClients::MayLackTombstone(const Watch& watch, const Span& exec) const {
   if (IsLiveVersion(watch.version.value_or(0))) return false;
   return plot_.Has(FaultKind::kClockJump) || plot_.Has(FaultKind::kClockDrift) ||
-         exec.ended_us - watch.began_us > plot_.world.tombstone_min_age_ms * kMs / 2;
+         exec.ended_us - watch.began_us > plot_.world.LeastTombstoneAgeUs() / 2;
 }
 
 void WatchClients::AddExec(const std::shared_ptr<Watch>& watch) {

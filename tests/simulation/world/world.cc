@@ -81,6 +81,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     if (options.max_read_us > 0) o.parts_from_bytes = kTinyPartsBytes;
     o.chunks_from_bytes = options.chunks_from_bytes;
     o.programs = options.programs;
+    o.stores_in_turn = options.sync != SyncPolicy::kAlways;
     o.evicts = options.evicts;
     o.mode = options.mode;
     o.shares_users = options.shares_users;

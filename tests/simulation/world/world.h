@@ -74,8 +74,11 @@ struct WorldOptions {
   SyncPolicy sync = SyncPolicy::kEverySecond;
   int64_t min_latency_us = 100;
   int64_t max_latency_us = 1500;
-  int64_t max_sync_us = 2000;  // how long a disk takes to sync
-  int64_t tombstone_min_age_ms = 600'000;
+  int64_t max_sync_us = 2000;        // how long a disk takes to sync
+  int64_t tombstone_min_age_ms = 0;  // as in NodeOptions
+  int64_t LeastTombstoneAgeUs() const {
+    return (tombstone_min_age_ms != 0 ? tombstone_min_age_ms : 30'000) * 1000;
+  }
   uint64_t transfer_rate_bytes = 64ULL << 20;
   size_t large_value_bytes = MemoryWanted::kLeastBytes;
   size_t chunks_from_bytes = NodeOptions().chunks_from_bytes;
@@ -208,7 +211,7 @@ class World {
   SimClock& clock(int node) { return at(node).clock; }
   // Plans the node's tick again. Call it after changing the node's clock.
   void ClockChanged(int node) { PlanTick(node); }
-  int64_t tombstone_min_age_us() const { return options_.tombstone_min_age_ms * 1000; }
+  int64_t tombstone_min_age_us() const { return options_.LeastTombstoneAgeUs(); }
   // Copies the node's disk. A crash with Loss::kSinceCopy restores the node's directory from it.
   void CopyDisk(int node);
   // Returns the images of the copies that the node kept for others and has now lost.
