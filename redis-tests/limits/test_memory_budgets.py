@@ -45,7 +45,7 @@ class Tombstones(unittest.TestCase):
         for number in range(1000, 1020):
             self.assertLessEqual(errors_of(client, self.jobs(number)), self.FULL)
         self.assertEqual(client.pipeline([("DEL", key) for key in range(100)]), [1] * 100)
-        wait_until(lambda: any("`tombstone-min-age` (600 s)" in node.log() for node in ring.nodes))
+        wait_until(lambda: any("`tombstone-min-age` (30 s)" in node.log() for node in ring.nodes))
 
     def test_a_ring_that_they_fill_refuses_only_values(self):
         self.fill(self.enterContext(Cluster(3, engine="memory", maxmemory="8mb")))

@@ -26,7 +26,9 @@ LIBRARY = "#!lua name=first\nredis.register_function('first', function(_, all) r
 MOST_WORDS = 6  # of a command that takes any number, the lists have the counts up to this
 # The facts that have changed on purpose. The changelog names each.
 CHANGED = {"--set-max-listpack-entries": {"default=0"},
-           "CONFIG GET set-max-listpack-entries": {"value=0"}}
+           "CONFIG GET set-max-listpack-entries": {"value=0"},
+           "--tombstone-min-age": {"default=600"},
+           "CONFIG GET tombstone-min-age": {"value=600"}}
 
 
 def lines_of(name):

@@ -286,9 +286,12 @@ TEST_F(ReadBatchesTest, AFullBatchLeavesAndTheNextBegins) {
 }
 
 TEST_F(ReadBatchesTest, NoBatchTakesALargeValue) {
-  Store("large", std::string(ReadBatches::kMostRecordBytes, 'x'));
+  Store("large", std::string(Cell::kMostValueBytes + 1, 'x'));
   Get(1, {"large"});
   EXPECT_TRUE(ReceiversOf<SameRequest>().empty());
+  Store("cell", std::string(Cell::kMostValueBytes, 'x'));
+  Get(2, {"cell"});
+  EXPECT_EQ(ReceiversOf<SameRequest>().size(), 1U);
 }
 
 TEST_F(ReadBatchesTest, APeerConfirmsOnlyItsOwnVersions) {
