@@ -110,7 +110,8 @@ Result<int64_t> ExpiryTime(const ExpiryWord& expiry, std::string_view command, i
   return ms;
 }
 
-std::optional<int64_t> ExpiryOfPlainSet(std::string_view command, std::span<const std::string_view> words, int64_t wall_ms) {
+std::optional<int64_t> ExpiryOfPlainSet(std::string_view command,
+                                        std::span<const std::string_view> words, int64_t wall_ms) {
   if (words.size() == 3) return 0;
   ExpiryWord expiry{.given = true, .seconds = command == "setex", .number = words[2]};
   if (command == "set") {

@@ -64,10 +64,10 @@ Result<StringOptions> ParseGetExOptions(std::span<const std::string_view> words)
 // The absolute time in ms of an expiry that must lie after 1970: SET, SETEX, GETEX. `command` is
 // the name in the error line.
 Result<int64_t> ExpiryTime(const ExpiryWord& expiry, std::string_view command, int64_t wall_ms);
-// For all words of a SET, SETEX or PSETEX, whose name in lower case is `command`. Returns its expiry,
-// or 0 without one. Nothing if it must read its key, or has an error.
+// For all words of a SET, SETEX or PSETEX, whose name in lower case is `command`. Returns its
+// expiry, or 0 without one. Nothing if it must read its key, or has an error.
 std::optional<int64_t> ExpiryOfPlainSet(std::string_view command,
-                                     std::span<const std::string_view> words, int64_t wall_ms);
+                                        std::span<const std::string_view> words, int64_t wall_ms);
 // ExpiryTime for the EXPIRE commands, which also accept the past. Any time up to 1970 becomes 1.
 Result<int64_t> ExpireCommandTime(const ExpiryWord& expiry, std::string_view command,
                                   int64_t wall_ms);

@@ -127,6 +127,8 @@ class Eviction {
   virtual bool HasRoomFor(uint64_t bytes) const = 0;
   // The record that was just put has an expiry.
   virtual void NoteExpiry(const Position& position) = 0;
+  // The caller drops this record next, because a client has deleted its key, or it has expired.
+  virtual void NoteEnd(const Position& /*position*/, bool /*has_expired*/) {}
   // The record that the caller must drop next. Nothing while there is room.
   virtual std::optional<Position> NextVictim() = 0;
 

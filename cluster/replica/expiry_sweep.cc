@@ -74,7 +74,7 @@ void ExpirySweep::Empty(const Due& due, const Now& now, std::vector<EndedKey>* g
   if (replica_->IsStrict(key.db)) return;
   if (replica_->MayErase(key.db, now.mono_us) && EndsQuietly(object, wall_ms)) {
     if (!told_.contains(due)) gone->push_back({key, KeyExpiryOf(object)});
-    replica_->Erase({due.position, key.db, key.bytes}, hash, now.wall_ms);
+    replica_->Erase({due.position, key.db, key.bytes}, hash, now.wall_ms, true);
     return;
   }
   const bool is_empty = LacksTombstone(object);

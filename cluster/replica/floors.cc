@@ -49,12 +49,6 @@ uint64_t Floors::VouchesFrom(const Position& position) const {
   return std::max(At(position), was_deleted ? trace->time + race_time_ : 0);
 }
 
-uint64_t Floors::DeletedAt(const Position& position) const {
-  const Trace* const trace = FindTrace(position);
-  const bool is_last = trace != nullptr && trace->time >= cells_[CellOf(position)].evicted;
-  return is_last && trace->base == 0 ? trace->time : 0;
-}
-
 uint64_t Floors::LatestDropped(const Position& position) const {
   const Cell& cell = cells_[CellOf(position)];
   const Trace* const trace = FindTrace(position);

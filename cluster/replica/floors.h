@@ -39,8 +39,6 @@ class Floors {
   uint64_t UndoingTime(const Position& position, const Object& version) const;
   // The floor, or a later time after a deletion: a version that undoes it may be on its way.
   uint64_t VouchesFrom(const Position& position) const;
-  // The time of the key's deletion, if this node has dropped no later version of it. Otherwise 0.
-  uint64_t DeletedAt(const Position& position) const;
   // A program has seen each write that is this much older than its own.
   void set_race_ms(int64_t ms) { race_time_ = HybridClock::FromWall(ms); }
 

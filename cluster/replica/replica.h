@@ -171,7 +171,7 @@ class Replica {
            !IsStrict(db);
   }
   // Drops the copy, which has that hash. Returns the sequence.
-  uint64_t Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms);
+  uint64_t Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms, bool has_expired = false);
   Erasing* erasing() { return &erasing_; }
   // Drops one of the node's own records, whatever it holds.
   void DropLeftOver(const Position& position);

@@ -85,8 +85,9 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
   return *record;
 }
 
-[[gnu::flatten, gnu::noinline]] Result<VersionHead> Replica::HeadUpTo(size_t most, const KeyRef& key,
-                                                                  std::string_view* object) {
+[[gnu::flatten, gnu::noinline]] Result<VersionHead> Replica::HeadUpTo(size_t most,
+                                                                      const KeyRef& key,
+                                                                      std::string_view* object) {
   VersionHead head;
   const OpenRecord* open = nullptr;
   const auto record = Find(key, &head, most, &open);
@@ -319,9 +320,11 @@ bool Replica::Drop(const KeyRef& key, uint64_t hash) {
   return true;
 }
 
-[[gnu::noinline]] uint64_t Replica::Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms) {
+[[gnu::noinline]] uint64_t Replica::Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms,
+                                          bool has_expired) {
   CountSinceFlush(key, nullptr);
   NoteStoring(key, ~hash);
+  if (eviction_ != nullptr) eviction_->NoteEnd(key.position, has_expired);
   const uint64_t sequence = engine_->DropIntact(key.position);
   erasing_.Note(sequence, wall_ms);
   return sequence;

@@ -218,12 +218,12 @@ class Coordinator {
   BatchHome batch_home_{context_, &operations_, &lines_, &waker_, &home_};
   TicketService tickets_{context_, &room_, &gates_, &tasks_, &waker_, &home_};
 
-  Forwarder forwarder_{context_, &programs_, &hand_over_, &answers_,
-                       &batch_home_,   &clients_,  &lost_pops_, &keeper_};
+  Forwarder forwarder_{context_,     &programs_, &hand_over_, &answers_,
+                       &batch_home_, &clients_,  &lost_pops_, &keeper_};
   ProgramBatches batches_{context_,    &timetable_, &programs_,
                           &hand_over_, &forwarder_, &batch_home_};
-  PeerPrograms peer_programs_{context_,  &programs_, &lines_,      &hand_over_, &hearsay_,
-                              &answers_, &batch_home_, &forwarder_};
+  PeerPrograms peer_programs_{context_,  &programs_, &lines_,      &hand_over_,
+                              &hearsay_, &answers_,  &batch_home_, &forwarder_};
   Inquiries inquiries_{context_, &programs_, &clients_, &lost_pops_, &forwarder_, &batches_};
   Runs runs_{context_,
              {&hand_over_, &lines_, &waker_, &in_place_, &reads_, &writes_, &puts_, &forwarder_,

@@ -47,7 +47,7 @@ ReadOperation ReadOfCommand(const CommandRun& run, const CommandRun::Command& co
 PutOperation PutOfCommand(int64_t expires_at_ms, const CommandRun& run,
                           const CommandRun::Command& command) {
   return {KeyOfCommand(run, command), std::nullopt,  Kind::kValue,
-          ValueOfPut(run, command),    expires_at_ms, run.w};
+          ValueOfPut(run, command),   expires_at_ms, run.w};
 }
 
 ProgramOperation ProgramOfCommand(const NodeContext& context, const CommandRun& run,

@@ -60,10 +60,10 @@ struct NodeOptions : LiveOptions {
   int64_t hints_max_age_ms = 10'800'000;
   int64_t tombstone_min_age_ms = 0;  // 0: the ring decides (Timeouts::TombstoneAgeMs)
   bool stores_in_turn = true;        // a write counts as stored without a sync
-  uint64_t seed = 0;              // of the node's own generator
-  bool shares_users = false;      // the driver has clients that log in
-  Stopwatch stopwatch = nullptr;  // for scripts and slices
-  ProbeListener on_probe = {};    // only the simulator has one
+  uint64_t seed = 0;                 // of the node's own generator
+  bool shares_users = false;         // the driver has clients that log in
+  Stopwatch stopwatch = nullptr;     // for scripts and slices
+  ProbeListener on_probe = {};       // only the simulator has one
   // Writes that this node acknowledged may be missing from the engine.
   bool may_have_lost = false;
   bool recovers = false;  // the operator wants it to run, even if it is an old copy

@@ -23,6 +23,7 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kEventsOption = "notify-keyspace-events";
+constexpr std::string_view kAgeOption = "tombstone-min-age";
 
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
 
@@ -51,6 +52,11 @@ std::string ValueShown(const OptionRow& row, const Options& options) {
   return IsHiddenOption(row.name) && !value.empty() ? std::string(kRedacted) : value;
 }
 
+// The ring decides what `auto` is.
+std::string AgeShown(Call& call) {
+  return std::to_string(call.server().node->cluster().TombstoneAgeMs() / 1000);
+}
+
 void ConfigGet(Call& call) {
   const Options& options = call.server().options;
   const auto patterns = call.args().subspan(2);
@@ -66,8 +72,7 @@ void ConfigGet(Call& call) {
   }
   // As in Redis, tools expect bytes. REWRITE keeps a percentage.
   if (found.contains("maxmemory")) found["maxmemory"] = std::to_string(options.maxmemory.bytes);
-  if (const auto age = found.find("tombstone-min-age"); age != found.end())
-    age->second = std::to_string(call.server().node->cluster().TombstoneAgeMs() / 1000);
+  if (const auto age = found.find(kAgeOption); age != found.end()) age->second = AgeShown(call);
   for (const auto& [name, value] : Facts(options)) {
     if (wanted(name)) found.emplace(name, value);
   }
@@ -116,7 +121,9 @@ std::string FirstBadName(Call& call) {
                          Shown(UnknownName(call, index)));
     }
     const std::string known = row != nullptr ? std::string(row->name) : fact->first;
-    if ((row == nullptr || !row->changeable) && Changes(options, known, call.arg(index + 1))) {
+    const bool is_as_shown = known == kAgeOption && call.arg(index + 1) == AgeShown(call);
+    if ((row == nullptr || !row->changeable) && !is_as_shown &&
+        Changes(options, known, call.arg(index + 1))) {
       return SetFailure(known, "can't set immutable config");
     }
     if (std::find(seen.begin(), seen.end(), known) != seen.end()) {

@@ -1,7 +1,7 @@
-// Direct paths: GET, SET, SETEX, DEL, MGET and MSET without a home. A plain SET needs no read, and each
-// key gets its own operation. In three cases the command's program runs at the home instead. Its
-// several keys share a slot and must be atomic. It depends on what it reads. Or it must keep its
-// place among the pipelined writes of its slot (server/pipeline/key_order.h).
+// Direct paths: GET, SET, SETEX, DEL, MGET and MSET without a home. A plain SET needs no read, and
+// each key gets its own operation. In three cases the command's program runs at the home instead.
+// Its several keys share a slot and must be atomic. It depends on what it reads. Or it must keep
+// its place among the pipelined writes of its slot (server/pipeline/key_order.h).
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -183,7 +183,8 @@ void MSet(Call& call) {
 
 Handler DirectPathOf(std::string_view name) {
   constexpr std::pair<std::string_view, Handler> kPaths[] = {
-      {"get", Get}, {"set", Set}, {"setex", SetExpiring}, {"psetex", SetExpiring}, {"del", Del}, {"mget", MGet}, {"mset", MSet}, {"unlink", Del}};
+      {"get", Get}, {"set", Set},   {"setex", SetExpiring}, {"psetex", SetExpiring},
+      {"del", Del}, {"mget", MGet}, {"mset", MSet},         {"unlink", Del}};
   for (const auto& [command, handler] : kPaths) {
     if (command == name) return handler;
   }

@@ -32,7 +32,8 @@ void MemoryDoctor(Call& call) {
     text += options.engine == EngineKind::kMemory
                 ? "maxmemory is reached: new values are refused.\n"
                 : "The disk is full: new values are refused.\n";
-    const std::string advice = AdviceOnTombstones(*call.server().engine, call.server().node->cluster().TombstoneAgeMs());
+    const std::string advice =
+        AdviceOnTombstones(*call.server().engine, call.server().node->cluster().TombstoneAgeMs());
     if (!advice.empty()) text += advice + ".\n";
   }
   if (options.BoundsProcess() &&

@@ -134,9 +134,10 @@ Result<void> MemoryEngine::Flush() {
   return {};
 }
 
-// An expired value keeps its hash. A drop that is no eviction usually belongs to a flush.
+// An expired value keeps its hash. Any other drop that is no eviction usually belongs to a flush.
 bool MemoryEngine::IsLazy(const Position& position, const RecordHead& old,
                           const RecordHead& next) const {
+  if (end_ && end_->first == position) return end_->second ? lazy_.expire : lazy_.user_del;
   if (next.version_hash == 0) return victim_ == position ? lazy_.eviction : lazy_.user_flush;
   if (next.has_value) return lazy_.server_del;
   return next.version_hash == old.version_hash ? lazy_.expire : lazy_.user_del;
@@ -211,6 +212,7 @@ uint64_t MemoryEngine::Drop(const Position& position) {
     hints_ -= IsHint(position) ? 1 : 0;
     memo_.reset();
   }
+  end_.reset();
   return ++applied_;
 }
 

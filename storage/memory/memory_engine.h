@@ -95,6 +95,9 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   void SetUse(const Position& position, KeyUse use) override;
   bool HasRoomFor(uint64_t bytes) const override;
   void NoteExpiry(const Position& position) override;
+  void NoteEnd(const Position& position, bool has_expired) override {
+    end_ = {position, has_expired};
+  }
   std::optional<Position> NextVictim() override;
 
   bool CanEvict() const { return evictor_.HasCandidates(); }
@@ -136,8 +139,9 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   std::optional<Position> oversized_;  // a record that alone is past the bound
   std::deque<std::string> unpacked_;   // images that Get returned in this turn, and spare buffers
   size_t unpacked_used_ = 0;
-  std::map<Position, Bytes> encoded_;  // open records that Get returned in this turn
-  std::optional<Position> victim_;     // the last one that NextVictim named
+  std::map<Position, Bytes> encoded_;             // open records that Get returned in this turn
+  std::optional<std::pair<Position, bool>> end_;  // from NoteEnd, until its drop
+  std::optional<Position> victim_;                // the last one that NextVictim named
   BlockRemains remains_;
   LazyFree lazy_;
   uint64_t lazily_freed_ = 0;

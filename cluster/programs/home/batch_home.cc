@@ -42,7 +42,8 @@ void BatchHome::RunOne(const NodeStep& step, const ProgramHead& head, Bytes&& ca
     spare_.Clear();
     if (ReadPop(head, *source, &spare_) && Locate(&spare_, list) &&
         spare_.commands[0].at.slot == head.slot && HasWork(spare_))
-      return Add(step, {head, std::move(source), step.now.mono_us}, list, std::exchange(spare_, {}));
+      return Add(step, {head, std::move(source), step.now.mono_us}, list,
+                 std::exchange(spare_, {}));
   }
   home_->Run(step, head, std::move(call));
 }
@@ -59,14 +60,14 @@ bool BatchHome::ReadPop(const ProgramHead& head, std::string_view call, CommandR
     return false;
   const ProgramCall::Command& first = pop.commands[0];
   run->words.assign(first.words.begin(), first.words.end());
-  run->commands.push_back({.row = first.row,
-                           .at = {},
-                           .db = first.db,
-                           .words = static_cast<uint32_t>(first.words.size()),
-                           .keys = KeysOf(*first.row, run->words),
-                           .resp = pop.resp,
-                           .flags = static_cast<uint8_t>(
-                               pop.wants_events ? CommandRun::kWantsEvents : 0)});
+  run->commands.push_back(
+      {.row = first.row,
+       .at = {},
+       .db = first.db,
+       .words = static_cast<uint32_t>(first.words.size()),
+       .keys = KeysOf(*first.row, run->words),
+       .resp = pop.resp,
+       .flags = static_cast<uint8_t>(pop.wants_events ? CommandRun::kWantsEvents : 0)});
   bool is_sound = run->commands[0].keys.count != 0;
   pop.ForEachKey([&](const KeyName& key) { is_sound = is_sound && MayName(key.db, key.bytes); });
   return is_sound;
@@ -89,7 +90,8 @@ bool BatchHome::HasWork(const CommandRun& run) const {
   return has_work;
 }
 
-void BatchHome::Add(const NodeStep& step, Batched::Part part_of_run, uint64_t list, CommandRun run) {
+void BatchHome::Add(const NodeStep& step, Batched::Part part_of_run, uint64_t list,
+                    CommandRun run) {
   const ProgramHead head = part_of_run.head;
   const auto source = part_of_run.source;
   Operation* const op = RoundFor(step, head, list);

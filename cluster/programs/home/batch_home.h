@@ -1,7 +1,8 @@
 // BatchHome takes the batches that run on this node (docs/internals/runs.md). Batches whose slots
 // have the same nodes share a round, which keeps their commands in flat arrays. That round stands
 // in the lines of its slots like any other. A command whose slot is busy with other work goes to
-// Home as a program of its own. A blocking pop that will probably find work joins such a round, too.
+// Home as a program of its own. A blocking pop that will probably find work joins such a round,
+// too.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>

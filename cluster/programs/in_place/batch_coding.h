@@ -20,8 +20,8 @@
 #include "base/coding.h"
 #include "base/feature.h"
 #include "cluster/api/run.h"
-#include "cluster/shared/known_ring.h"
 #include "cluster/api/types.h"
+#include "cluster/shared/known_ring.h"
 #include "commands/program_call.h"
 
 namespace cartwheel {

@@ -80,7 +80,8 @@ std::optional<uint64_t> Runner::Store(const KeyRef& key, Workspace::Entry* entry
     return std::nullopt;
   }
   Replica& replica = context_->replica;
-  if (writes_ == nullptr && (entry->changed ? entry->versions.empty() : !HoldsValue(entry->object)) &&
+  if (writes_ == nullptr &&
+      (entry->changed ? entry->versions.empty() : !HoldsValue(entry->object)) &&
       replica.MayErase(key.db, step_->now.mono_us)) {
     replica.GiveBack(key, taken, &entry->object, true);
     if (taken->head.hash == 0 && !replica.notes_changes()) return std::nullopt;

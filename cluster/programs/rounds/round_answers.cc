@@ -91,7 +91,8 @@ void RoundAnswers::Release(const NodeStep& step, std::vector<uint64_t> rounds) {
 void RoundAnswers::AnswerBatches(const NodeStep& step, const Operation& op) {
   const Round& round = RoundOf(op);
   if (round.doomed) {
-    return round.ForEachBatched([&](const ProgramHead& head) { AnswerProgram(step, op, head, {}); });
+    return round.ForEachBatched(
+        [&](const ProgramHead& head) { AnswerProgram(step, op, head, {}); });
   }
   if (!round.batched.messages.empty()) {
     ProgramOutcome of_all;

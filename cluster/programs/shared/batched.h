@@ -17,12 +17,13 @@
 namespace cartwheel {
 
 struct Batched {
-  // The commands of one batch, which follow each other. Or one blocking pop, whose head has a ticket.
+  // The commands of one batch, which follow each other. Or one blocking pop, whose head has a
+  // ticket.
   struct Part {
     ProgramHead head;                           // of the batch's first command
     std::shared_ptr<const std::string> source;  // of their words; of a pop: its call
     int64_t joined_us = 0;
-    size_t replies_end = 0;  // in `replies`; 0: none of them has run
+    size_t replies_end = 0;                       // in `replies`; 0: none of them has run
     std::unique_ptr<ProgramOutcome> popped = {};  // of a pop that has run, in the place of a reply
   };
   // Beside each command.

@@ -42,7 +42,7 @@ bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const ClientRea
     if (read.may_wait) Wait(step.now, client, read);
     return read.may_wait;
   }
-  if (is_cache && !read.peeks && head->hash != 0) repair_->ShareUse(step, key.position, found);
+  if (is_cache && !read.peeks) repair_->ShareUse(step, key.position, found);
   const ProgramOutcome* const outcome = is_small ? reply(encoded) : nullptr;
   if (ReadBatches::SuitsReply(outcome, encoded)) {
     step.effects->replies.Add({client, head->sequence, 0, outcome->hits, outcome->misses},
@@ -59,15 +59,11 @@ bool LeasedReads::TryTake(const NodeStep& step, uint64_t client, const ClientRea
   return true;
 }
 
-// In a cache, another replica may have a key that this one lacks. That is not so if the last write
-// that this node has seen is a deletion, which then stands for the copy.
+// In a cache, another replica may have a key that this one lacks.
 bool LeasedReads::IsCovered(const Now& now, const KeyRef& key, const ReadRepair::Found& found) {
-  const uint64_t deleted = found.hash != 0 ? 0 : context_->replica.floors()->DeletedAt(key.position);
-  const uint64_t hash = found.hash != 0 ? found.hash : deleted;
-  return hash != 0 && context_->FloorOf(key.position, hash, now) == 0 &&
-         context_->leases.CoversCopy(now, key.position.slot, hash, [&] {
-           return deleted != 0 ? deleted : repair_->TimeOf(found);
-         });
+  return found.hash != 0 && context_->FloorOf(key.position, found.hash, now) == 0 &&
+         context_->leases.CoversCopy(now, key.position.slot, found.hash,
+                                     [&] { return repair_->TimeOf(found); });
 }
 
 void LeasedReads::Wait(const Now& now, uint64_t client, const ClientRead& read) {

@@ -46,23 +46,25 @@ bool WriteBatches::TryAdd(const NodeStep& step, uint64_t client, const Position&
   if (put.value.size() > Cell::kMostValueBytes || context_->ring->Moves(position.slot))
     return false;
   ++context_->counters.writes;
-  Add(step, client, position, put, context_->WOf(w), std::nullopt);
+  Add(step, {client, position}, put, context_->WOf(w), std::nullopt);
   return true;
 }
 
-bool WriteBatches::TryAddDeletion(const NodeStep& step, const BatchedDeletions::Confirmed& read) {
+bool WriteBatches::TryAddDeletion(const NodeStep& step, const BatchedDeletions::Confirmed& read,
+                                  bool is_live) {
   const KeyRef& key = read.key;
   if (context_->ring->Moves(key.position.slot)) return false;
-  Add(step, read.client, key.position, {key.db, 0, key.bytes, read.object}, read.w, read.began_us);
+  Add(step, {.client = read.client, .position = key.position, .is_live = is_live},
+      {key.db, 0, key.bytes, read.object}, read.w, read.began_us);
   return true;
 }
 
-void WriteBatches::Add(const NodeStep& step, uint64_t client, const Position& position,
-                       const BatchedPut& put, uint8_t w, std::optional<int64_t> deletes_since_us) {
+void WriteBatches::Add(const NodeStep& step, Item item, const BatchedPut& put, uint8_t w,
+                       std::optional<int64_t> deletes_since_us) {
   constexpr size_t kMostBytes = 64 << 10;
   constexpr size_t kUsualPuts = 16;
   constexpr size_t kUsualBytes = 1000;
-  const auto replicas = context_->ring->Replicas(position.slot);
+  const auto replicas = context_->ring->Replicas(item.position.slot);
   NodeList nodes(replicas.begin(), replicas.end());
   // Only the minter has a part of its own.
   if (nodes.size() == 3 && nodes[1] > nodes[2]) std::swap(nodes[1], nodes[2]);
@@ -76,7 +78,8 @@ void WriteBatches::Add(const NodeStep& step, uint64_t client, const Position& po
     batch.items.reserve(kUsualPuts);
     batch.puts.reserve(kUsualBytes);
   }
-  batch.items.push_back({client, position, static_cast<uint32_t>(batch.puts.size())});
+  item.put_begin = static_cast<uint32_t>(batch.puts.size());
+  batch.items.push_back(item);
   put.AppendTo(&batch.puts);
   ++batch.open;
   if (deletes_since_us) batch.began_us = std::min(batch.began_us, *deletes_since_us);
@@ -320,7 +323,7 @@ void WriteBatches::CheckCopies(const NodeStep& step, Batches::iterator sent) {
     for (const Item& item : batch.items) {
       if (item.has_operation) continue;
       if (batch.deletes) {
-        step.effects->answers.push_back({item.client, after, DeleteAnswer{true}});
+        step.effects->answers.push_back({item.client, after, DeleteAnswer{item.is_live}});
       } else {
         step.effects->replies.Add({.id = item.client, .after = after, .changed = true}, "+OK\r\n");
       }
@@ -398,7 +401,7 @@ Operation* WriteBatches::NewOperation(Batch* batch, Item* item) {
     auto tombstone = TombstoneOverCell(context_->replica, put.value);
     CHECK(tombstone.has_value());
     op->version = *std::move(tombstone);
-    op->read.found = true;
+    op->read.found = item->is_live;
     return op;
   }
   op->version.plain = true;

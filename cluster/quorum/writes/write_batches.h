@@ -35,7 +35,7 @@ class WriteBatches {
   // Needs RunPlace::kAtReplicas. Returns false if no batch may take the SET.
   bool TryAdd(const NodeStep& step, uint64_t client, const Position& position,
               const BatchedPut& put, uint8_t w);
-  bool TryAddDeletion(const NodeStep& step, const BatchedDeletions::Confirmed& read);
+  bool TryAddDeletion(const NodeStep& step, const BatchedDeletions::Confirmed& read, bool is_live);
   bool HasUnsent() const { return !unsent_.empty(); }
   void SendAll(const NodeStep& step);
 
@@ -60,6 +60,7 @@ class WriteBatches {
     uint32_t cell_begin = 0;  // in Batch::writes
     uint32_t cell_bytes = 0;
     bool has_operation = false;
+    bool is_live = false;  // of a DEL: the key that it has read
   };
   // A replica's answer to the minter's WritesRequest may overtake the minter's own.
   struct EarlyAnswer {
@@ -106,8 +107,8 @@ class WriteBatches {
   using Unsent = std::map<std::tuple<NodeList, uint8_t, bool>, Batch>;  // by replicas, w, deletes
   using Batches = std::map<uint64_t, Batch>;                            // by request id
 
-  void Add(const NodeStep& step, uint64_t client, const Position& position, const BatchedPut& put,
-           uint8_t w, std::optional<int64_t> deletes_since_us);
+  void Add(const NodeStep& step, Item item, const BatchedPut& put, uint8_t w,
+           std::optional<int64_t> deletes_since_us);
   bool AreAllPrompt(const Batch& batch) const;
   bool MayBegin(const Batch& batch) const;
   bool IsBehindHere(const Batch& batch) const;

@@ -88,9 +88,10 @@ bool Writes::TryDelete(const NodeStep& step, const Confirmed& read) {
   cell_.Clear();
   if (!read.object.empty() && !cell_.ReadChecked(read.object)) return false;
   if (cell_.LiveAt(context_->ViewOf(read.key.db, step.now)))
-    return batches_->TryAddDeletion(step, read);
-  if (context_->SharesCache() || (cell_.has_value() && context_->expired_events.AreWanted()))
-    return false;
+    return batches_->TryAddDeletion(step, read, true);
+  if (cell_.has_value() && context_->expired_events.AreWanted()) return false;
+  // In a cache a miss does not prove that no replica has the key.
+  if (context_->SharesCache()) return !cell_.empty() && batches_->TryAddDeletion(step, read, false);
   context_->load.Note(step.now.mono_us - read.began_us, step.now.mono_us);
   step.effects->answers.push_back({read.client, read.sequence, DeleteAnswer{false}});
   return true;
