@@ -6,7 +6,8 @@ generated from a seed. Some sizes and shares come from public sources, which eac
 - Twitter's clusters: the statistics of github.com/twitter/cache-trace (CC BY 4.0). See Juncheng
   Yang, Yao Yue and Rashmi Vinayak, "A large scale analysis of hundreds of in-memory cache clusters
   at Twitter", OSDI 2020.
-- Redis's redis-benchmarks-specification."""
+- Redis's redis-benchmarks-specification.
+- The Yahoo! Cloud Serving Benchmark (YCSB)."""
 
 import abc
 import bisect
@@ -28,6 +29,8 @@ DURABLE = ("one", "ring", "strict")
 DEPTHS = ("1", "16")
 FEATURES = ("acl", "events", "tracking")  # each at depth 16
 MODES = DEPTHS + FEATURES
+# The commands of these loads that leave nothing for a replica to store.
+READS = {"GET", "MGET", "HGETALL", "ZREVRANGE", "ZREVRANK", "LRANGE", "PUBLISH"}
 
 
 def sha(script: str) -> str:
@@ -335,5 +338,96 @@ class Fanout(Workload):
             yield [("PUBLISH", self.random.choice(self.subscribers[0]), self.text(128))]
 
 
+class YcsbA(Workload):
+    """YCSB's workload A: ten fields of 100 bytes, Zipf 0.99. Half of the requests read all fields,
+    and half write one."""
+    name = "ycsb-a"
+    setups = SETUPS
+    modes = (*DEPTHS, "acl")
+    waves = 5
+
+    def fill(self) -> Iterable[Command]:
+        self.pick = self.zipf(self.many(5000), .99)
+        for number in range(self.many(5000)):
+            fields = [word for i in range(10) for word in (f"field{i}", self.text(100))]
+            yield "HMSET", f"app:user{number}", *fields
+
+    def requests(self, client: int) -> Iterator[Request]:
+        while True:
+            key = f"app:user{self.pick()}"
+            yield [("HGETALL", key) if self.random.random() < .5 else
+                   ("HMSET", key, f"field{self.random.randrange(10)}", self.text(100))]
+
+
+class Sliding(Workload):
+    """A rate limiter with a sliding window. A transaction renews a user's small sorted set of
+    times."""
+    name = "sliding"
+    modes = (*DEPTHS, "events")
+    waves = 3
+
+    def fill(self) -> Iterable[Command]:
+        self.pick = self.zipf(self.many(500), .76)
+        return []
+
+    def requests(self, client: int) -> Iterator[Request]:
+        for now in itertools.count(10 ** 12):
+            key = f"app:window:{self.pick()}"
+            yield [("MULTI",), ("ZREMRANGEBYSCORE", key, 0, now - self.many(64)),
+                   ("ZADD", key, now, f"{now}:{client}"), ("ZCARD", key), ("PEXPIRE", key, 3600000),
+                   ("EXEC",)]
+
+
+class Tasks(Workload):
+    """Three queues without scripts, in the manner of Sidekiq: a push, a BRPOP that finds work, and
+    statistics."""
+    name = "tasks"
+    waves = 4
+
+    def fill(self) -> Iterable[Command]:
+        return [("LPUSH", f"app:{{tasks}}:{queue}", self.text(300))
+                for queue in range(3) for _ in range(400)]
+
+    def requests(self, client: int) -> Iterator[Request]:
+        queue = f"app:{{tasks}}:{client // 16}"
+        while True:
+            kind = self.random.randrange(20)
+            yield [("MULTI",), ("SADD", "app:{tasks}:queues", queue),
+                   ("LPUSH", queue, self.text(300)), ("EXEC",)]
+            yield [("BRPOP", "app:{tasks}:urgent", queue, 2)]
+            yield [("INCRBY", "app:done", 1),
+                   ("HINCRBY", "app:times", f"kind{kind}", self.random.randrange(900)),
+                   ("PFADD", f"app:customers:{kind}", self.random.randrange(10 ** 5))]
+
+
+class Tagged(Cache):
+    """Twitter's cluster 14: keys of 96 bytes, values of 414, 65 % GET, 22 % deletions, 13 % SET,
+    Zipf 1.3. Our choice: small sets of tags name the keys, as in a web framework's cache."""
+    name = "tagged"
+    modes = (*DEPTHS, "tracking")
+    waves = 6
+    keys_die = True
+    cache_mb = 256
+    key_bytes = 96
+    value_bytes = 414
+    alpha = 1.3
+    keys = 6000
+
+    def fill(self) -> Iterable[Command]:
+        yield from super().fill()
+        for number in range(self.many(self.keys)):
+            yield "SADD", f"app:tag:{number // 12}", self.key(number)
+
+    def requests(self, client: int) -> Iterator[Request]:
+        own_keys = max(1, self.many(self.keys) // CONNECTIONS)
+        while True:  # no two connections share a key, so both sides have the same hits
+            number, dice = self.pick() % own_keys * CONNECTIONS + client, self.random.random()
+            key, tag = self.key(number), f"app:tag:{number // 12}"
+            yield ([("GET", key)] if dice < .65 else
+                   [("UNLINK", key), ("SREM", tag, key)] if dice < .87 else
+                   [self.put(number), ("SADD", tag, key)])
+
+
 WORKLOADS: Sequence[type[Workload]] = (
-    Cache, Mget, Sessions, LimitMulti, LimitLua, Locks, Jobs, Boards, Timelines, Streams, Fanout)
+    Cache, Mget, Sessions, LimitMulti, LimitLua, Locks, Jobs, Boards, Timelines, Streams, Fanout,
+    YcsbA, Sliding, Tasks, Tagged)

@@ -62,7 +62,7 @@ class WorkloadsTest(unittest.TestCase):
         self.assertEqual([line.setup for line in lines_of(["fanout"])], ["one", "ring"])
         self.assertEqual([line.setup for line in lines_of(["fanout", "memory"])], ["memory"])
         self.assertEqual([line.kind.name for line in lines_of(["memory"])],
-                         ["cache", "mget", "sessions", "limit-multi"])
+                         ["cache", "mget", "sessions", "limit-multi", "ycsb-a", "tagged"])
 
 
 if __name__ == "__main__":
