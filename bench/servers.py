@@ -85,7 +85,7 @@ class Stage:
 
     def __init__(self, cartwheel, parent, rival=None):
         self.cartwheel = cartwheel
-        self.rival = rival  # the program of Redis or Valkey, if it is not the one on the PATH
+        self.rival = rival  # the program of the other store, if it is not the one on the PATH
         self.root = tempfile.mkdtemp(prefix="cartwheel-bench-", dir=parent)
         self.running = []
         self.seeds = ""  # of the running Cartwheel nodes
@@ -114,7 +114,7 @@ class Stage:
 
     def _start_rival(self, kind, extra):
         if kind == "kvrocks":
-            binary, words = kind, ["--log-dir", "stdout"]
+            binary, words = self.rival or kind, ["--log-dir", "stdout"]
         else:
             binary = self.rival or kind.split("-")[0] + "-server"
             words = ["--save", "", "--appendonly", "yes", "--repl-diskless-sync-delay", "0",
