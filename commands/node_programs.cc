@@ -64,7 +64,7 @@ std::string EncodeChanges(const Object& delta, ElementKind kind) {
       return;
     }
     if (of != kind) return;
-    std::string room;
+    NameRoom room;
     std::string* const out = is_new_hash ? &fields[element.Inserted()] : &elements;
     PutBytes(out, NameOf(of, key, &room));
     if (element.entries.empty()) return out->push_back(0);

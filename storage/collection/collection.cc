@@ -100,8 +100,22 @@ Elements::Located Collection::Locate(std::string_view name) const {
   if (!object_->elements || has_ended_) return {kind_, key};
   Work(kReadElementWork);
   Elements::Located located = object_->elements->Locate(kind_, key, found_);
-  if (!located.data.empty()) found_ = located.place;
+  NoteFound(located.place, located.data);
   return located;
+}
+
+std::string_view Collection::Seek(std::string_view name) const {
+  const ElementKey key = KeyOf(kind_, name);
+  if (!object_->elements || has_ended_) return {};
+  Work(kReadElementWork);
+  const auto [place, data] = object_->elements->Seek(kind_, key, found_);
+  NoteFound(place, data);
+  return data;
+}
+
+// A place at the index 0 may be the end.
+void Collection::NoteFound(ElementTable::Place place, std::string_view data) const {
+  if (!data.empty() || (place.index != 0 && place.index != ElementTable::kUnread)) found_ = place;
 }
 
 void Collection::LookAt(std::span<const std::string_view> names, size_t step) const {
@@ -114,15 +128,27 @@ void Collection::LookAt(std::span<const std::string_view> names, size_t step) co
   blocks->LookAhead(std::span(orders).first(count));
 }
 
+[[gnu::noinline]] Element Collection::ElementIn(std::string_view data) const {
+  Element element;
+  if (data.empty()) return element;
+  object_->elements->Read(data, &element);
+  KeepShown(&element);
+  return element;
+}
+
 Element Collection::ElementAt(ElementTable::Place place) const {
-  return ShownOf(object_->elements->At(kind_, place));
+  return ElementIn(object_->elements->Find(kind_)->At(place).data);
 }
 
 Element Collection::ShownOf(Element element) const {
-  if (kind_ == ElementKind::kHash && (expired_ > 0 || element.entries.size() > 1))
-    KeepShownEntries(view_.wall_ms, &element);
-  if (element.IsBare()) element.entries.clear();
+  KeepShown(&element);
   return element;
+}
+
+void Collection::KeepShown(Element* element) const {
+  if (kind_ == ElementKind::kHash && (expired_ > 0 || element->entries.size() > 1))
+    KeepShownEntries(view_.wall_ms, element);
+  if (element->IsBare()) element->entries.clear();
 }
 
 // A write goes on from tombstones as from the number 0, so it keeps their cuts.
@@ -141,9 +167,20 @@ std::string_view Collection::Shown(const Element& element) {
 
 [[gnu::flatten, gnu::noinline]] std::optional<std::string_view> Collection::Get(
     std::string_view name) {
-  const Element element = ElementOf(name);
+  const std::string_view data = Seek(name);
+  if (data.empty()) return std::nullopt;
+  if (LoneEntry entry; expired_ == 0 && ReadLoneEntry(data, &entry) && !entry.is_tombstone)
+    return entry.value;
+  const Element element = ElementIn(data);
   if (element.entries.empty()) return std::nullopt;
   return Shown(element);
+}
+
+[[gnu::flatten, gnu::noinline]] bool Collection::Has(std::string_view name) const {
+  const std::string_view data = Seek(name);
+  if (data.empty()) return false;
+  if (LoneEntry entry; expired_ == 0 && ReadLoneEntry(data, &entry)) return !entry.is_tombstone;
+  return !ElementIn(data).entries.empty();
 }
 
 std::optional<double> Collection::GetScore(std::string_view name) {
@@ -281,7 +318,8 @@ void Collection::PutScoreSum(std::string_view name, double sum, std::optional<Am
 [[gnu::flatten, gnu::noinline]] bool Collection::Remove(std::string_view name) {
   const OwnName own_name(name);
   const Elements::Located old = Locate(own_name.view());
-  if (ShownOf(old.element).entries.empty()) return false;
+  const bool is_usual = expired_ == 0 && old.element.entries.size() <= 1;
+  if (is_usual ? old.element.IsBare() : ShownOf(old.element).entries.empty()) return false;
   Begin();  // the key has not ended, so this changes only the tables of other kinds
   if (Count() == 1) {
     found_.reset();
@@ -380,79 +418,6 @@ void Collection::InsertBefore(const Cursor& next, std::string_view value) {
   Put(PlaceBetween(before.name(), behind.name(), events_->next), value);
 }
 
-// --- all elements
-
-const ElementTable& Collection::Table(Order order) {
-  if (Count() == 0) return nothing_;
-  const Elements& elements = *object_->elements;
-  return order == Order::kScore ? elements.OrderByScore(meter_) : *elements.Find(kind_);
-}
-
-[[gnu::noinline]] bool Collection::IsBare(const Cursor& cursor) const {
-  if (cursor.is_dense_ || cursor.AtEnd()) return false;
-  Work(kReadElementWork);
-  return ElementAt(cursor.place_).entries.empty();
-}
-
-Collection::Cursor Collection::AtPlace(Order order, const ElementTable& table,
-                                       ElementTable::Place place) {
-  Cursor cursor(this, order, &table, place);
-  while (!cursor.is_dense_ && IsBare(cursor)) cursor.place_ = table.After(cursor.place_);
-  return cursor;
-}
-
-// Bare elements and expired fields have no rank.
-bool Collection::RanksAreThoseOf(const ElementTable& table) const {
-  return table.size() == Count();
-}
-
-[[gnu::flatten, gnu::noinline]] Collection::Cursor Collection::AtRank(size_t rank, Order order) {
-  Cursor cursor = AtPlace(order, Table(order), {});
-  cursor.Skip(rank);
-  return cursor;
-}
-
-Collection::Cursor Collection::AtRandom(Random* random) {
-  CHECK(Count() > 0);
-  const ElementTable& table = Table(Order::kName);
-  while (true) {
-    Cursor cursor(this, Order::kName, &table, table.AtRank(random->Below(table.size())));
-    if (!IsBare(cursor)) return cursor;
-  }
-}
-
-size_t Collection::RankOf(const Cursor& cursor) {
-  if (cursor.is_dense_) return cursor.table_->RankOf(cursor.place_);
-  size_t rank = 0;
-  for (Cursor at = First(cursor.order_); at.place_ != cursor.place_; at.Next()) ++rank;
-  return rank;
-}
-
-Collection::Cursor Collection::AtHash(uint64_t hash) {
-  const ElementTable& table = Table(Order::kName);
-  return AtPlace(Order::kName, table, table.LowerBound({hash, {}}));
-}
-
-Collection::Cursor Collection::AtIdentifier(std::string_view identifier) {
-  const ElementTable& table = Table(Order::kName);
-  return AtPlace(Order::kName, table, table.LowerBound(KeyOf(kind_, identifier)));
-}
-
-Collection::Cursor Collection::AtScore(double score, std::string_view name) {
-  const ElementTable& table = Table(Order::kScore);
-  return AtPlace(Order::kScore, table, table.LowerBound({OrderOfScore(score), name}));
-}
-
-Collection::Cursor Collection::Find(std::string_view name, Order order) {
-  const ElementTable& table = Table(order);
-  const Element element = ElementOf(name);
-  if (element.entries.empty()) return {this, order, &table, table.end()};
-  const ElementKey key = order == Order::kName
-                             ? KeyOf(kind_, name)
-                             : ElementKey{OrderOfScore(ShownScore(element)), name};
-  return {this, order, &table, table.LowerBound(key)};
-}
-
 // --- the key
 
 int64_t Collection::expires_at_ms() const {
@@ -460,6 +425,7 @@ int64_t Collection::expires_at_ms() const {
 }
 
 void Collection::DeleteIfOver() {
+  found_.reset();
   if (has_ended_) return Purge();
   if (LacksTombstone(*object_)) return DeleteEmpty(object_, events_);
   const int64_t end_ms = RemnantsEndOf(*object_);

@@ -39,7 +39,7 @@ class Collection {
   // --- one element
   // Views last until the next call of the collection. You may pass one as a name, not as a value.
   size_t Count() const;
-  bool Has(std::string_view name) const { return !ElementOf(name).entries.empty(); }
+  bool Has(std::string_view name) const;
   std::optional<std::string_view> Get(std::string_view name);
   std::optional<double> GetScore(std::string_view name);
   // Only a field of a hash may have a deadline.
@@ -142,10 +142,12 @@ class Collection {
     bool is_dense_;  // the table has no element to skip
     const ElementTable* table_;
     ElementTable::Place place_;
-    std::string name_;
+    NameRoom name_;
   };
 
   Cursor First(Order order = Order::kName) { return AtRank(0, order); }
+  // Behind the last element by name.
+  Cursor End();
   // Returns the end if the rank is too high.
   Cursor AtRank(size_t rank, Order order = Order::kName);
   // False while some stored elements are hidden. AtRank and Skip then walk element by element.
@@ -173,6 +175,10 @@ class Collection {
   // The views last until the collection changes.
   bool ListByInsertion(Fields* fields);
 
+  // Calls visit(score, name) for all members of a small sorted set, in no order. Returns false
+  // instead if the order by score is there, or is worth building. `visit` must not change the set.
+  bool VisitUnordered(Elements::ScoreVisitor visit);
+
   // --- the key
   int64_t expires_at_ms() const;
   // Leaves a tombstone if the key has expired, or if no value is left of it.
@@ -184,9 +190,14 @@ class Collection {
   void LookAt(std::span<const std::string_view> names, size_t step) const;
   // The name must outlive the result.
   Elements::Located Locate(std::string_view name) const;
-  Element ElementOf(std::string_view name) const { return ShownOf(Locate(name).element); }
+  // The element's bytes. Empty if it is not there.
+  std::string_view Seek(std::string_view name) const;
+  void NoteFound(ElementTable::Place place, std::string_view data) const;
+  Element ElementOf(std::string_view name) const { return ElementIn(Seek(name)); }
+  Element ElementIn(std::string_view data) const;
   Element ElementAt(ElementTable::Place place) const;
   Element ShownOf(Element element) const;
+  void KeepShown(Element* element) const;
   Element ReplacedOf(const Element& element) const;
   bool HoldsOnlyExpiredFields() const;
   void CountExpiredAgain();
@@ -220,8 +231,9 @@ class Collection {
   size_t expired_ = 0;      // hidden fields
   bool ended_by_fields_ = false;  // the key has ended, because its last field has expired
   bool removed_expired_ = false;
-  // The place of the element that was found last, until the collection changes. A command often
-  // reads an element, and then writes it.
+  uint8_t unordered_visits_ = 0;
+  // The place of the element that was found last, or of the one behind a missing name, until the
+  // collection changes. A command often looks for an element, and then writes it.
   mutable std::optional<ElementTable::Place> found_;
   std::string room_;  // for a value that several entries add up to
   const ElementTable nothing_ = {};

@@ -106,6 +106,65 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
   return reader->ok();
 }
 
+// A Reader for elements that DecodeElement has accepted, and that have eight bytes or more. It
+// stays within its input, but only Value notices an end that has come too early. If a caller
+// ignores a number, only the search for its end remains.
+class LoneReader {
+ public:
+  LoneReader(std::string_view bytes, size_t at) : bytes_(bytes), at_(at) {}
+
+  [[gnu::always_inline]] uint64_t SmallVarint() {
+    if (at_ < bytes_.size() && static_cast<uint8_t>(bytes_[at_]) < 0x80) [[likely]]
+      return static_cast<uint8_t>(bytes_[at_++]);
+    return Varint();
+  }
+  [[gnu::always_inline]] uint64_t Varint() {
+    uint64_t word = Peek();
+    const uint64_t last_bytes = ~word & 0x8080808080808080;
+    if (last_bytes == 0) [[unlikely]] {
+      Reader reader(bytes_.substr(at_));
+      word = reader.Varint();
+      at_ = bytes_.size() - reader.rest().size();
+      return word;
+    }
+    at_ += static_cast<size_t>(std::countr_zero(last_bytes)) / 8 + 1;
+    word &= (last_bytes ^ (last_bytes - 1)) & 0x7f7f7f7f7f7f7f7f;
+    word -= (word & 0xff00ff00ff00ff00) >> 1;
+    word -= ((word & 0xffff0000ffff0000) >> 2) * 3;
+    return word - (word >> 32 << 28) * 15;
+  }
+  [[gnu::always_inline]] uint64_t Fixed64() {
+    const uint64_t word = Peek();
+    at_ += sizeof(word);
+    return word;
+  }
+  [[gnu::always_inline]] void PassCounter(bool has_cuts) {
+    at_ = EndOfCounter(bytes_, at_, has_cuts);
+  }
+  [[gnu::always_inline]] bool Value(std::string_view* value) {
+    const uint64_t length = SmallVarint();
+    if (at_ > bytes_.size() || length != bytes_.size() - at_) return false;
+    *value = {bytes_.data() + at_, length};
+    return true;
+  }
+
+ private:
+  // The next eight bytes, with zeros behind the end.
+  [[gnu::always_inline]] uint64_t Peek() const {
+    const size_t last = bytes_.size() - sizeof(uint64_t);
+    if (at_ <= last) return GetFixed64(bytes_.data() + at_);
+    return at_ < bytes_.size() ? GetFixed64(bytes_.data() + last) >> 8 * (at_ - last) : 0;
+  }
+  [[gnu::noinline]] static size_t EndOfCounter(std::string_view bytes, size_t at, bool has_cuts) {
+    Reader reader(bytes.substr(std::min(at, bytes.size())));
+    SkipCounter(&reader, 0, has_cuts);
+    return bytes.size() - reader.rest().size();
+  }
+
+  const std::string_view bytes_;
+  size_t at_;
+};
+
 }  // namespace
 
 uint64_t Entry::base() const { return counter ? counter->base : DotHash(dot); }
@@ -208,13 +267,16 @@ bool IsChunk(const ElementKey& key, const Element& element) {
          entry == Entry{.dot = entry.dot, .value = entry.value};
 }
 
-std::string_view NameOf(ElementKind kind, const ElementKey& key, std::string* room) {
+std::string_view NameOf(ElementKind kind, const ElementKey& key, NameRoom* room) {
   if (!HasIdentifiers(kind)) return key.rest;
-  const uint64_t order = __builtin_bswap64(key.order);
-  room->resize(sizeof(order) + key.rest.size());
-  std::memcpy(room->data(), &order, sizeof(order));
-  key.rest.copy(room->data() + sizeof(order), key.rest.size());
-  return *room;
+  const size_t size = sizeof(key.order) + key.rest.size();
+  char* name = room->usual.data();
+  if (size > room->usual.size()) [[unlikely]] {
+    room->large.resize(size);
+    name = room->large.data();
+  }
+  std::copy(key.rest.begin(), key.rest.end(), WriteFixed(std::byteswap(key.order), name));
+  return {name, size};
 }
 
 [[gnu::noinline]] uint64_t ContextHash(const CausalContext& context, uint64_t seed) {
@@ -320,27 +382,30 @@ bool MayHaveCounter(std::string_view bytes) {
   return bytes[0] != 2 || (static_cast<uint8_t>(bytes[1]) & kHasCounter) != 0;
 }
 
-[[gnu::flatten, gnu::noinline]] bool ReadLoneEntry(std::string_view bytes, LoneEntry* entry) {
-  Reader reader(bytes);
-  if (reader.Byte() != 2) return false;
-  const uint8_t flags = reader.Byte();
-  reader.Varint();
+std::optional<double> LoneScoreOf(std::string_view bytes) {
+  if (bytes[0] != 2 || (static_cast<uint8_t>(bytes[1]) & kIsTombstone) != 0) return std::nullopt;
+  return ScoreOf(bytes.substr(bytes.size() - sizeof(double)));
+}
+
+// A caller that inlines this pays only for the fields that it uses.
+[[gnu::flatten]] bool ReadLoneEntry(std::string_view bytes, LoneEntry* entry) {
+  if (bytes.size() <= kLeastEntryBytes || bytes[0] != 2) return false;
+  const auto flags = static_cast<uint8_t>(bytes[1]);
+  LoneReader reader(bytes, 2);
+  entry->is_tombstone = (flags & kIsTombstone) != 0;
+  reader.SmallVarint();
   entry->inserted.counter = reader.Varint();
   entry->inserted.time = entry->time = reader.Fixed64();
   entry->expires_at_ms = (flags & kExpires) != 0 ? static_cast<int64_t>(reader.Varint()) : 0;
-  if ((flags & kHasCounter) != 0) {
-    Reader counter = reader;  // so `reader` can stay in registers
-    SkipCounter(&counter, 0, (flags & kHasCuts) != 0);
-    reader = counter;
-  }
+  if ((flags & ~kExpires) == 0) return reader.Value(&entry->value);
+  if ((flags & kHasCounter) != 0) reader.PassCounter((flags & kHasCuts) != 0);
   if ((flags & kHasInsertion) != 0) {
     entry->inserted.time -= reader.Varint();
     entry->inserted.counter = reader.Varint();
   }
   if ((flags & kHasDeadline) != 0) reader.Varint();
   if ((flags & kKeepsValue) != 0) reader.Varint();
-  entry->value = reader.Bytes();
-  return reader.done();
+  return reader.Value(&entry->value);
 }
 
 }  // namespace cartwheel

@@ -4,8 +4,10 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <array>
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -138,8 +140,13 @@ bool IsValueOf(ElementKind kind, std::string_view value);
 bool IsEntryOf(ElementKind kind, const Entry& entry);
 // A chunk's order is its number. It has one entry, with nothing but the bytes.
 bool IsChunk(const ElementKey& key, const Element& element);
+// Room for a name. The places of lists and most names of streams need no allocation.
+struct NameRoom {
+  std::array<char, 48> usual = {};
+  std::string large;
+};
 // Returns a view of the key, or of `room`.
-std::string_view NameOf(ElementKind kind, const ElementKey& key, std::string* room);
+std::string_view NameOf(ElementKind kind, const ElementKey& key, NameRoom* room);
 
 // The element's share of the collection's sum. Dots identify the entries, so their values are not
 // hashed, except those of chunks. Indices of actors play no part.
@@ -168,9 +175,12 @@ struct LoneEntry {
   int64_t expires_at_ms = 0;
   Insertion inserted;  // as Entry::Inserted
   std::string_view value;
+  bool is_tombstone = false;
 };
 // Returns false for any other element, and for bytes that end too early or too late.
 bool ReadLoneEntry(std::string_view bytes, LoneEntry* entry);
+// The score in the intact bytes of a member, if that is such an element and no tombstone.
+std::optional<double> LoneScoreOf(std::string_view bytes);
 // A quick test of an intact element's bytes.
 bool MayHaveCounter(std::string_view bytes);
 

@@ -40,6 +40,13 @@ size_t DataBytes(const PackedElement& element) {
   return ElementBlock::BytesFor(element) - kOrderBytes - kEndBytes;
 }
 
+// Writes that many bytes, and returns their end.
+char* WriteData(const PackedElement& element, char* at) {
+  const auto& [key, data] = element;
+  at = std::copy(key.rest.begin(), key.rest.end(), WriteVarint(key.rest.size(), at));
+  return std::copy(data.begin(), data.end(), at);
+}
+
 }  // namespace
 
 ElementSums SumsOf(const PackedElement& element) {
@@ -129,25 +136,22 @@ std::string BlockOf(std::initializer_list<BlockSlice> slices) {
   return block;
 }
 
-[[gnu::noinline]] std::string BlockOf(std::span<const PackedElement> elements) {
+[[gnu::flatten, gnu::noinline]] std::string BlockOf(std::span<const PackedElement> elements) {
   size_t bytes = ElementBlock::HeadBytes(elements.size());
   for (const PackedElement& element : elements) bytes += DataBytes(element);
   std::string block;
-  block.reserve(bytes);
-  block.resize(ElementBlock::HeadBytes(elements.size()));
-  SetFixed16(block.data(), elements.size());
-  char* const orders = block.data() + kCountBytes;
-  char* const ends = orders + elements.size() * kOrderBytes;
-  size_t end = 0;
-  for (size_t i = 0; i < elements.size(); ++i) {
-    std::memcpy(orders + i * kOrderBytes, &elements[i].key.order, kOrderBytes);
-    end += DataBytes(elements[i]);
-    if (i + 1 < elements.size()) SetFixed16(ends + i * kEndBytes, end);
-  }
-  for (const PackedElement& element : elements) {
-    PutBytes(&block, element.key.rest);
-    if (!element.data.empty()) block.append(element.data);
-  }
+  block.resize_and_overwrite(bytes, [&](char* const begin, size_t) {
+    char* order = WriteFixed(static_cast<uint16_t>(elements.size()), begin);
+    char* end = order + elements.size() * kOrderBytes;
+    char* const data = begin + ElementBlock::HeadBytes(elements.size());
+    char* at = data;
+    for (const PackedElement& element : elements) {
+      if (at != data) end = WriteFixed(static_cast<uint16_t>(at - data), end);
+      order = WriteFixed(element.key.order, order);
+      at = WriteData(element, at);
+    }
+    return bytes;
+  });
   return block;
 }
 
@@ -175,8 +179,7 @@ void InsertInto(std::string* block, size_t index, const PackedElement& element) 
   SetFixed16(own_end, begin);
   if (index < count) MoveEnds(own_end, count - index, DataBytes(element));
   SetFixed16(block->data(), count + 1);
-  char* const rest = WriteVarint(element.key.rest.size(), data + begin);
-  std::ranges::copy(element.data, std::ranges::copy(element.key.rest, rest).out);
+  WriteData(element, data + begin);
 }
 
 void ReplaceIn(std::string* block, size_t index, std::string_view data) {

@@ -54,7 +54,7 @@ ElementSums SumsOf(const PackedElement& element);
 // How the sums change if the element replaces one with that data.
 ElementSums SumsOfChange(const PackedElement& element, std::string_view old);
 
-// A view of a block's bytes.
+// A view of a block's bytes. Only IsSound may look at bytes that nobody has checked.
 class ElementBlock {
  public:
   static constexpr size_t kMostBytes = 4080;
@@ -92,9 +92,13 @@ class ElementBlock {
     return GetFixed16(ends() + (index - 1) * kEndBytes);
   }
   // The element's bytes without its order.
-  std::string_view BytesAt(size_t index) const {
-    const size_t begin = BeginOf(index);
-    return data().substr(begin, BeginOf(index + 1) - begin);
+  [[gnu::always_inline]] std::string_view BytesAt(size_t index) const {
+    const size_t all = count();
+    const char* const end_at = orders() + all * kOrderBytes + index * kEndBytes;
+    const size_t head = HeadBytes(all);
+    const size_t begin = index == 0 ? 0 : GetFixed16(end_at - kEndBytes);
+    const size_t end = index + 1 == all ? bytes_.size() - head : GetFixed16(end_at);
+    return {bytes_.data() + head + begin, end - begin};
   }
   PackedElement At(size_t index) const {
     Reader reader(BytesAt(index));

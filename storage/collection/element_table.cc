@@ -138,6 +138,21 @@ ElementTable::Place ElementTable::LowerBoundIn(BlockList::Spot spot, const Eleme
   return node->SurelyLacks(key.order) ? Place{*spot, kUnread} : LowerBoundIn(*spot, key);
 }
 
+std::optional<ElementTable::Place> ElementTable::FindNear(Place near, const ElementKey& key) const {
+  const ElementBlock block = blocks_[near.block];
+  const auto compare_with = [&](size_t index) {
+    const uint64_t order = block.OrderAt(index);
+    return key.order != order ? key.order <=> order : key.rest <=> block.At(index).key.rest;
+  };
+  const auto to_near = compare_with(near.index);
+  if (to_near > 0) return std::nullopt;
+  if (to_near == 0 || near == Place()) return near;
+  if (near.index == 0) return std::nullopt;
+  const auto to_previous = compare_with(near.index - 1);
+  if (to_previous < 0) return std::nullopt;
+  return Place{near.block, near.index - (to_previous == 0 ? 1 : 0)};
+}
+
 [[gnu::noinline]] ElementTable::Place ElementTable::ReadyFor(Place place,
                                                              const Element& element) const {
   if (blocks_.TakesAddition(place.block, element)) return place;
@@ -160,6 +175,8 @@ ElementTable::Place ElementTable::Before(Place place) const {
 ElementTable::Place ElementTable::Skip(Place place, size_t count) const {
   if (count == 0) return place;
   place.index += std::min(count, size());
+  if (!blocks_.has_shelves())
+    return place.block != blocks_.end() && place.index < size() ? place : end();
   place.block = blocks_.Skip(place.block, &place.index);
   return place.block == blocks_.end() ? end() : place;
 }
@@ -267,7 +284,7 @@ bool ElementTable::IsAt(Place place, const ElementKey& key) const {
   if (blocks_.has_shelves()) change = change - SumsOf(old);
   const auto edit = [&](std::string* bytes) { EraseFrom(bytes, place.index); };
   blocks_.EditInPlace(place.block, block.bytes().size(), change, edit, file);
-  if (left_bytes <= most_block_bytes() / 4) JoinSmall(place.block, file);
+  if (blocks_.has_shelves() && left_bytes <= most_block_bytes() / 4) JoinSmall(place.block, file);
 }
 
 [[gnu::noinline]] void ElementTable::EraseBlock(BlockList::Spot spot, PageFile* file) {
@@ -308,7 +325,12 @@ bool ElementTable::Read(Reader* reader, bool checks) {
     const ElementBlock block(reader->Bytes());
     if (!reader->ok() || (checks && !block.IsSound())) return false;
     if (checks && i > 0 && At(Before(end())).key >= block.At(0).key) return false;
-    blocks_.Append(std::string(block.bytes()));
+    // A program decodes a small collection, and often adds an element. That should copy nothing.
+    constexpr size_t kRoomBytes = 128;
+    const bool gets_room = !checks && count == 1 && block.count() > 1;
+    std::string bytes;
+    bytes.reserve(block.bytes().size() + (gets_room ? kRoomBytes : 0));
+    blocks_.Append(std::move(bytes.append(block.bytes())));
   }
   return reader->ok();
 }

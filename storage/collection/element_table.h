@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +50,9 @@ class ElementTable {
   Place LowerBound(const ElementKey& key) const;
   // The same, or a place at kUnread. That serves only for IsAt, ReadyFor and PutAt.
   Place Find(const ElementKey& key) const;
+  // Find's place, if `near` shows it without a search: the key is that of the element there, or of
+  // the one before it in its block, or lies between the two. `near` is the place of any element.
+  std::optional<Place> FindNear(Place near, const ElementKey& key) const;
   // Reads what a PutAt at an unread place needs, and returns the place for it.
   Place ReadyFor(Place place, const Element& element) const;
   Place end() const { return {blocks_.end(), 0}; }

@@ -93,25 +93,26 @@ Element Elements::At(ElementKind kind, ElementTable::Place place) const {
   return element;
 }
 
-[[gnu::flatten, gnu::noinline]] Elements::Located Elements::Locate(
-    ElementKind kind, const ElementKey& key,
-    const std::optional<ElementTable::Place>& likely) const {
-  Located located{kind, key};
+[[gnu::flatten, gnu::noinline]] Elements::Sought Elements::Seek(ElementKind kind,
+                                                                const ElementKey& key,
+                                                                const Near& near) const {
   const ElementTable* table = Find(kind);
-  if (table == nullptr) return located;
-  ElementTable::Element found = likely ? table->At(*likely) : ElementTable::Element();
-  if (likely && found.key == key) {
-    located.place = *likely;
-  } else {
-    located.place = table->Find(key);
-    if (located.place.index == ElementTable::kUnread || located.place == table->end()) {
-      return located;
-    }
-    found = table->At(located.place);
-  }
-  if (found.key != key) return located;
-  located.data = found.data;
-  Read(found.data, &located.element);
+  if (table == nullptr) return {};
+  const Near known = near ? table->FindNear(*near, key) : std::nullopt;
+  const ElementTable::Place place = known ? *known : table->Find(key);
+  if (place.index == ElementTable::kUnread || place == table->end()) return {place};
+  const ElementBlock block = table->blocks()[place.block];
+  if (block.OrderAt(place.index) != key.order) return {place};
+  const PackedElement found = block.At(place.index);
+  return {place, found.key.rest == key.rest ? found.data : std::string_view()};
+}
+
+[[gnu::flatten, gnu::noinline]] Elements::Located Elements::Locate(ElementKind kind,
+                                                                   const ElementKey& key,
+                                                                   const Near& near) const {
+  const auto [place, data] = Seek(kind, key, near);
+  Located located{kind, key, place, {}, data};
+  if (!data.empty()) Read(data, &located.element);
   return located;
 }
 
@@ -165,7 +166,8 @@ void Elements::ForEachCovered(Visitor visit) const {
 }
 
 void Elements::AddGroup(Group&& group) {
-  groups_.reserve(groups_.size() + 1);
+  groups_.reserve(groups_.size() +
+                  (group.kind == ElementKind::kExpiry ? 2 : 1));  // a value follows
   if (group.kind == ElementKind::kSortedSet) scores_ = std::make_shared<Scores>();
   groups_.push_back(std::move(group));
 }

@@ -92,9 +92,16 @@ class Elements {
     Element element = {};            // empty if it is not there
     std::string_view data = {};      // its bytes
   };
-  // `likely` is the place of some element of that kind, which spares the search if it is this one.
-  Located Locate(ElementKind kind, const ElementKey& key,
-                 const std::optional<ElementTable::Place>& likely = {}) const;
+  // `near` is as for ElementTable::FindNear.
+  using Near = std::optional<ElementTable::Place>;
+  Located Locate(ElementKind kind, const ElementKey& key, const Near& near = {}) const;
+  // The two halves of Locate.
+  struct Sought {
+    ElementTable::Place place = {};
+    std::string_view data = {};  // empty if it is not there
+  };
+  Sought Seek(ElementKind kind, const ElementKey& key, const Near& near) const;
+  void Read(std::string_view data, Element* element) const;
   // An open journal notes the change.
   void Set(const Located& old, const Element& element, Journal* journal = nullptr);
 
@@ -118,6 +125,9 @@ class Elements {
   const ElementTable* FindScores() const { return scores_ && *scores_ ? &**scores_ : nullptr; }
   // Builds the order if it is missing. There must be a sorted set. The meter may be nullptr.
   const ElementTable& OrderByScore(WorkMeter* meter) const;
+  // Calls visit(score, name) for the members as they are stored. It needs no order.
+  using ScoreVisitor = absl::FunctionRef<void(double, std::string_view)>;
+  void ForEachScore(ScoreVisitor visit) const;
   // Builds it while that is still cheap, if a sorted set has just grown to some hundred members.
   void OrderEarly() const;
 
@@ -256,7 +266,6 @@ class Elements {
   bool HasRoot(const Group& group) const;
   Group* FindGroup(ElementKind kind);
   const Group* FindGroup(ElementKind kind) const;
-  void Read(std::string_view data, Element* element) const;
   void VisitBlock(ElementKind kind, ElementBlock block, Visitor visit) const;
   void Note(Group* group, const ElementKey& key, const Element& element);
   void Forget(Group* group, const ElementKey& key, const Element& element);

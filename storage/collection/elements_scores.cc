@@ -12,30 +12,36 @@ void Elements::OrderEarly() const {
   if (Count(ElementKind::kSortedSet) == kMembers) OrderByScore(nullptr);
 }
 
+[[gnu::flatten, gnu::noinline]] void Elements::ForEachScore(ScoreVisitor visit) const {
+  const BlockList& blocks = Find(ElementKind::kSortedSet)->blocks();
+  for (BlockList::Spot spot; spot != blocks.end(); spot = blocks.After(spot)) {
+    const ElementBlock block = blocks[spot];
+    for (size_t index = 0, count = block.count(); index < count; ++index) {
+      const PackedElement member = block.At(index);
+      if (const auto score = LoneScoreOf(member.data)) [[likely]] {
+        visit(*score, member.key.rest);
+        continue;
+      }
+      Element element;
+      Read(member.data, &element);
+      if (!element.IsBare()) visit(ShownScore(element), member.key.rest);
+    }
+  }
+}
+
 [[gnu::noinline]] const ElementTable& Elements::OrderByScore(WorkMeter* meter) const {
   if (const ElementTable* const scores = FindScores()) return *scores;
   std::vector<ElementTable::Element> places;
   places.reserve(Count(ElementKind::kSortedSet));
   // A short script would gain nothing if it gave up after this work.
   WorkMeter* const pausing = meter != nullptr && meter->pauses() ? meter : nullptr;
-  const BlockList& blocks = Find(ElementKind::kSortedSet)->blocks();
-  const bool has_bare = Find(ElementKind::kSortedSet)->size() != Count(ElementKind::kSortedSet);
-  for (BlockList::Spot spot; spot != blocks.end(); spot = blocks.After(spot)) {
-    const ElementBlock block = blocks[spot];
-    for (size_t index = 0; index < block.count(); ++index) {
-      const PackedElement member = block.At(index);
-      Spend(pausing, kReadElementWork);
-      if (LoneEntry entry; !has_bare && ReadLoneEntry(member.data, &entry)) {
-        places.push_back({{OrderOfScore(ScoreOf(entry.value)), member.key.rest}, {}});
-        continue;
-      }
-      Element element;
-      Read(member.data, &element);
-      if (!element.IsBare())
-        places.push_back({{OrderOfScore(ShownScore(element)), member.key.rest}, {}});
-    }
-  }
-  SortMetered(meter, &places, [](const auto& a, const auto& b) { return a.key < b.key; });
+  ForEachScore([&](double score, std::string_view name) {
+    Spend(pausing, kReadElementWork);
+    places.push_back({{OrderOfScore(score), name}, {}});
+  });
+  SortMetered(meter, &places, [](const auto& a, const auto& b) {
+    return a.key.order != b.key.order ? a.key.order < b.key.order : a.key.rest < b.key.rest;
+  });
   // Another program may have built this order during our pauses, and may be reading it.
   if (!*scores_) *scores_ = ElementTable(places, shape_);
   return **scores_;

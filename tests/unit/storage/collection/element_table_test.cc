@@ -213,5 +213,23 @@ TEST(ElementTable, RefusesTruncatedAndUnsortedBlocks) {
   EXPECT_FALSE(ElementTable().Decode(&reader));
 }
 
+TEST(ElementTableNear, GivesThePlaceOfASearchOrNone) {
+  const auto key_of = [](size_t number) {
+    return ElementKey{number / 6, std::string_view("abcdef").substr(number % 6, 1)};
+  };
+  ElementTable table({}, {.block_bytes = 64, .most_on_shelf = 3});
+  for (size_t number = 1; number < 60; number += 2) table.Put(key_of(number), "x");
+  for (size_t rank = 0; rank < table.size(); ++rank) {
+    const ElementTable::Place near = table.AtRank(rank);
+    for (size_t number = 0; number <= 60; ++number) {
+      const auto place = table.FindNear(near, key_of(number));
+      EXPECT_TRUE(!place || *place == table.Find(key_of(number))) << rank << " " << number;
+      const size_t own = 2 * rank + 1;
+      const bool is_near = number == own || (near.index > 0 && number < own && number + 2 >= own);
+      EXPECT_TRUE(place || !is_near) << rank << " " << number;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace cartwheel

@@ -44,6 +44,34 @@ TEST(LoneEntry, IsReadFromEachFormAndFromNoPartOfIt) {
   }
 }
 
+TEST(LoneEntry, HasNumbersOfEachLength) {
+  for (int bits = 1; bits < 64; ++bits) {
+    for (const std::string_view value : {"", "a longer value"}) {
+      const uint64_t number = 0xdbe59ca7f3518e6d >> (64 - bits);
+      Entry entry{.dot = {{1, 2}, number}, .time = number + 1, .value = value};
+      entry.expires_at_ms = static_cast<int64_t>(number);
+      if (bits % 2 == 0) entry.inserted = {1, number};
+      const std::string bytes = BytesOfElement({{entry}, {}});
+      LoneEntry lone;
+      ASSERT_TRUE(ReadLoneEntry(bytes, &lone)) << bits;
+      EXPECT_TRUE(lone.expires_at_ms == entry.expires_at_ms && lone.inserted == entry.Inserted() &&
+                  lone.value == value)
+          << bits;
+    }
+  }
+}
+
+TEST(LoneEntry, ATombstoneHasNoScore) {
+  Entry entry = EntryOfForm(32 + 64);
+  entry.value = ZeroOf(ElementKind::kSortedSet);
+  EXPECT_EQ(LoneScoreOf(BytesOfElement({{entry}, {}})), 0);
+  entry.deadline_ms = Entry::kRemoved;
+  const std::string bytes = BytesOfElement({{entry}, {}});
+  EXPECT_EQ(LoneScoreOf(bytes), std::nullopt);
+  LoneEntry lone;
+  EXPECT_TRUE(ReadLoneEntry(bytes, &lone) && lone.is_tombstone);
+}
+
 TEST(LoneEntry, IsNoElementWithTwoEntriesOrACover) {
   LoneEntry lone;
   EXPECT_FALSE(ReadLoneEntry(BytesOfElement({{EntryOfForm(0), EntryOfForm(1)}, {}}), &lone));
