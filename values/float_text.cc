@@ -20,6 +20,10 @@ constexpr int kFractionDigits = 17;
 template <typename Float>
 std::optional<Float> Parse(std::string_view text, Float (*parse)(const char*, char**)) {
   if (text.empty()) return std::nullopt;
+  // Most scores and increments are whole numbers. Up to 2^53 those are exact.
+  constexpr size_t kExactDigits = 15;
+  if (const auto whole = text.size() <= kExactDigits ? ParseInteger(text) : std::nullopt)
+    return static_cast<Float>(*whole);
   const bool blank = text.front() == ' ' || (text.front() >= '\t' && text.front() <= '\r');
   if (blank) return std::nullopt;
   const std::string terminated(text);
@@ -39,10 +43,6 @@ std::optional<long double> ParseFloat(std::string_view text) {
 }
 
 std::optional<double> ParseDouble(std::string_view text) {
-  // Most scores are whole numbers. Up to 2^53 those are exact.
-  constexpr size_t kExactDigits = 15;
-  if (const auto whole = text.size() <= kExactDigits ? ParseInteger(text) : std::nullopt)
-    return static_cast<double>(*whole);
   return Parse<double>(text, std::strtod);
 }
 

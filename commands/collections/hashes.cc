@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/decimal.h"
+#include "commands/collections/bulk_batch.h"
 #include "commands/collections/element_commands.h"
 #include "commands/collections/listed_order.h"
 #include "commands/execution.h"
@@ -124,9 +125,10 @@ void HGetAll(Execution& x) {
   Collection& hash = HashOf(x);
   if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Map(hash.Count());
+  BulkBatch bulks(x.reply());
   VisitFields(x, hash, [&](std::string_view name, std::string_view value) {
-    x.reply().Bulk(name);
-    x.reply().Bulk(value);
+    bulks.Add(name);
+    bulks.Add(value);
   });
 }
 
@@ -134,14 +136,16 @@ void HKeys(Execution& x) {
   Collection& hash = HashOf(x);
   if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Array(hash.Count());
-  VisitFields(x, hash, [&](std::string_view name, std::string_view) { x.reply().Bulk(name); });
+  BulkBatch bulks(x.reply());
+  VisitFields(x, hash, [&](std::string_view name, std::string_view) { bulks.Add(name); });
 }
 
 void HVals(Execution& x) {
   Collection& hash = HashOf(x);
   if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Array(hash.Count());
-  VisitFields(x, hash, [&](std::string_view, std::string_view value) { x.reply().Bulk(value); });
+  BulkBatch bulks(x.reply());
+  VisitFields(x, hash, [&](std::string_view, std::string_view value) { bulks.Add(value); });
 }
 
 void ReplyFieldValue(ReplyWriter reply, Collection::Cursor& at) { reply.Bulk(at.value()); }

@@ -6,6 +6,7 @@
 #include "base/decimal.h"
 #include "base/text.h"
 #include "commands/argument_errors.h"
+#include "commands/collections/bulk_batch.h"
 #include "commands/collections/list.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
@@ -77,7 +78,8 @@ void LRange(Execution& x) {
   if (!x.Affords(range.size() * kReadElementWork)) return;
   x.reply().Array(range.size());
   auto at = list.AtRank(range.begin);
-  for (uint64_t left = range.size(); left > 0; --left, at.Next()) x.reply().Bulk(at.value());
+  BulkBatch bulks(x.reply());
+  for (uint64_t left = range.size(); left > 0; --left, at.Next()) bulks.Add(at.value());
 }
 
 // key index element
@@ -136,6 +138,16 @@ void LRem(Execution& x) {
   x.reply().Integer(static_cast<int64_t>(places.size()));
 }
 
+void RemoveRanks(Collection* list, uint64_t first, uint64_t count) {
+  if (count == 0) return;
+  auto at = list->AtRank(first);
+  // A capped list loses one element after each push.
+  if (count == 1) return (void)list->Remove(at.name());
+  std::vector<std::string> places;
+  for (; places.size() < count; at.Next()) places.emplace_back(at.name());
+  RemovePlaces(list, places);
+}
+
 void LTrim(Execution& x) {
   const auto first = ParseInteger(x.word(2));
   const auto last = ParseInteger(x.word(3));
@@ -150,11 +162,8 @@ void LTrim(Execution& x) {
     return x.Note(kNotifyGeneric, "del", x.Key(1));
   }
   if (!x.Affords((list.Count() - kept.size()) * kWriteElementWork)) return;
-  std::vector<std::string> places;
-  auto at = list.First();
-  for (uint64_t rank = 0; rank < kept.begin; ++rank, at.Next()) places.emplace_back(at.name());
-  for (at = list.AtRank(kept.end); !at.AtEnd(); at.Next()) places.emplace_back(at.name());
-  RemovePlaces(&list, places);
+  RemoveRanks(&list, kept.end, list.Count() - kept.end);
+  RemoveRanks(&list, 0, kept.begin);
 }
 
 struct PositionOptions {

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/decimal.h"
+#include "commands/collections/bulk_batch.h"
 #include "commands/collections/element_commands.h"
 #include "commands/collections/listed_order.h"
 #include "commands/execution.h"
@@ -45,7 +46,8 @@ void SMembers(Execution& x) {
   Collection& set = SetOf(x);
   if (!x.Affords(set.Count() * kReadElementWork)) return;
   x.reply().Set(set.Count());
-  VisitListed(x, set, [&](Collection::Cursor& at) { x.reply().Bulk(at.name()); });
+  BulkBatch bulks(x.reply());
+  VisitListed(x, set, [&](Collection::Cursor& at) { bulks.Add(at.name()); });
 }
 
 void SScan(Execution& x) { ReplyPage(x, ElementKind::kSet); }

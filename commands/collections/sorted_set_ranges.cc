@@ -15,6 +15,7 @@
 #include "commands/collections/sorted_set.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
+#include "values/float_text.h"
 
 namespace cartwheel {
 namespace {
@@ -32,6 +33,8 @@ struct RankRange {
 struct ScoreCut {
   double score;
   bool behind;
+
+  bool IsBehind(double other) const { return behind ? other <= score : other < score; }
 };
 struct NameCut {
   std::string_view name;
@@ -50,7 +53,9 @@ using Range = std::variant<RankRange, Between<ScoreCut>, Between<NameCut>>;
 // number that is too large is infinite.
 std::optional<ScoreCut> ParseScoreCut(std::string_view word, bool upper) {
   const bool open = word.starts_with('(');
-  const std::string number(word.substr(open ? 1 : 0));
+  if (open) word.remove_prefix(1);
+  if (const auto score = ParseDouble(word)) return ScoreCut{*score, open != upper};
+  const std::string number(word);
   char* end = nullptr;
   const double score = std::strtod(number.c_str(), &end);
   if (*end != '\0' || std::isnan(score)) return std::nullopt;
@@ -112,6 +117,15 @@ uint64_t RankOf(Collection* set, const NameCut& cut) {
   return begin;
 }
 
+IndexRange RanksBetween(Collection* set, const Between<ScoreCut>& cuts) {
+  IndexRange ranks;
+  const bool has_counted = set->VisitUnordered([&](double score, std::string_view) {
+    ranks.begin += cuts.from.IsBehind(score) ? 1 : 0;
+    ranks.end += cuts.to.IsBehind(score) ? 1 : 0;
+  });
+  return has_counted ? ranks : IndexRange{RankOf(set, cuts.from), RankOf(set, cuts.to)};
+}
+
 IndexRange RanksOf(Collection* set, const Range& range) {
   if (set->Count() == 0) return {};
   if (const auto* ranks = std::get_if<RankRange>(&range)) {
@@ -119,7 +133,7 @@ IndexRange RanksOf(Collection* set, const Range& range) {
   }
   IndexRange ranks;
   if (const auto* scores = std::get_if<Between<ScoreCut>>(&range)) {
-    ranks = {RankOf(set, scores->from), RankOf(set, scores->to)};
+    ranks = RanksBetween(set, *scores);
   } else {
     const auto& names = std::get<Between<NameCut>>(range);
     ranks = {RankOf(set, names.from), RankOf(set, names.to)};
@@ -234,31 +248,38 @@ void ZRevRangeByLex(Execution& x) { TakeRange(x, {.by = By::kName, .backwards = 
 
 // --- ranges that are counted or removed
 
-// The ranks between the bounds in words 2 and 3. On an error, replies and returns nothing.
-std::optional<IndexRange> FindRange(Execution& x, By by) {
-  const auto range = ParseRange(by, x.word(2), x.word(3));
-  if (range) return RanksOf(&SortedSetOf(x), *range);
-  x.Error(range.error().message);
-  return std::nullopt;
-}
-
 void CountRange(Execution& x, By by) {
-  const auto ranks = FindRange(x, by);
-  if (ranks) x.reply().Integer(static_cast<int64_t>(ranks->size()));
+  const auto range = ParseRange(by, x.word(2), x.word(3));
+  if (!range) return x.Error(range.error().message);
+  x.reply().Integer(static_cast<int64_t>(RanksOf(&SortedSetOf(x), *range).size()));
 }
 
 void ZCount(Execution& x) { CountRange(x, By::kScore); }
 void ZLexCount(Execution& x) { CountRange(x, By::kName); }
 
+// The names of a range by score, if the set is so small that it needs no order for that.
+std::optional<std::vector<std::string>> FindUnordered(Collection* set, const Range& range) {
+  const auto* const cuts = std::get_if<Between<ScoreCut>>(&range);
+  std::vector<std::string> names;
+  const auto take = [&](double score, std::string_view name) {
+    if (cuts->to.IsBehind(score) && !cuts->from.IsBehind(score)) names.emplace_back(name);
+  };
+  if (cuts == nullptr || !set->VisitUnordered(take)) return std::nullopt;
+  return names;
+}
+
 void RemoveRange(Execution& x, By by) {
-  const auto ranks = FindRange(x, by);
-  if (!ranks || !x.Affords(ranks->size() * kWriteElementWork)) return;
+  const auto range = ParseRange(by, x.word(2), x.word(3));
+  if (!range) return x.Error(range.error().message);
   Collection& set = SortedSetOf(x);
-  for (uint64_t left = ranks->size(); left > 0; --left) {
-    set.Remove(set.AtRank(ranks->begin, kByScore).name());
+  const auto names = FindUnordered(&set, *range);
+  const IndexRange ranks = names ? IndexRange{0, names->size()} : RanksOf(&set, *range);
+  if (!x.Affords(ranks.size() * kWriteElementWork)) return;
+  for (uint64_t index = 0; index < ranks.size(); ++index) {
+    set.Remove(names ? (*names)[index] : set.AtRank(ranks.begin, kByScore).name());
   }
-  if (!ranks->empty()) x.Note(kNotifySortedSet, x.name(), x.Key(1));
-  x.reply().Integer(static_cast<int64_t>(ranks->size()));
+  if (!ranks.empty()) x.Note(kNotifySortedSet, x.name(), x.Key(1));
+  x.reply().Integer(static_cast<int64_t>(ranks.size()));
 }
 
 void ZRemRangeByRank(Execution& x) { RemoveRange(x, By::kRank); }

@@ -90,6 +90,14 @@ void ZMScore(Execution& x) {
   }
 }
 
+size_t RankOfMember(Collection* set, double score, std::string_view name) {
+  size_t rank = 0;
+  const bool has_counted = set->VisitUnordered([&](double other, std::string_view other_name) {
+    rank += (other != score ? other < score : other_name < name) ? 1 : 0;
+  });
+  return has_counted ? rank : set->Find(name, kByScore).rank();
+}
+
 // key member [WITHSCORE]
 void ReplyRank(Execution& x, bool from_end) {
   if (x.word_count() > 4) {
@@ -98,11 +106,12 @@ void ReplyRank(Execution& x, bool from_end) {
   const bool with_score = x.word_count() == 4;
   if (with_score && !EqualsIgnoreCase(x.word(3), "WITHSCORE")) return x.Error("ERR syntax error");
   Collection& set = SortedSetOf(x);
-  auto at = set.Find(x.word(2), kByScore);
-  if (at.AtEnd()) return with_score ? x.reply().NullArray() : x.reply().Null();
+  const auto score = set.GetScore(x.word(2));
+  if (!score) return with_score ? x.reply().NullArray() : x.reply().Null();
+  const size_t rank = RankOfMember(&set, *score, x.word(2));
   if (with_score) x.reply().Array(2);
-  x.reply().Integer(static_cast<int64_t>(from_end ? set.Count() - 1 - at.rank() : at.rank()));
-  if (with_score) x.reply().Double(at.score());
+  x.reply().Integer(static_cast<int64_t>(from_end ? set.Count() - 1 - rank : rank));
+  if (with_score) x.reply().Double(*score);
 }
 
 void ZRank(Execution& x) { ReplyRank(x, false); }

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "commands/collections/bulk_batch.h"
 #include "tests/unit/commands/key_runner.h"
 
 namespace cartwheel {
@@ -112,6 +113,20 @@ TEST_F(ListsTest, ADumpBringsBackTheOrder) {
   const std::string payload = dump.substr(begin, dump.size() - begin - 2);
   EXPECT_EQ(Run({"restore", "m", "0", payload}), kOk);
   Expect({"b", "a", "b"}, "m");
+}
+
+TEST(BulkBatch, WritesWhatSingleBulksWould) {
+  std::string batched;
+  std::string single;
+  {
+    BulkBatch bulks(ReplyWriter(&batched, Resp::k2));
+    for (size_t size = 0; size < 3000; ++size) {
+      const std::string bytes(size % 1100, static_cast<char>(size));
+      bulks.Add(bytes);
+      ReplyWriter(&single, Resp::k2).Bulk(bytes);
+    }
+  }
+  EXPECT_TRUE(batched == single);
 }
 
 }  // namespace

@@ -267,5 +267,27 @@ TEST(SortedSetUnionsTest, ManySetsAreWalkedAtOnce) {
   EXPECT_EQ(run.Run({"zcount", "z", "1", "1"}), Number(80)) << "only in y";
 }
 
+TEST(SmallSortedSets, CountAndRemoveAlikeWithAndWithoutTheirOrder) {
+  const Words bounds = {"-inf", "(-inf", "-1", "(-0", "0", "(1", "1", "1.5", "(inf", "inf"};
+  const auto replies = [](bool has_order, const Words& words) {
+    KeyRunner keys({{"z", {}}});
+    keys.Run({"zadd", "z", "-inf", "a", "-1", "b", "0", "c", "1", "e", "1", "d", "inf", "f"});
+    if (has_order) keys.Run({"zrange", "z", "0", "0"});
+    const std::string reply = keys.Run(words);
+    return reply + keys.Run({"zrange", "z", "0", "-1"});
+  };
+  const auto compare = [&](const Words& words) {
+    EXPECT_EQ(replies(false, words), replies(true, words)) << testing::PrintToString(words);
+  };
+  for (const std::string_view from : bounds) {
+    for (const std::string_view to : bounds) {
+      for (const char* const name : {"zcount", "zrangebyscore", "zremrangebyscore"})
+        compare({name, "z", from, to});
+    }
+  }
+  for (const char* const name : {"a", "c", "d", "e", "f", "x"})
+    compare({"zrevrank", "z", name, "WITHSCORE"});
+}
+
 }  // namespace
 }  // namespace cartwheel
