@@ -89,27 +89,96 @@ size_t EndOfRun(const HllRegisters& registers, size_t begin) {
   return end;
 }
 
+void AppendRun(uint8_t rank, size_t left, std::string* out) {
+  if (rank == 0 && left > kLongestShortZeros) {
+    out->push_back(static_cast<char>(0x40 | (left - 1) >> 8));
+    out->push_back(static_cast<char>(left - 1));
+  } else if (rank == 0 && left > 0) {
+    out->push_back(static_cast<char>(left - 1));
+  } else {
+    for (; left > 0; left -= std::min(left, kLongestSame)) {
+      const size_t length = std::min(left, kLongestSame);
+      out->push_back(static_cast<char>(0x80 | (rank - 1) << 2 | (length - 1)));
+    }
+  }
+}
+
 // Returns false if a register is too large or the output too long. A part is then written.
 bool AppendSparse(const HllRegisters& registers, uint64_t max_bytes, std::string* out) {
   for (size_t begin = 0; begin < kHllRegisters;) {
     const uint8_t rank = registers[begin];
     const size_t end = EndOfRun(registers, begin);
-    size_t left = end - begin;
-    begin = end;
     if (rank > kMaxSparseRank) return false;
-    if (rank == 0 && left > kLongestShortZeros) {
-      out->push_back(static_cast<char>(0x40 | (left - 1) >> 8));
-      out->push_back(static_cast<char>(left - 1));
-    } else if (rank == 0) {
-      out->push_back(static_cast<char>(left - 1));
-    } else {
-      for (; left > 0; left -= std::min(left, kLongestSame)) {
-        const size_t length = std::min(left, kLongestSame);
-        out->push_back(static_cast<char>(0x80 | (rank - 1) << 2 | (length - 1)));
-      }
-    }
+    AppendRun(rank, end - begin, out);
+    begin = end;
     if (out->size() > max_bytes) return false;
   }
+  return true;
+}
+
+// `value` is a view of `raised`, unless that is empty.
+void RaiseDense(std::string_view value, const HllMark& mark, std::string* raised) {
+  const size_t at = kHllHeaderBytes + mark.index / 4 * size_t{3};
+  const int shift = mark.index % 4 * 6;
+  uint32_t four = 0;
+  std::memcpy(&four, value.data() + at, 3);
+  if (((four >> shift) & 63) >= mark.rank) return;
+  four = (four & ~(63U << shift)) | uint32_t{mark.rank} << shift;
+  if (raised->empty()) *raised = value;
+  std::memcpy(raised->data() + at, &four, 3);
+}
+
+// The run that has a register, in the bytes of a sparse value.
+struct RunPlace {
+  size_t previous = 0;  // where the run before it begins; `begin` if there is none
+  size_t begin = 0;
+  size_t offset = 0;  // of the register in the run
+};
+
+// Returns nothing if any part of the value is damaged.
+[[gnu::flatten]] std::optional<RunPlace> FindRun(std::string_view value, size_t index) {
+  std::string_view runs = value.substr(kHllHeaderBytes);
+  RunPlace place{kHllHeaderBytes, kHllHeaderBytes};
+  size_t passed = 0;
+  while (passed <= index && !runs.empty()) {
+    place = {place.begin, value.size() - runs.size(), index - passed};
+    const size_t length = TakeRun(&runs).length;
+    if (length == 0) return std::nullopt;
+    passed += length;
+  }
+  while (!runs.empty()) {
+    const size_t length = TakeRun(&runs).length;
+    if (length == 0) return std::nullopt;
+    passed += length;
+  }
+  return passed == kHllRegisters ? std::optional(place) : std::nullopt;
+}
+
+// As RaiseDense. Divides the mark's run, and joins the parts with their neighbours.
+bool RaiseSparse(std::string_view value, const HllMark& mark, std::string* raised) {
+  const auto place = FindRun(value, mark.index);
+  if (!place) return false;
+  std::string_view rest = value.substr(place->previous);
+  const Run previous = place->previous != place->begin ? TakeRun(&rest) : Run();
+  const Run own = TakeRun(&rest);
+  if (own.rank >= mark.rank) return true;
+  if (mark.rank > kMaxSparseRank) return false;
+  const Run next = rest.empty() ? Run() : TakeRun(&rest);
+  std::string bytes;
+  Run joined = previous;
+  for (const Run& run : {Run{own.rank, place->offset}, Run{mark.rank, 1},
+                         Run{own.rank, own.length - place->offset - 1}, next}) {
+    if (run.length == 0) continue;
+    if (run.rank != joined.rank) {
+      AppendRun(joined.rank, joined.length, &bytes);
+      joined = {run.rank, 0};
+    }
+    joined.length += run.length;
+  }
+  AppendRun(joined.rank, joined.length, &bytes);
+  std::string whole;
+  whole.reserve(place->previous + bytes.size() + rest.size());
+  *raised = std::move(whole.append(value.substr(0, place->previous)).append(bytes).append(rest));
   return true;
 }
 
@@ -136,6 +205,24 @@ bool MergeRegisters(std::string_view value, HllRegisters* registers) {
   if (!IsDense(value)) return MergeSparse(body, registers);
   MergeDense(body, registers);
   return true;
+}
+
+bool AddToPacked(std::string_view value, std::span<const std::string_view> elements,
+                 uint64_t sparse_max_bytes, std::string* raised) {
+  constexpr size_t kMostForSparse = 8;  // each reads all runs
+  const bool is_dense = IsDense(value);
+  if (!is_dense && (elements.empty() || elements.size() > kMostForSparse)) return false;
+  for (const std::string_view element : elements) {
+    if (is_dense) {
+      RaiseDense(value, MarkOf(element), raised);
+    } else if (!RaiseSparse(value, MarkOf(element), raised)) {
+      return false;
+    }
+    if (!raised->empty()) value = *raised;
+  }
+  if (raised->empty()) return true;
+  WriteFixed(StaleCount(RawCount(value)), raised->data() + kCountAt);
+  return is_dense || raised->size() <= sparse_max_bytes;
 }
 
 uint64_t RawCount(std::string_view value) { return GetFixed64(value.data() + kCountAt); }

@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -30,6 +31,11 @@ bool IsHyperLogLog(std::string_view value);
 bool IsDense(std::string_view value);
 // Raises the registers to those of the value. If it is damaged, returns false with some raised.
 [[nodiscard]] bool MergeRegisters(std::string_view value, HllRegisters* registers);
+// Adds elements without unpacking the registers. `raised` gets the new value, or stays empty if no
+// register grows. Returns false if that needs all registers: a sparse value is damaged, gets many
+// elements, or must become dense.
+[[nodiscard]] bool AddToPacked(std::string_view value, std::span<const std::string_view> elements,
+                               uint64_t sparse_max_bytes, std::string* raised);
 // The stored count, unless the registers have changed since.
 std::optional<uint64_t> KeptCount(std::string_view value);
 void KeepCount(std::string* value, uint64_t count);

@@ -40,7 +40,7 @@ void Write(Execution& x, const KeyName& key, const HyperLogLogUnion& all,
   x.Note(kNotifyString, "pfadd", key);
 }
 
-void PfAdd(Execution& x) {
+[[gnu::noinline]] void AddToUnion(Execution& x) {
   HyperLogLogUnion all;
   const auto old = Read(x, x.Key(1), &all);
   if (!old) return;
@@ -50,6 +50,19 @@ void PfAdd(Execution& x) {
   }
   if (changed) Write(x, x.Key(1), all, *old);
   x.reply().Integer(changed ? 1 : 0);
+}
+
+void PfAdd(Execution& x) {
+  const std::vector<Execution::Value> versions = x.GetVersions(x.Key(1));
+  std::string raised;
+  if (versions.size() != 1 || !IsHyperLogLog(versions[0].bytes) ||
+      !AddToPacked(versions[0].bytes, x.words().subspan(2),
+                   x.settings().values.hll_sparse_max_bytes, &raised))
+    return AddToUnion(x);
+  if (raised.empty()) return x.reply().Integer(0);
+  Store(x, x.Key(1), std::move(raised), {versions[0], false, {}});
+  x.Note(kNotifyString, "pfadd", x.Key(1));
+  x.reply().Integer(1);
 }
 
 // Caches the count in the value, so that the next PFCOUNT is quick.

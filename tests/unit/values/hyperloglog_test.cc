@@ -173,5 +173,44 @@ TEST(HyperLogLogTest, DamagedRunsAreReadOrRefused) {
 
 TEST(HyperLogLogTest, TheCheckOfItsOwnPasses) { EXPECT_EQ(CheckHyperLogLog(), ""); }
 
+TEST(HyperLogLogTest, APackedValueGrowsAsItsRegistersDo) {
+  Random random(7);
+  const HllRegisters starts[] = {
+      {}, RandomRegisters(&random, 3, 5), RandomRegisters(&random, 9, 9)};
+  for (const bool dense : {false, true}) {
+    for (HllRegisters registers : starts) {
+      std::string value = EncodeHyperLogLog(registers, dense, UINT64_MAX, 5);
+      for (int i = 0; i < 150; ++i) {
+        const std::string names[] = {std::to_string(random.Below(200)), std::to_string(i)};
+        const std::string_view elements[] = {names[0], names[1]};
+        bool grows = false;
+        for (const std::string& name : names) grows = Raise(&registers, MarkOf(name)) || grows;
+        std::string raised;
+        ASSERT_TRUE(AddToPacked(value, elements, UINT64_MAX, &raised));
+        ASSERT_EQ(!raised.empty(), grows);
+        if (grows) value = raised;
+      }
+      EXPECT_TRUE(Read(value) == registers);
+      EXPECT_EQ(RawCount(value), StaleCount(5));
+      EXPECT_LE(value.size(), EncodeHyperLogLog(registers, dense, UINT64_MAX, 0).size() + 2);
+    }
+  }
+}
+
+TEST(HyperLogLogTest, ADamagedOrFullSparseValueNeedsItsRegisters) {
+  const std::string empty = EncodeHyperLogLog({}, false, UINT64_MAX, 0);
+  const auto adds = [](const std::string& value, uint64_t most_bytes) {
+    const std::string_view elements[] = {"a"};
+    std::string raised;
+    return AddToPacked(value, elements, most_bytes, &raised);
+  };
+  EXPECT_TRUE(adds(empty, empty.size() + 3));
+  EXPECT_FALSE(adds(empty, empty.size() + 2));
+  for (const std::string& damaged :
+       {empty + "\x80", empty + "\x40", empty.substr(0, kHllHeaderBytes),
+        empty.substr(0, empty.size() - 1)})
+    EXPECT_FALSE(adds(damaged, UINT64_MAX));
+}
+
 }  // namespace
 }  // namespace cartwheel
