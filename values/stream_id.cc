@@ -1,6 +1,6 @@
 #include "values/stream_id.h"
 
-#include <fmt/format.h>
+#include <charconv>
 
 #include "base/decimal.h"
 
@@ -26,7 +26,13 @@ std::optional<StreamId> IdBefore(StreamId id) {
   return std::nullopt;
 }
 
-std::string FormatStreamId(StreamId id) { return fmt::format("{}-{}", id.ms, id.sequence); }
+std::string FormatStreamId(StreamId id) {
+  constexpr size_t kMostDigits = 20;
+  char text[2 * kMostDigits + 1];
+  char* end = std::to_chars(text, text + kMostDigits, id.ms).ptr;
+  *end++ = '-';
+  return {text, std::to_chars(end, end + kMostDigits, id.sequence).ptr};
+}
 
 std::optional<StreamId> ParseStreamId(std::string_view text, uint64_t sequence) {
   if (text == "-" || text == "+") return std::nullopt;

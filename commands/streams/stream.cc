@@ -157,11 +157,20 @@ bool Stream::IsForked() {
 
 // --- entries
 
+// The entries are the last elements, unless a peer has sent a malformed name.
+Stream::Cursor Stream::BehindEntries() {
+  Cursor at = elements_->End();
+  if (!at.Back() || at.name().substr(0, 1) <= kStreamEntries) return elements_->End();
+  return elements_->AtIdentifier(EndOf(kStreamEntries));
+}
+
+uint64_t Stream::Length() { return BehindEntries().rank() - At(kStreamEntries).rank(); }
+
 uint64_t Stream::CountAfter(StreamId id) {
   const auto next = IdAfter(id);
   if (!next) return 0;
   const uint64_t before = elements_->AtIdentifier(StreamEntryName({*next, 0})).rank();
-  return elements_->AtIdentifier(EndOf(kStreamEntries)).rank() - before;
+  return BehindEntries().rank() - before;
 }
 
 StreamId Stream::FirstId() {
@@ -170,8 +179,12 @@ StreamId Stream::FirstId() {
 }
 
 StreamId Stream::LastId() {
-  auto at = elements_->AtIdentifier(EndOf(kStreamEntries));
-  const std::string_view name = at.Back() ? at.name() : "";
+  Cursor at = elements_->End();
+  std::string_view name = at.Back() ? at.name() : "";
+  if (name.substr(0, 1) > kStreamEntries) {
+    at = BehindEntries();
+    name = at.Back() ? at.name() : "";
+  }
   return name.starts_with(kStreamEntries) ? PlaceIn(name).id : StreamId();
 }
 
@@ -218,7 +231,7 @@ void Stream::RemoveFirst(uint64_t count) {
 }
 
 std::vector<StreamPlace> Stream::Write(ReplyWriter reply, const StreamRange& range, uint64_t count,
-                                       bool backwards) {
+                                       bool backwards, std::vector<Dot>* dots) {
   std::vector<StreamPlace> places;
   const auto visit = [&](Cursor& at) {
     const std::string_view name = at.name();
@@ -228,6 +241,7 @@ std::vector<StreamPlace> Stream::Write(ReplyWriter reply, const StreamRange& ran
     if (count > 0 && places.size() >= count && place.id != places.back().id) return false;
     WriteEntry(reply, place.id, at.value());
     places.push_back(place);
+    if (dots != nullptr) dots->push_back(at.dot());
     return true;
   };
   if (backwards) {

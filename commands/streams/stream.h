@@ -74,7 +74,7 @@ class Stream {
   bool IsForked();
 
   // --- entries. A value holds the fields and their values, each with its length.
-  uint64_t Length() { return CountOf(kStreamEntries); }
+  uint64_t Length();
   // How many entries have greater ids.
   uint64_t CountAfter(StreamId id);
   // 0-0 if there are no entries.
@@ -92,9 +92,10 @@ class Stream {
   void RemoveFirst(uint64_t count);
 
   // Writes up to `count` entries, or all for 0, and returns their places. Entries with the same id
-  // stay together, or a client that continues after that id would miss one.
+  // stay together, or a client that continues after that id would miss one. `dots` gets what DotOf
+  // would return for each.
   std::vector<StreamPlace> Write(ReplyWriter reply, const StreamRange& range, uint64_t count,
-                                 bool backwards = false);
+                                 bool backwards = false, std::vector<Dot>* dots = nullptr);
   // The caller appends `more` items to the entry's array.
   void WriteOne(ReplyWriter reply, const StreamPlace& place, size_t more = 0);
   // The same as an array.
@@ -108,6 +109,7 @@ class Stream {
   void RemoveAll(std::string_view prefix);
 
  private:
+  Cursor BehindEntries();
   bool ShowsFork(size_t head_versions) const;
 
   Collection* elements_;

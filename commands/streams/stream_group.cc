@@ -15,10 +15,10 @@
 namespace cartwheel {
 namespace {
 
-void PutDot(std::string* out, const Dot& dot) {
-  PutFixed64(out, dot.actor.node);
-  PutFixed64(out, dot.actor.birth);
-  PutVarint(out, dot.counter);
+void WriteDot(const Dot& dot, Writer* out) {
+  out->Fixed64(dot.actor.node);
+  out->Fixed64(dot.actor.birth);
+  out->Varint(dot.counter);
 }
 
 Dot DotFrom(Reader* in) {
@@ -32,6 +32,8 @@ Dot DotFrom(Reader* in) {
 // In ms. A negative time from a peer would make an idle time overflow.
 int64_t StoredTime(uint64_t number) { return std::max<int64_t>(static_cast<int64_t>(number), 0); }
 
+}  // namespace
+
 PendingEntry PendingFrom(std::string_view value) {
   Reader in(value);
   PendingEntry entry;
@@ -42,8 +44,6 @@ PendingEntry PendingFrom(std::string_view value) {
   if (!in.done()) entry.turn = in.Varint();
   return entry;
 }
-
-}  // namespace
 
 StreamGroup::StreamGroup(const Stream& stream, std::string_view name)
     : stream_(stream), names_(name) {
@@ -135,7 +135,9 @@ void StreamGroup::CatchUp() {
 
 void StreamGroup::PutLate(const StreamPlace& place, const Dot& dot) {
   std::string value;
-  PutDot(&value, dot);
+  Writer out(&value);
+  WriteDot(dot, &out);
+  out.Flush();
   stream_.elements().Put(names_.Late(place), value);
 }
 
@@ -241,8 +243,9 @@ uint64_t StreamGroup::RemoveConsumer(std::string_view consumer) {
   });
   // Go in name order: an insertion in the middle of a large delta would move all later elements.
   for (const StreamPlace& place : places) {
-    RemoveFromConsumers(place, consumer);
-    stream_.elements().Remove(names_.Pending(place));
+    const std::string name = names_.Pending(place);
+    Remove(ListingsOf(name, consumer));
+    stream_.elements().Remove(name);
   }
   stream_.RemoveAll(names_.PendingOf(consumer));
   stream_.elements().Remove(names_.Consumer(consumer));
@@ -258,10 +261,11 @@ std::optional<PendingEntry> StreamGroup::Pending(const StreamPlace& place) {
 }
 
 // Two sides of a network partition may have given the entry to two consumers, or released it.
-void StreamGroup::RemoveFromConsumers(const StreamPlace& place,
-                                      std::optional<std::string_view> but) {
-  std::vector<std::string> names;
-  for (const Entry& version : stream_.elements().VersionsOf(names_.Pending(place))) {
+StreamGroup::Listings StreamGroup::ListingsOf(std::string_view name,
+                                              std::optional<std::string_view> but) {
+  Listings names;
+  const StreamPlace place = PlaceIn(name);
+  for (const Entry& version : stream_.elements().VersionsOf(name)) {
     const PendingEntry entry = PendingFrom(version.value);
     if (entry.is_released()) {
       names.push_back(names_.Released(entry.turn, place));
@@ -269,7 +273,11 @@ void StreamGroup::RemoveFromConsumers(const StreamPlace& place,
       names.push_back(names_.PendingOf(entry.consumer, place));
     }
   }
-  for (const std::string& name : names) stream_.elements().Remove(name);
+  return names;
+}
+
+void StreamGroup::Remove(const Listings& listings) {
+  for (const std::string& name : listings) stream_.elements().Remove(name);
 }
 
 bool StreamGroup::IsGone(const StreamPlace& place, const Dot& dot) {
@@ -279,15 +287,19 @@ bool StreamGroup::IsGone(const StreamPlace& place, const Dot& dot) {
 
 // Always write both elements together, so that neither survives an XACK on another node alone.
 void StreamGroup::PutPending(const StreamPlace& place, const PendingEntry& entry) {
-  RemoveFromConsumers(
-      place, entry.is_released() ? std::nullopt : std::optional<std::string_view>(entry.consumer));
   std::string value;
-  PutBytes(&value, entry.consumer);
-  PutVarint(&value, static_cast<uint64_t>(entry.delivered_ms));
-  PutVarint(&value, entry.deliveries);
-  PutDot(&value, entry.dot.counter != 0 ? entry.dot : stream_.DotOf(place));
-  if (entry.is_released()) PutVarint(&value, entry.turn);
-  stream_.elements().Put(names_.Pending(place), value);
+  Writer out(&value);
+  out.Bytes(entry.consumer);
+  out.Varint(static_cast<uint64_t>(entry.delivered_ms));
+  out.Varint(entry.deliveries);
+  WriteDot(entry.dot.counter != 0 ? entry.dot : stream_.DotOf(place), &out);
+  if (entry.is_released()) out.Varint(entry.turn);
+  out.Flush();
+  // A first delivery has no listings. Then one search serves this look and the Put.
+  const std::string name = names_.Pending(place);
+  Remove(ListingsOf(
+      name, entry.is_released() ? std::nullopt : std::optional<std::string_view>(entry.consumer)));
+  stream_.elements().Put(name, value);
   stream_.elements().Put(entry.is_released() ? names_.Released(entry.turn, place)
                                              : names_.PendingOf(entry.consumer, place));
 }
@@ -342,8 +354,11 @@ StreamGroup::Claimable StreamGroup::FindClaimable(int64_t now_ms, int64_t least_
 }
 
 bool StreamGroup::RemovePending(const StreamPlace& place) {
-  RemoveFromConsumers(place);
-  return stream_.elements().Remove(names_.Pending(place));
+  const std::string name = names_.Pending(place);
+  const Listings listings = ListingsOf(name);
+  const bool was_pending = stream_.elements().Remove(name);
+  Remove(listings);
+  return was_pending;
 }
 
 std::vector<StreamPlace> StreamGroup::PendingAt(StreamId id) {
@@ -368,6 +383,21 @@ bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t nam
   const uint64_t bytes = count * PendingBytes(name_bytes);
   if (bytes > kAlwaysFitsBytes && !x.HasRoomFor(x.StoredBytes(key) + bytes)) return false;
   return x.Affords(2 * count * kWriteElementWork + bytes);
+}
+
+bool MayBePending(Stream* stream, StreamId id) {
+  auto at = stream->At(kStreamGroups);
+  while (!at.AtEnd() && at.name().starts_with(kStreamGroups)) {
+    const GroupNames names(GroupNames::GroupIn(at.name()));
+    if (!at.name().starts_with(names.All())) return true;  // a malformed name from a peer
+    at = stream->elements().AtIdentifier(names.Pending({id, 0}));
+    if (at.AtEnd()) return false;
+    const std::string_view name = at.name();
+    if (!name.starts_with(names.All())) continue;
+    if (name.starts_with(names.Pending())) return true;  // this id, or a later one
+    at = stream->elements().AtIdentifier(EndOf(names.All()));
+  }
+  return false;
 }
 
 std::vector<std::string> GroupsOf(Stream* stream) {

@@ -6,6 +6,8 @@
 // least once, and none again after its XACK.
 #pragma once
 
+#include <absl/container/inlined_vector.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -33,6 +35,7 @@ struct PendingEntry {
   // XNACK FATAL sets the highest count, which stays.
   uint64_t OneMoreDelivery() const { return deliveries + (deliveries < INT64_MAX ? 1 : 0); }
 };
+PendingEntry PendingFrom(std::string_view value);
 
 // Stored as seen_ms:varint [active_ms + 1:varint]. The second number exists from level 1 on, and
 // only if the times differ.
@@ -125,7 +128,8 @@ class StreamGroup {
     for (; !at.AtEnd() && at.name().starts_with(prefix); at.Next()) {
       const StreamPlace place = PlaceIn(at.name());
       if (place.id > range.to) return;
-      const auto entry = Pending(place);
+      const bool is_at_entry = !consumer && at.name().size() == first.size();
+      const auto entry = is_at_entry ? PendingFrom(at.value()) : Pending(place);
       // Another side of a network partition may have given it to another consumer.
       if (!entry || (consumer && (entry->is_released() || entry->consumer != *consumer))) continue;
       if (!visit(place, *entry)) return;
@@ -136,7 +140,10 @@ class StreamGroup {
   void Save();
   std::vector<StreamPlace> FindReleased(uint64_t most, uint64_t most_looks);
   void PutLate(const StreamPlace& place, const Dot& dot);
-  void RemoveFromConsumers(const StreamPlace& place, std::optional<std::string_view> but = {});
+  // The elements that list a pending entry by its consumer or its turn. `name` is its own.
+  using Listings = absl::InlinedVector<std::string, 1>;
+  Listings ListingsOf(std::string_view name, std::optional<std::string_view> but = {});
+  void Remove(const Listings& listings);
 
   Stream stream_;
   GroupNames names_;
@@ -154,6 +161,8 @@ bool IsStrayConsumer(StreamGroup* group, std::string_view consumer);
 // `name_bytes` in total. If this returns false, the command must return.
 bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t name_bytes);
 
+// False if no group has a pending entry of this id. It reads no group's position.
+bool MayBePending(Stream* stream, StreamId id);
 // The names of all groups of a stream.
 std::vector<std::string> GroupsOf(Stream* stream);
 // The group that a valid XREADGROUP names.

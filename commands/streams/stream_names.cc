@@ -1,6 +1,7 @@
 #include "commands/streams/stream_names.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/coding.h"
 #include "base/hash.h"
@@ -15,10 +16,11 @@ constexpr char kEscaped = '\xff';
 constexpr char kTextEnd = '\x01';
 
 void AppendText(std::string* out, std::string_view text) {
-  for (const char byte : text) {
-    out->push_back(byte);
-    if (byte == '\0') out->push_back(kEscaped);
+  for (size_t zero = text.find('\0'); zero != text.npos; zero = text.find('\0')) {
+    out->append(text.substr(0, zero + 1)).push_back(kEscaped);
+    text.remove_prefix(zero + 1);
   }
+  out->append(text);
   out->push_back('\0');
   out->push_back(kTextEnd);
 }
@@ -36,15 +38,18 @@ std::string UnescapedAt(std::string_view name, size_t begin) {
   return text;
 }
 
-void AppendPlace(std::string* out, const StreamPlace& place) {
-  PutFixed64(out, __builtin_bswap64(place.id.ms));
-  PutFixed64(out, __builtin_bswap64(place.id.sequence));
-  PutFixed32(out, __builtin_bswap32(place.who));
-}
-
-std::string WithPlace(std::string prefix, const StreamPlace& place) {
-  AppendPlace(&prefix, place);
-  return prefix;
+// The prefix, `part` unless that is 0, and the place. It allocates once.
+[[gnu::flatten]] std::string WithPlace(std::string_view prefix, char part,
+                                       const StreamPlace& place) {
+  std::string name;
+  name.resize_and_overwrite(prefix.size() + 1 + kPlaceBytes, [&](char* const begin, size_t) {
+    char* at = std::copy(prefix.begin(), prefix.end(), begin);
+    if (part != 0) *at++ = part;
+    at = WriteFixed(std::byteswap(place.id.ms), at);
+    at = WriteFixed(std::byteswap(place.id.sequence), at);
+    return WriteFixed(std::byteswap(place.who), at) - begin;
+  });
+  return name;
 }
 
 std::string Ending(std::string name) { return name.append(4, '\0'); }
@@ -56,10 +61,10 @@ uint32_t FoldedActor(const Actor& actor) {
       Hash64(std::string_view(reinterpret_cast<const char*>(&actor), sizeof(actor))));
 }
 
-std::string StreamHeadName() { return BeginOf("\x01"); }
+std::string StreamHeadName() { return {"\x01\0\0\0\0\0\0\0", kLeastBytes}; }
 
 std::string StreamEntryName(const StreamPlace& place) {
-  return WithPlace(std::string(kStreamEntries), place);
+  return WithPlace(kStreamEntries, 0, place);
 }
 
 StreamPlace PlaceIn(std::string_view name) {
@@ -71,7 +76,7 @@ StreamPlace PlaceIn(std::string_view name) {
 
 std::string BeginOf(std::string_view prefix) {
   std::string name(prefix);
-  name.resize(std::max(name.size(), kLeastBytes));
+  if (name.size() < kLeastBytes) name.append(kLeastBytes - name.size(), '\0');
   return name;
 }
 
@@ -92,7 +97,7 @@ std::string GroupNames::Consumer(std::string_view consumer) const {
 }
 
 std::string GroupNames::Pending(const StreamPlace& place) const {
-  return WithPlace(Pending(), place);
+  return WithPlace(all_, kPendingPart, place);
 }
 
 std::string GroupNames::PendingOf(std::string_view consumer) const {
@@ -102,15 +107,15 @@ std::string GroupNames::PendingOf(std::string_view consumer) const {
 }
 
 std::string GroupNames::PendingOf(std::string_view consumer, const StreamPlace& place) const {
-  return WithPlace(PendingOf(consumer), place);
+  return WithPlace(PendingOf(consumer), 0, place);
 }
 
-std::string GroupNames::Late(const StreamPlace& place) const { return WithPlace(Late(), place); }
+std::string GroupNames::Late(const StreamPlace& place) const { return WithPlace(Late(), 0, place); }
 
 std::string GroupNames::Released(uint64_t turn, const StreamPlace& place) const {
   std::string prefix = Released();
   PutFixed64(&prefix, __builtin_bswap64(turn));
-  return WithPlace(std::move(prefix), place);
+  return WithPlace(prefix, 0, place);
 }
 
 uint64_t GroupNames::TurnIn(std::string_view name) const {

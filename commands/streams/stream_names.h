@@ -60,7 +60,7 @@ class GroupNames {
   // Prefixes.
   const std::string& All() const { return all_; }
   std::string Consumers() const { return all_ + '\x01'; }
-  std::string Pending() const { return all_ + '\x02'; }
+  std::string Pending() const { return all_ + kPendingPart; }
   std::string PendingOf(std::string_view consumer) const;
   std::string Late() const { return all_ + '\x04'; }
   std::string Released() const { return all_ + '\x05'; }
@@ -73,6 +73,8 @@ class GroupNames {
   uint64_t TurnIn(std::string_view name) const;
 
  private:
+  static constexpr char kPendingPart = '\x02';
+
   std::string all_;
 };
 

@@ -249,9 +249,10 @@ class GroupRead {
     const ReplyWriter out(&entries, x_.reply().version());
     for (const StreamPlace& place : claimed) Claim(out, place);
     for (const StreamPlace& place : places) WriteDelivery(out, place);
+    std::vector<Dot> dots(places.size());  // PutPending looks up those that are 0
     if (has_next) {
       const uint64_t left = options_.count == 0 ? 0 : most - places.size();
-      const auto next = WriteNext(out, left);
+      const auto next = WriteNext(out, left, options_.acknowledges ? nullptr : &dots);
       if (!next.empty()) Advance(next);  // a peer may have sent malformed names
       places.insert(places.end(), next.begin(), next.end());
     }
@@ -259,8 +260,9 @@ class GroupRead {
     reply.Array(claimed.size() + places.size());
     reply.out()->append(entries);
     if (options_.acknowledges) return;
-    for (const StreamPlace& place : places) {
-      group_.PutPending(place, {std::string(options_.consumer), x_.now_ms(), 1});
+    dots.resize(places.size());
+    for (size_t i = 0; i < places.size(); ++i) {
+      group_.PutPending(places[i], {std::string(options_.consumer), x_.now_ms(), 1, dots[i]});
     }
   }
 
@@ -280,9 +282,9 @@ class GroupRead {
     out.Integer(static_cast<int64_t>(deliveries));
   }
 
-  std::vector<StreamPlace> WriteNext(ReplyWriter out, uint64_t count) {
+  std::vector<StreamPlace> WriteNext(ReplyWriter out, uint64_t count, std::vector<Dot>* dots) {
     const StreamId from = *IdAfter(group_.last());
-    if (!options_.claim_ms) return group_.stream().Write(out, {from}, count);
+    if (!options_.claim_ms) return group_.stream().Write(out, {from}, count, false, dots);
     std::vector<StreamPlace> places = group_.stream().PlacesFrom(from, count);
     for (const StreamPlace& place : places) WriteDelivery(out, place);
     return places;

@@ -10,9 +10,9 @@ namespace {
 // The number of entries in the whole nodes that Redis would remove. Each node holds `node_entries`
 // entries, in the order in which they were added.
 uint64_t WholeNodes(uint64_t doomed, uint64_t length, uint64_t node_entries, uint64_t most_removed,
-                    Stream* stream) {
+                    uint64_t added) {
   if (node_entries == 0) node_entries = UINT64_MAX;
-  const uint64_t gone = std::max(stream->ReadHead().Added(), length) - length;
+  const uint64_t gone = std::max(added, length) - length;
   uint64_t removed = 0;
   uint64_t node = node_entries - gone % node_entries;
   while (true) {
@@ -134,16 +134,19 @@ class TrimParser {
   std::optional<uint64_t> most_removed_;
 };
 
-uint64_t CountTrimmed(const StreamTrim& trim, uint64_t node_entries, Stream* stream) {
+uint64_t CountTrimmed(const StreamTrim& trim, uint64_t node_entries, Stream* stream,
+                      const StreamHead* head = nullptr) {
+  if (trim.by == StreamTrim::Limit::kLength && stream->elements().Count() <= trim.most) return 0;
   const uint64_t length = stream->Length();
   uint64_t doomed = length - std::min(length, trim.most);
   if (trim.by == StreamTrim::Limit::kId) {
     auto first = stream->elements().AtIdentifier(StreamEntryName({trim.from, 0}));
     doomed = first.rank() - stream->At(kStreamEntries).rank();
   }
-  if (!trim.roughly) return doomed;
+  if (!trim.roughly || doomed == 0) return doomed;
   if (trim.references == References::kKeep) {
-    return WholeNodes(doomed, length, node_entries, trim.most_removed, stream);
+    const uint64_t added = head != nullptr ? head->Added() : stream->ReadHead().Added();
+    return WholeNodes(doomed, length, node_entries, trim.most_removed, added);
   }
   return trim.most_removed == 0 ? doomed : std::min(doomed, trim.most_removed);
 }
@@ -186,9 +189,11 @@ bool AffordsTrim(Execution& x, const StreamTrim& trim, Stream* stream) {
                    kWriteElementWork);
 }
 
-uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream) {
+uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream,
+                    const StreamHead* head) {
   if (trim.by == StreamTrim::Limit::kNone) return 0;
-  const uint64_t doomed = CountTrimmed(trim, node_entries, stream);
+  const uint64_t doomed = CountTrimmed(trim, node_entries, stream, head);
+  if (doomed == 0) return 0;
   if (trim.references != References::kKeep) return TrimWithReferences(trim, doomed, stream);
   stream->RemoveFirst(doomed);
   return doomed;

@@ -25,8 +25,9 @@ struct StreamTrim {
 
 // Execution::Affords for the entries that may not stay.
 bool AffordsTrim(Execution& x, const StreamTrim& trim, Stream* stream);
-// Removes the entries that may not stay. Returns how many.
-uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream);
+// Removes the entries that may not stay. Returns how many. Pass the head if you have it.
+uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream,
+                    const StreamHead* head = nullptr);
 
 // The options of XADD or XTRIM behind the key.
 struct StreamTrimOptions {

@@ -53,7 +53,8 @@ std::optional<StreamId> IdOfSite(StreamId least, uint64_t site) {
 // After XSETID, a client may use the id of a trimmed entry again. If that entry is still pending,
 // the new one takes its place. Otherwise the id would be pending twice.
 StreamPlace PlaceForNew(Stream* stream, StreamId id, bool is_chosen) {
-  for (const std::string& name : is_chosen ? GroupsOf(stream) : std::vector<std::string>()) {
+  const bool may_be_pending = is_chosen && MayBePending(stream, id);
+  for (const std::string& name : may_be_pending ? GroupsOf(stream) : std::vector<std::string>()) {
     StreamGroup group(*stream, name);
     for (const StreamPlace& place : group.PendingAt(id)) {
       if (group.IsGone(place, group.Pending(place)->dot)) return place;
@@ -92,7 +93,7 @@ void XAdd(Execution& x) {
   x.reply().Bulk(FormatStreamId(*id));
   x.Note(kNotifyStream, "xadd", x.Key(1));
   const uint64_t removed =
-      TrimStream(options->trim, x.settings().values.stream_node_max_entries, &stream);
+      TrimStream(options->trim, x.settings().values.stream_node_max_entries, &stream, &head);
   if (removed > 0) x.Note(kNotifyStream, "xtrim", x.Key(1));
 }
 

@@ -139,5 +139,38 @@ TEST_F(StreamsTest, ADumpBringsBackEntriesAndGroups) {
   }
 }
 
+TEST_F(StreamsTest, AnIdThatIsUsedAgainIsPendingOnceInAnyGroup) {
+  const Words groups = {"a", std::string_view("a\0", 2), "b", "c"};
+  for (const std::string_view reader : groups) {
+    Run({"del", "s"});
+    Add({"1-0"});
+    for (const std::string_view group : groups) {
+      Run({"xgroup|create", "create", "s", group, "0"});
+      if (group != "b") Run({"xreadgroup", "GROUP", group, "c", "STREAMS", "s", ">"});
+    }
+    Add({"2-0"});
+    Run({"xreadgroup", "GROUP", reader, "c", "STREAMS", "s", ">"});
+    Run({"xtrim", "s", "MAXLEN", "0"});
+    Run({"xsetid", "s", "1-0"});
+    KeyRunner home({{"s", keys_.ObjectOf("s")}}, kView, {77, 1});
+    EXPECT_EQ(home.Run({"xadd", "s", "2-0", "f", "v"}), Bulk("2-0"));
+    home.Run({"xgroup|setid", "setid", "s", reader, "1-0"});
+    home.Run({"xreadgroup", "GROUP", reader, "other", "STREAMS", "s", ">"});
+    EXPECT_EQ(home.Run({"xpending", "s", reader, "2", "2", "9", "c"}), "*0\r\n");
+    EXPECT_EQ(home.Run({"xack", "s", reader, "2-0", "2-0"}), Number(1));
+  }
+}
+
+TEST_F(StreamsTest, ANameBehindTheEntriesIsNoEntry) {
+  Add({"1-0", "2-0"});
+  Object object = keys_.ObjectOf("s");
+  Elements& elements = *object.elements;
+  elements.Set(ElementKind::kStream, KeyOf(ElementKind::kStream, "\xf0 malformed name of a peer"),
+               keys_.ObjectOf("s").elements->At(ElementKind::kStream, {}));
+  Collection collection(ElementKind::kStream, kView, &object);
+  EXPECT_EQ(Stream(&collection).Length(), 2U);
+  EXPECT_EQ(Stream(&collection).LastId(), (StreamId{2, 0}));
+}
+
 }  // namespace
 }  // namespace cartwheel
