@@ -1,6 +1,7 @@
 #include "commands/scripting/builtins.h"
 
 #include <algorithm>
+#include <charconv>
 #include <climits>
 #include <cmath>
 #include <cstring>
@@ -63,10 +64,17 @@ int WalkThroughView(lua_State* lua) {
   return RunGuarded(lua);
 }
 
-int RefuseView(lua_State* lua) {
-  if (!OpenView(lua)) return RunGuarded(lua);
+// Each function that adds a raw item must call this. So views stay empty, and table.remove and
+// table.sort find nothing to change in them.
+void CheckWritable(lua_State* lua) {
+  if (!OpenView(lua)) return;
   lua_pushliteral(lua, "Attempt to modify a readonly table");
-  return lua_error(lua);
+  lua_error(lua);
+}
+
+int RefuseView(lua_State* lua) {
+  CheckWritable(lua);
+  return RunGuarded(lua);
 }
 
 // --- the base library
@@ -88,6 +96,20 @@ int UnpackFew(lua_State* lua) {
   const int64_t last = luaL_optint(lua, 3, static_cast<int>(lua_objlen(lua, 1)));
   if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
   return RunGuarded(lua);
+}
+
+// Lua calls strtod twice. For a plain decimal, from_chars gives the same number far sooner.
+int ParseLuaNumber(lua_State* lua) {
+  constexpr size_t kMostBytes = 32;
+  if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING) return RunGuarded(lua);
+  const std::string_view text = TextAt(lua, 1);
+  if (text.size() > kMostBytes) return RunGuarded(lua);
+  lua_Number number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, number, std::chars_format::fixed);
+  if (error != std::errc() || stop != end || !std::isfinite(number)) return RunGuarded(lua);
+  lua_pushnumber(lua, number);
+  return 1;
 }
 
 int LoadSource(lua_State* lua) {
@@ -165,6 +187,7 @@ int InsertIntoTable(lua_State* lua) {
     position = luaL_checkint(lua, 2);
     if (position < kLeastPosition) return luaL_argerror(lua, 2, "position out of bounds");
   }
+  CheckWritable(lua);
   for (int i = end; i > position; --i) {
     PushItem(lua, i - 1);
     lua_rawseti(lua, 1, i);
@@ -265,6 +288,7 @@ constexpr GuardRow kGuards[] = {
     {"_G", "rawget", ReadThroughView},
     {"_G", "rawset", RefuseView},
     {"_G", "setmetatable", RefuseView},
+    {"_G", "tonumber", ParseLuaNumber},
     {"_G", "unpack", UnpackFew},
     {"bit", "tohex", FormatHex},
     {"coroutine", "create", CreateCoroutine},

@@ -92,7 +92,7 @@ class ValueWriter {
       case LUA_TNUMBER: return reply_.Integer(ToInteger(lua_tonumber(lua_, -1)));
       case LUA_TBOOLEAN: return WriteBoolean(lua_toboolean(lua_, -1) != 0);
       case LUA_TTABLE:
-        if (!WriteNamed(depth)) WriteArray(depth);
+        if ((depth == 0 && HasFewKeysAndNoName()) || !WriteNamed(depth)) WriteArray(depth);
         return;
       default: return reply_.Null();
     }
@@ -119,6 +119,19 @@ class ValueWriter {
     if (lua_type(lua_, -1) == type) return true;
     lua_pop(lua_, 1);
     return false;
+  }
+
+  // For a short array, this walk is cheaper than a search for each name. It counts no work, and a
+  // table may have many empty slots. So it must not run for each of a reply's tables.
+  bool HasFewKeysAndNoName() {
+    constexpr int kFewKeys = 6;
+    lua_pushnil(lua_);
+    for (int keys = 0; lua_next(lua_, -2) != 0; ++keys) {
+      const bool gives_up = keys == kFewKeys || lua_type(lua_, -2) == LUA_TSTRING;
+      lua_pop(lua_, gives_up ? 2 : 1);
+      if (gives_up) return false;
+    }
+    return true;
   }
 
   // A table may stand for a reply that Lua has no type for.
@@ -219,6 +232,14 @@ class ValueWriter {
 };
 
 }  // namespace
+
+void KeepReplyNames(lua_State* lua) {
+  for (const char* const name :
+       {"err", "ok", "double", "map", "set", "big_number", "verbatim_string"}) {
+    lua_pushstring(lua, name);
+    luaL_ref(lua, LUA_REGISTRYINDEX);
+  }
+}
 
 std::string_view TextAt(lua_State* lua, int index) {
   size_t size = 0;

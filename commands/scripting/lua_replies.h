@@ -25,4 +25,8 @@ std::string_view PushReply(lua_State* lua, std::string_view bytes);
 // RESP3, where false is not nil. Raises an error if the reply is too large or too deep.
 void WriteValue(lua_State* lua, bool tells_booleans, ReplyWriter reply);
 
+// Keeps the names of fields such as `ok` and `err` from the collector, so that no reply makes them
+// anew.
+void KeepReplyNames(lua_State* lua);
+
 }  // namespace cartwheel

@@ -2,6 +2,7 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <iterator>
@@ -9,6 +10,7 @@
 
 #include "base/decimal.h"
 #include "base/sha1.h"
+#include "base/whole_number.h"
 #include "commands/copies_to_sync.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
@@ -39,22 +41,44 @@ std::string WordOfNumber(lua_Number number, const ProgramSettings& settings) {
   return FormatDouble(number + 0.0);  // -0 becomes 0
 }
 
-bool MakeWords(lua_State* lua, const ProgramSettings& settings) {
-  for (int i = 1; i <= lua_gettop(lua); ++i) {
-    if (lua_type(lua, i) == LUA_TSTRING) continue;
-    if (lua_type(lua, i) != LUA_TNUMBER) return false;
-    const std::string word = WordOfNumber(lua_tonumber(lua, i), settings);
-    lua_pushlstring(lua, word.data(), word.size());
-    lua_replace(lua, i);
+// The arguments on the stack as the words of a command. They last while the arguments stay there.
+class CallWords {
+ public:
+  // Returns false if an argument is neither a string nor a number.
+  bool Read(lua_State* lua, const ProgramSettings& settings) {
+    for (int i = 1, count = lua_gettop(lua); i <= count; ++i) {
+      const int type = lua_type(lua, i);
+      if (type != LUA_TSTRING) {
+        if (type != LUA_TNUMBER) return false;
+        const lua_Number number = lua_tonumber(lua, i);
+        if (AddWhole(number)) continue;
+        const std::string word = WordOfNumber(number, settings);
+        lua_pushlstring(lua, word.data(), word.size());
+        lua_replace(lua, i);
+      }
+      words_.push_back(TextAt(lua, i));
+    }
+    return true;
   }
-  return true;
-}
+  std::span<std::string_view> all() { return {words_.data(), words_.size()}; }
 
-absl::InlinedVector<std::string_view, 8> WordsOnStack(lua_State* lua) {
-  absl::InlinedVector<std::string_view, 8> words;
-  for (int i = 1; i <= lua_gettop(lua); ++i) words.push_back(TextAt(lua, i));
-  return words;
-}
+ private:
+  // The first whole numbers need no string of Lua. Their words are the same at each level.
+  bool AddWhole(lua_Number number) {
+    const auto whole = AsWholeNumber(number);
+    if (!whole) return false;
+    char* const begin = digits_.data() + used_;
+    const auto [end, error] = std::to_chars(begin, digits_.data() + digits_.size(), *whole);
+    if (error != std::errc()) return false;
+    words_.emplace_back(begin, end);
+    used_ += words_.back().size();
+    return true;
+  }
+
+  absl::InlinedVector<std::string_view, 16> words_;
+  size_t used_ = 0;
+  std::array<char, 128> digits_;
+};
 
 // No command has an empty name.
 void UseRealName(ScriptEngine* engine, std::string_view* name) {
@@ -192,10 +216,11 @@ void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
   if (lua_gettop(lua) == 0) {
     return refusal.Error("ERR Please specify at least one argument for this redis lib call");
   }
-  if (!MakeWords(lua, engine->running().x->settings())) {
+  CallWords call;
+  if (!call.Read(lua, engine->running().x->settings())) {
     return refusal.Error("ERR Lua redis lib command arguments must be strings or integers");
   }
-  auto words = WordsOnStack(lua);
+  const auto words = call.all();
   // A killed script may outlive the server.
   Execution& x = *engine->running().x;
   if (!engine->running().stopped && x.Affords(0)) {
@@ -309,11 +334,12 @@ int RedisLibrary::CheckAcl(lua_State* lua) {
   if (lua_gettop(lua) == 0) {
     Raise(lua, "ERR Please specify at least one argument for this redis lib call");
   }
-  if (!MakeWords(lua, EngineOf(lua)->running().x->settings())) {
+  CallWords call;
+  if (!call.Read(lua, EngineOf(lua)->running().x->settings())) {
     Raise(lua, "ERR Lua redis lib command arguments must be strings or integers");
   }
   ScriptEngine* const engine = EngineOf(lua);
-  auto words = WordsOnStack(lua);
+  const auto words = call.all();
   if (!engine->running().stopped) UseRealName(engine, words.data());
   const CommandRow* const row = engine->RowOf(words);
   if (row == nullptr) Raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");

@@ -10,6 +10,7 @@
 #include "commands/scripting/builtins.h"
 #include "commands/scripting/json_arrays.h"
 #include "commands/scripting/libraries.h"
+#include "commands/scripting/lua_replies.h"
 #include "commands/scripting/pure_run.h"
 #include "commands/scripting/script_engine.h"
 
@@ -26,19 +27,16 @@ constexpr size_t kLargeBlockBytes = 1 << 20;
 constexpr size_t kLeastMeteredBytes = 32 << 10;
 
 // Makes the globals of scripts from the state's own, which have their guards. Returns the table in
-// which scripts run, the real globals behind it, all views, the Lua functions for Reset and
+// which scripts run, the real globals behind it, the Lua functions for Reset and
 // ShowLibraryGlobals, and the metatable of JSON arrays.
 constexpr std::string_view kPrelude = R"lua(
-local redis_of_libraries, view_mark, charge, clock, raw_pcall = ...
+local redis_of_libraries, view_mark, charge, clock, note_settings, raw_pcall = ...
 local metatable_of = debug.getmetatable
 local readonly = 'Attempt to modify a readonly table'
 
-local views = {}
 local description  -- what getmetatable says of a view
 local function view_of(original)
-  local view = {}
-  views[#views + 1] = view
-  return setmetatable(view, {
+  return setmetatable({}, {
     view_mark, original,
     __index = original,
     __newindex = function() error(readonly, 2) end,
@@ -67,6 +65,7 @@ for name, set in next, libraries.cjson do
   if name:find('code_') then
     local defaults = {set()}
     libraries.cjson[name] = function(...)
+      note_settings()
       json_defaults[set] = defaults
       return set(...)
     end
@@ -136,7 +135,7 @@ local function reset()
     json_defaults[set] = nil
   end
 end
-return scope, globals, views, reset, show_library_globals, view_of({__is_cjson_array = true})
+return scope, globals, reset, show_library_globals, view_of({__is_cjson_array = true})
 )lua";
 
 // charge(work), for the prelude.
@@ -168,7 +167,7 @@ void OpenLibraries(lua_State* lua) {
 }  // namespace
 
 Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool loads)>& push_redis)
-    : memory_(memory), state_(lua_newstate(Allocate, this)) {
+    : memory_(memory), blocks_(memory), state_(lua_newstate(Allocate, this)) {
   lua_State* const lua = this->lua();
   CHECK(lua != nullptr);
   // Lua makes these strings where a lack of memory would end the process. So they always exist.
@@ -178,6 +177,7 @@ Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool lo
     luaL_ref(lua, LUA_REGISTRYINDEX);
   }
   OpenLibraries(lua);
+  KeepReplyNames(lua);
   push_redis(lua, false);
   lua_setglobal(lua, "redis");
   CHECK(CompileText(lua, kPrelude, kSandboxSource));
@@ -185,13 +185,13 @@ Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool lo
   PushViewMark(lua);
   lua_pushcfunction(lua, ChargeWork);
   lua_pushcfunction(lua, ReadScriptClock);
+  lua_pushcfunction(lua, NoteSettings);
   lua_getglobal(lua, "pcall");
   GuardBuiltins(lua, &chance_);
-  lua_call(lua, 5, 6);
+  lua_call(lua, 6, 5);
   KeepArrayMark(lua);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
-  views_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   lua_replace(lua, LUA_GLOBALSINDEX);
 }
@@ -222,10 +222,23 @@ std::string Sandbox::Compile(std::string_view text, const char* name) {
   return error;
 }
 
+Sandbox* Sandbox::Of(lua_State* lua) {
+  void* owner = nullptr;
+  lua_getallocf(lua, &owner);
+  return static_cast<Sandbox*>(owner);
+}
+
+// note_settings(), for the prelude.
+int Sandbox::NoteSettings(lua_State* lua) {
+  Of(lua)->has_settings_ = true;
+  return 0;
+}
+
 void Sandbox::Reset(uint64_t seed) {
+  chance_ = seed;
+  if (!std::exchange(has_settings_, false)) return;
   lua_rawgeti(lua(), LUA_REGISTRYINDEX, reset_);
   lua_call(lua(), 0, 0);
-  chance_ = seed;
 }
 
 void Sandbox::ShowLibraryGlobals(bool loads) {
@@ -235,9 +248,7 @@ void Sandbox::ShowLibraryGlobals(bool loads) {
 }
 
 void Sandbox::GrowStackOf(lua_State* lua, lua_State* coroutine, int slots) {
-  void* owner = nullptr;
-  lua_getallocf(lua, &owner);
-  auto* const self = static_cast<Sandbox*>(owner);
+  Sandbox* const self = Of(lua);
   lua_newuserdata(lua, 0);  // fails if the state is past its bound already
   lua_pop(lua, 1);
   const bool was_bounded = std::exchange(self->is_bounded_, false);
@@ -258,12 +269,12 @@ bool Sandbox::MayGrow(size_t old_bytes, size_t bytes) {
 
 // Steps on a large block take long. So the hook runs at once, and decides when it runs next.
 void Sandbox::NoteBlock(size_t bytes) {
-  if (bytes < kLeastMeteredBytes || bytes <= largest_block_) return;
+  if (bytes <= largest_block_) return;
   largest_block_ = bytes;
   if (is_bounded_) lua_sethook(lua(), lua_gethook(lua()), lua_gethookmask(lua()), 1);
 }
 
-void Sandbox::Pay(uint64_t work) {
+[[gnu::noinline]] void Sandbox::Pay(uint64_t work) {
   if (meter_ == nullptr) return;
   paid_bytes_ += work;
   pure_run_ != nullptr ? pure_run_->Spend(work) : meter_->Spend(work);
@@ -271,7 +282,7 @@ void Sandbox::Pay(uint64_t work) {
 
 // Grows a block as realloc does, but writes all of it, with pauses. The first write to fresh memory
 // is slow, and Lua cannot pause while it fills a string.
-void* Sandbox::GrowInPieces(void* block, size_t old_bytes, size_t bytes) {
+[[gnu::noinline]] void* Sandbox::GrowInPieces(void* block, size_t old_bytes, size_t bytes) {
   auto* const grown = static_cast<char*>(std::malloc(bytes));
   CHECK(grown != nullptr);
   ForEachPiece(nullptr, old_bytes, [&](size_t begin, size_t count) {
@@ -287,25 +298,21 @@ void* Sandbox::GrowInPieces(void* block, size_t old_bytes, size_t bytes) {
 }
 
 // Refuses memory only in a script, where that raises an error. Elsewhere Lua would end the process.
-void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes) {
+[[gnu::flatten]] void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes,
+                                         size_t bytes) {
   auto* const self = static_cast<Sandbox*>(sandbox);
   if (bytes > old_bytes && self->is_bounded_ && !self->MayGrow(old_bytes, bytes)) return nullptr;
   self->bytes_ += bytes - old_bytes;
   self->memory_->bytes += bytes - old_bytes;
+  if (bytes < kLeastMeteredBytes) return self->blocks_.Resize(block, old_bytes, bytes);
   self->NoteBlock(bytes);
   // Other scripts may run from here on. They must already see this block.
   if (bytes > old_bytes && bytes >= kLargeBlockBytes && self->meter_ != nullptr &&
       self->meter_->pauses()) {
     return self->GrowInPieces(block, old_bytes, bytes);
   }
-  if (bytes >= kLeastMeteredBytes) self->Pay(bytes);
-  if (bytes == 0) {
-    std::free(block);
-    return nullptr;
-  }
-  void* const moved = std::realloc(block, bytes);
-  CHECK(moved != nullptr);
-  return moved;
+  self->Pay(bytes);
+  return self->blocks_.Resize(block, old_bytes, bytes);
 }
 
 bool Sandbox::holds_much() const { return bytes_ > kMostIdleLuaBytes; }
@@ -324,6 +331,7 @@ void Sandbox::Collect() {
     lua_gc(lua(), LUA_GCCOLLECT, 0);
   } while (bytes_ + kLargeBlockBytes < live_bytes_);
   live_bytes_ = bytes_;
+  blocks_.FreeKept();
 }
 
 void Sandbox::End() {
@@ -333,17 +341,6 @@ void Sandbox::End() {
     Collect();
   live_bytes_ = std::min(live_bytes_, bytes_);
   largest_block_ = 0;
-  lua_rawgeti(lua(), LUA_REGISTRYINDEX, views_);
-  const auto count = static_cast<int>(lua_objlen(lua(), -1));
-  for (int i = 1; i <= count; ++i) {
-    lua_rawgeti(lua(), -1, i);
-    for (auto left = static_cast<int>(lua_objlen(lua(), -1)); left > 0; --left) {
-      lua_pushnil(lua());
-      lua_rawseti(lua(), -2, left);
-    }
-    lua_pop(lua(), 1);
-  }
-  lua_pop(lua(), 1);
 }
 
 }  // namespace cartwheel

@@ -14,6 +14,7 @@
 
 #include "base/memory_budgets.h"
 #include "base/work_meter.h"
+#include "commands/scripting/lua_blocks.h"
 #include "commands/scripting/lua_memory.h"
 
 namespace cartwheel {
@@ -43,7 +44,7 @@ class Sandbox {
   }
   // While there is one, it also bounds the memory, and takes that work in the place of the meter.
   void set_pure_run(PureRun* run) { pure_run_ = run; }
-  // Call after a script. Clears its writes to the views, which table.insert does not refuse.
+  // Call after a script.
   void End();
   // Scripts get no string or table of this size.
   void set_refused_bytes(size_t bytes) { refused_bytes_ = bytes; }
@@ -51,8 +52,9 @@ class Sandbox {
   size_t largest_block() const { return largest_block_; }
   // Whether the state takes many megabytes.
   bool holds_much() const;
+  // Without the free blocks that it keeps. Those count only in LuaMemory.
   size_t bytes() const { return bytes_; }
-  // Frees all garbage. Call it only between scripts.
+  // Frees all garbage, and the kept blocks. Call it only between scripts.
   void Collect();
   // Lua's own collector falls far behind a script that makes large strings. This catches up.
   void CollectAfterLargeBlocks(lua_State* lua);
@@ -65,6 +67,8 @@ class Sandbox {
     void operator()(lua_State* lua) const { lua_close(lua); }
   };
 
+  static Sandbox* Of(lua_State* lua);
+  static int NoteSettings(lua_State* lua);
   static void* Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes);
   bool MayGrow(size_t old_bytes, size_t bytes);
   void NoteBlock(size_t bytes);
@@ -72,12 +76,14 @@ class Sandbox {
   void* GrowInPieces(void* block, size_t old_bytes, size_t bytes);
 
   LuaMemory* const memory_;
+  LuaBlocks blocks_;
   size_t bytes_ = 0;
   size_t live_bytes_ = 0;     // after the last full collection; libraries may hold much
   size_t largest_block_ = 0;  // 0 if all are small
   size_t refused_bytes_ = kRefusedLuaBytes;
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
+  bool has_settings_ = false;       // a script has changed those of cjson since the last Reset
   WorkMeter* meter_ = nullptr;
   PureRun* pure_run_ = nullptr;
   size_t paid_bytes_ = 0;  // of the large blocks since the last full collection
@@ -85,7 +91,6 @@ class Sandbox {
   std::unique_ptr<lua_State, Close> state_;
   // References into the registry.
   int globals_ = LUA_NOREF;
-  int views_ = LUA_NOREF;
   int reset_ = LUA_NOREF;
   int show_library_globals_ = LUA_NOREF;
 };

@@ -86,6 +86,11 @@ void ScriptEngine::Open() {
   lua_pushlightuserdata(lua, const_cast<char*>(&kEngineKey));
   lua_pushlightuserdata(lua, this);
   lua_rawset(lua, LUA_REGISTRYINDEX);
+  lua_pushlightuserdata(lua, this);
+  lua_pushcclosure(lua, NoteError, 1);
+  note_error_ = luaL_ref(lua, LUA_REGISTRYINDEX);
+  lua_pushcfunction(lua, RunCode);
+  run_code_ = luaL_ref(lua, LUA_REGISTRYINDEX);
 }
 
 void ScriptEngine::PinLibrary(std::string_view sha, std::string_view text) {
@@ -158,14 +163,14 @@ Result<const Script*> ScriptEngine::Load(std::string_view text) {
   if (Result<void> good = ReadShebang(&body, script.get()); !good) {
     return std::unexpected(std::move(good.error()));
   }
-  const size_t lua_bytes = memory()->bytes;
+  const size_t lua_bytes = sandbox_->bytes();
   const std::string error = sandbox_->Compile(body, kScriptSource);
   if (!error.empty()) {
     return Error(ErrorCode::kInvalid, "ERR Error compiling script (new function): " + error);
   }
   script->function = luaL_ref(sandbox_->lua(), LUA_REGISTRYINDEX);
   // Lua may have freed garbage meanwhile.
-  script->code_bytes = std::max(memory()->bytes, lua_bytes + text.size()) - lua_bytes;
+  script->code_bytes = std::max(sandbox_->bytes(), lua_bytes + text.size()) - lua_bytes;
   script->sha = Sha1Hex(text);
   script->text = text;
   return scripts_.Add(std::move(script));
@@ -409,9 +414,8 @@ int ScriptEngine::NoteError(lua_State* lua) {
 bool ScriptEngine::RunProtected(Running* running) {
   running_ = running;
   lua_State* const lua = sandbox_->lua();
-  lua_pushlightuserdata(lua, this);
-  lua_pushcclosure(lua, NoteError, 1);
-  lua_pushcfunction(lua, RunCode);
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, note_error_);
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, run_code_);
   lua_pushlightuserdata(lua, this);
   ScheduleCheck(lua);
   sandbox_->Begin(running->meter);

@@ -207,6 +207,8 @@ class ScriptEngine {
   // Shared, because a sliced call may outlive its node.
   std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
   std::unique_ptr<Sandbox> sandbox_;  // from the first script on
+  int note_error_ = 0;                // these two functions, in the registry
+  int run_code_ = 0;
   ScriptTable scripts_;
   struct PinnedText {
     std::string text;

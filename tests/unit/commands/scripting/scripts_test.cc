@@ -2,11 +2,15 @@
 // redis-tests/commands/test_scripts.py compares several hundred scripts with redis-server.
 #include <gtest/gtest.h>
 
+#include <cstring>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/hash.h"
 #include "base/sha1.h"
+#include "commands/scripting/sandbox.h"
 #include "commands/scripting/script_engine.h"
 #include "tests/unit/commands/key_runner.h"
 
@@ -203,11 +207,84 @@ TEST_F(ScriptsTest, IsFoundByItsHash) {
 TEST_F(ScriptsTest, LeavesNoGlobalBehind) {
   for (const std::string_view script :
        {"x = 1", "_G.x = 1", "rawset(_G, 'x', 1)", "redis.x = 1", "string.x = 1",
-        "getmetatable('').__index.x = 1", "setmetatable(_G, {})"}) {
+        "getmetatable('').__index.x = 1", "setmetatable(_G, {})", "table.insert(redis, 1)",
+        "table.insert(redis, 0, 1)", "table.insert(redis, 9, 1)",
+        "table.insert(getmetatable(''), 1)"}) {
     EXPECT_EQ(Eval(script).substr(0, 4), "-ERR") << script;
   }
-  EXPECT_EQ(Eval("table.insert(redis, 1); return 1"), Eval("return 1"));
-  EXPECT_EQ(Eval("return redis[1] == nil"), Number(1));
+  EXPECT_EQ(Eval("table.sort(redis) table.remove(redis) table.remove(redis, 0) return #redis"),
+            Number(0));
+  EXPECT_EQ(Eval("return not (redis[0] or redis[1] or redis[9])"), Number(1));
+}
+
+TEST_F(ScriptsTest, EachEngineUndoesItsOwnSettingsOfJson) {
+  const std::string_view encode = "return cjson.encode(1.23456)";
+  EXPECT_EQ(Eval("cjson.encode_number_precision(2) return cjson.encode(1.23456)"), Bulk("1.2"));
+  const auto other = engine_.MakeAnother();
+  keys_.settings.scripts = other.get();
+  EXPECT_EQ(Eval(encode), Bulk("1.23456"));
+  keys_.settings.scripts = &engine_;
+  EXPECT_EQ(Eval(encode), Bulk("1.23456"));
+  Eval("coroutine.wrap(function() cjson.encode_number_precision(2) end)() error('x')");
+  EXPECT_EQ(Eval(encode), Bulk("1.23456"));
+}
+
+TEST_F(ScriptsTest, ParsesNumbersAsLuaDoes) {
+  // With a base, Lua's own function parses the text.
+  EXPECT_EQ(Eval(R"(for _, text in ipairs{'0', '-0', '007', '-12', '0.1', '.5', '5.', '1e3', '0x1f',
+      ' 1', '1 ', '+1', '', '-', '.', '1x', '1\0', 'inf', 'nan', '9007199254740993',
+      '0.30000000000000004441', ('9'):rep(400)} do
+    local a, b = tonumber(text), tonumber(text, 10)
+    if tostring(a) ~= tostring(b) or (a ~= b and a == a) then return text end
+  end)"),
+            kNull);
+  EXPECT_NE(Eval("return tonumber()").find("bad argument #1 to 'tonumber'"), std::string::npos);
+}
+
+TEST_F(ScriptsTest, PassesMoreNumbersThanItsBufferHolds) {
+  EXPECT_EQ(Eval(R"(local numbers = {}
+    for i = 1, 40 do numbers[i] = (-3) ^ (i % 30) + i % 3 / 2 end
+    redis.call('del', 'k') redis.call('rpush', 'k', unpack(numbers))
+    for i, text in ipairs(redis.call('lrange', 'k', 0, -1)) do
+      if tonumber(text) ~= numbers[i] then return text end
+    end
+    return redis.call('llen', 'k'))"),
+            Number(40));
+}
+
+TEST_F(ScriptsTest, FindsANamedFieldBesideAnyNumberOfItems) {
+  for (const std::string items : {"", "1, 2,", "1, 2, 3, 4, 5, 6,", "1, 2, 3, 4, 5, 6, 7, 8,"})
+    EXPECT_EQ(Eval("return {" + items + " ok = 'fine'}"), "+fine\r\n") << items;
+}
+
+TEST(LuaBlocks, KeptBlocksCountUntilTheyAreFreed) {
+  LuaMemory memory;
+  {
+    LuaBlocks blocks(&memory);
+    std::vector<void*> taken(LuaBlocks::kMostKeptBytes / 16);
+    for (void*& block : taken) block = blocks.Resize(nullptr, 0, 30);
+    for (void* const block : taken) blocks.Resize(block, 30, 0);
+    EXPECT_EQ(memory.bytes, LuaBlocks::kMostKeptBytes);
+    blocks.FreeKept();
+    EXPECT_EQ(memory.bytes, 0U);
+    void* block = std::memcpy(blocks.Resize(nullptr, 0, 4), "abc", 4);
+    size_t size = 4;
+    for (const size_t next : {16, 17, 256, 257, 5000, 20, 32, 4}) {
+      block = blocks.Resize(block, std::exchange(size, next), next);
+      EXPECT_STREQ(static_cast<const char*>(block), "abc");
+    }
+    blocks.Resize(block, size, 0);
+  }
+  EXPECT_EQ(memory.bytes, 0U);
+}
+
+TEST(Sandbox, CollectFreesTheKeptBlocks) {
+  LuaMemory memory;
+  Sandbox sandbox(&memory, [](lua_State* lua, bool) { lua_newtable(lua); });
+  lua_gc(sandbox.lua(), LUA_GCCOLLECT, 0);
+  EXPECT_EQ(memory.bytes > sandbox.bytes(), LuaBlocks::kMostKeptBytes > 0);
+  sandbox.Collect();
+  EXPECT_EQ(memory.bytes, sandbox.bytes());
 }
 
 TEST_F(ScriptsTest, IsEndedIfItLoopsForEver) {
