@@ -20,8 +20,9 @@ SITES =
 RUN_FLAGS = --dir $(RUN_DIR)$(if $(filter-out 1,$(SITES)),/sites-$(SITES) --sites $(SITES))
 # `make install` puts its files below DESTDIR/PREFIX.
 PREFIX ?= /usr/local
-# With `no`, `make deb` packs the programs of `make`, which compile only once.
+# With `no`, `make deb` and `make portable` pack the programs of `make`, which compile only once.
 TUNED = yes
+SHIPPED = $(BUILD)$(if $(filter yes,$(TUNED)),-tuned)
 FUZZ_SECONDS ?= 60
 SOAK_MINUTES ?= 30
 # The parts that `make asan`, `make tsan` and `make soak` run once more: failed, skipped or all.
@@ -44,7 +45,7 @@ QUICK_SEEDS ?= 3
 CONFIGURE_STRICT = $(CONFIGURE) -DWERROR=ON
 CONFIGURE_DEV = $(CONFIGURE_STRICT) -B build-dev -DCMAKE_BUILD_TYPE=Dev -DCMAKE_CXX_FLAGS='$(DEV_FLAGS)'
 
-.PHONY: all tuned run install uninstall deb test-deb portable test-arm64 dev changed quick test test-all check redis-suite applications compatibility bench instructions asan tsan clang fuzz soak passed mutants format clean
+.PHONY: all tuned shipped run install uninstall deb test-deb portable test-arm64 dev changed quick test test-all check redis-suite applications compatibility bench instructions asan tsan clang fuzz soak passed mutants format clean
 
 # Builds only the server and cartwheelctl, for release. It does not need the tests' packages.
 all:
@@ -69,12 +70,15 @@ install: all
 uninstall:
 	@scripts/install --remove '$(PREFIX)' '$(DESTDIR)'
 
-# Makes the Debian package, in the build directory.
-deb: $(if $(filter yes,$(TUNED)),tuned) $(if $(filter no,$(TUNED)),all)
+# Builds the programs of the package and the tarball, in the directory SHIPPED.
+shipped: $(if $(filter yes,$(TUNED)),tuned) $(if $(filter no,$(TUNED)),all)
 	$(if $(filter yes no,$(TUNED)),,$(error TUNED must be yes or no, not '$(TUNED)'))
-	@scripts/install-deps deb
 	@mkdir -p '$(BUILD)'
-	@scripts/make-deb '$(BUILD)$(if $(filter yes,$(TUNED)),-tuned)' '$(BUILD)'
+
+# Makes the Debian package, in the build directory.
+deb: shipped
+	@scripts/install-deps deb
+	@scripts/make-deb '$(SHIPPED)' '$(BUILD)'
 
 # Installs, runs, upgrades and purges that package in a new Debian root, under systemd. It needs root.
 test-deb: all deb
@@ -84,12 +88,12 @@ test-deb: all deb
 
 # Makes a tarball with static programs, in the build directory. The linker warns that they need
 # glibc's modules. They do not (deploy/portable/any_host.cc), so only a failure shows its output.
-portable: all
+portable: shipped
 	@scripts/install-deps portable
-	@cmake $(BUILD) > /dev/null  # looks again for the libraries that were missing
+	@cmake '$(SHIPPED)' > /dev/null  # looks again for the libraries that were missing
 	@echo 'linking the static programs'
-	@said=$$(scripts/build $(BUILD) portable_programs 2>&1) || { printf '%s\n' "$$said" >&2; exit 1; }
-	@scripts/make-portable '$(BUILD)'
+	@said=$$(scripts/build '$(SHIPPED)' portable_programs 2>&1) || { printf '%s\n' "$$said" >&2; exit 1; }
+	@scripts/make-portable '$(SHIPPED)' '$(BUILD)'
 
 # The unit tests and the released directories on an emulated arm64. `ARGS=unit_values` chooses.
 test-arm64:

@@ -1,4 +1,4 @@
-# The target portable_programs links the objects of the ordinary build a second time, with static
+# The target portable_programs links the objects of this build a second time, with static
 # libraries, into portable/ of the build directory. scripts/make-portable packs them.
 # It takes the objects from the lists server_objects and ctl_objects.
 

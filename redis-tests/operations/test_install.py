@@ -142,17 +142,18 @@ class Containers(WithScratch):
             f"""ip link set lo up; trap 'kill $(jobs -p); wait' EXIT; {starts}
             for try in $(seq 600); do {asks} && exit; sleep 0.1; done; false""", cwd=self.scratch)
 
-    def test_the_image_compiles_once_unless_it_is_tuned(self):
+    def test_the_image_the_package_and_the_tarball_are_tuned_by_default(self):
         def plan(line, tuned=""):
             return run("sh", "-c", line + " --dry-run", cwd=ROOT,
                        env={"PATH": os.environ["PATH"], "TUNED": tuned})
         default, line = re.search(r"^ARG TUNED=(.*)\nRUN (.*)",
                                   (DEPLOY / "Containerfile").read_text(), re.M).groups()
         line = line.replace("/source", ".")
-        self.assertNotIn("scripts/tune", plan(line, default))
-        self.assertIn("make-deb 'build-image' 'build-image'", plan(line, default))
-        for tuned in (plan(line, "yes"), plan("make deb")):
-            self.assertRegex(tuned, r"(?s)scripts/tune (\S+).*make-deb \1")
+        for tuned in (plan(line, default), plan("make deb"), plan("make portable")):
+            self.assertRegex(tuned, r"(?s)scripts/tune (\S+).*make-(deb|portable) \1")
+        for plain in (plan(line, "no"), plan("make portable TUNED=no BUILD=build-image")):
+            self.assertNotIn("scripts/tune", plain)
+            self.assertRegex(plain, "make-(deb|portable) 'build-image' 'build-image'")
 
     def test_compose(self):
         compose = yaml.safe_load((DEPLOY / "compose.yaml").read_text())
