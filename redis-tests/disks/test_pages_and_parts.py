@@ -163,7 +163,7 @@ class PagesTest(unittest.TestCase):
             before = tree_of(node).stat().st_size
             with node.connect() as client:
                 client.call("DEL", "huge")
-            restart(node)  # it need not wait a minute for its next checkpoint then
+            restart(node)  # it need not wait for its next checkpoint then
             with node.connect() as client:
                 cluster.wait_until(lambda: tree_of(node).stat().st_size < before / 3, "it shrinks")
                 self.check_all(client)

@@ -5,7 +5,7 @@
 
 For each engine, one node stops cleanly and one is killed. Beside each archive, a JSON file has what
 that node answered before its end. parted_sites.py adds a whole ring. The script never overwrites a
-file. It needs level 4 or more, and waits a minute for a checkpoint."""
+file. It needs level 4 or more, and waits 15 minutes for a checkpoint."""
 
 import json
 import pathlib
@@ -274,7 +274,7 @@ def change_level4(call: Call) -> None:
 def write_plain_row(call: Call, tree: pathlib.Path) -> None:
     """Lets the tree list a record that keeps changing. The checkpoint of a stop lists none."""
     call("SET", "changing", "the next words " * 100)
-    deadline = time.monotonic() + 300
+    deadline = time.monotonic() + 1200
     while b"plain" not in tree.read_bytes():
         if time.monotonic() > deadline:
             sys.exit("no checkpoint has listed a plain row: it needs 1 GiB of free disk")

@@ -17,15 +17,11 @@ CheckpointBounds GrownBounds(const CheckpointBounds& least, const StoreRoom& roo
   constexpr uint64_t kTreePerBuffer = 4;
   // The disk must hold two logs, and the pages that the tree gains from two buffers.
   constexpr uint64_t kFreeDiskPerBuffer = 16;
-  constexpr double kMostAgeFactor = 15;
   const uint64_t bytes =
       std::min({room.rewritten_bytes / kTreePerBuffer, room.buffer_memory_bytes,
                 room.free_disk_bytes / kFreeDiskPerBuffer, kMostWriteBufferBytes});
   if (bytes <= least.buffer_bytes) return least;
-  const double factor = static_cast<double>(bytes) / static_cast<double>(least.buffer_bytes);
-  return {
-      bytes, std::max(least.log_bytes, bytes),
-      std::chrono::floor<std::chrono::milliseconds>(least.age * std::min(factor, kMostAgeFactor))};
+  return {bytes, std::max(least.log_bytes, bytes)};
 }
 
 WriteHold HoldDuringCheckpoint(double done, double used) {

@@ -2,18 +2,16 @@
 // only compute. See docs/internals/checkpoints.md.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 
 #include "storage/engine_views.h"
 
 namespace cartwheel {
 
-// A checkpoint begins when the buffer reaches one of these.
+// A checkpoint begins when the buffer or the log reaches its bound.
 struct CheckpointBounds {
   uint64_t buffer_bytes = 0;
   uint64_t log_bytes = 0;
-  std::chrono::milliseconds age{};
 };
 
 struct StoreRoom {

@@ -63,7 +63,7 @@ uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose
 
 void LmdbEngine::Apply(const Position& position, std::string_view image, const DueTimes& due,
                        uint64_t sequence, Image adopted) {
-  if (layers_.AllFrozen()) active_since_ = Clock::now();
+  BeginAging();
   const auto was_damaged = layers_.Set(position, image, due, sequence, std::move(adopted));
   if (!was_damaged) {
     // Without the old record the leaf sums would stay wrong, so Flush must fail.

@@ -55,15 +55,17 @@ struct LmdbOptions {
   uint64_t segment_bytes = 32 << 20;  // preallocated; there are at least two
   uint64_t segment_growth = 4;        // a segment may grow to so many times that size
   uint64_t reserve_bytes = 64 << 20;  // kept free for a full disk
-  std::chrono::milliseconds checkpoint_interval{60'000};  // a small buffer's maximum age
+  std::chrono::milliseconds checkpoint_interval = std::chrono::minutes(15);  // a buffer's most age
   std::chrono::seconds rest_time{3600};   // a record that changes sooner is not compressed
   size_t checkpoint_records = 4096;       // in one transaction
   size_t part_bytes = 4 << 20;            // larger images go to the log in such parts, one a turn
   uint64_t map_bytes = 1 << 30;           // of address space at first; it doubles as needed
   FileSystem* files = PosixFileSystem();  // under the log
   std::function<void()> before_commit;    // on the checkpoint thread; for crash tests
-  std::string boot = ReadBootId();        // of the machine; tests reboot it
-  uint64_t control_version = 0;           // of the control files; 0: the node is new
+  // The clock by which buffers age; tests replace it.
+  std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
+  std::string boot = ReadBootId();  // of the machine; tests reboot it
+  uint64_t control_version = 0;     // of the control files; 0: the node is new
 };
 
 // The bound of a small store's buffer. The disk's reserve is too small for grown buffers, so they
@@ -229,7 +231,13 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   uint64_t Write(const Position& position, std::string_view image, const DueTimes& due);
   uint64_t WriteLarge(const Position& position, RecordDraft&& draft);
 
+  // Call it before each write. A buffer ages from its first one on.
+  void BeginAging() {
+    if (layers_.AllFrozen()) checkpoint_due_ = options_.now() + options_.checkpoint_interval;
+  }
+  void CheckpointWithin(Clock::duration time);
   void AgeOnFullDisk();
+  void LookAtDisk();
   Result<void> Failure();
   bool MayWritePart() const;
   Result<void> WriteLog();
@@ -246,7 +254,6 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   Result<void> ServeCheckpointer();
   // Returns false if the disk was full and the checkpoint stood still for `patience`.
   Result<bool> FinishCheckpoint(Clock::duration patience);
-  Result<void> CheckpointNow();
   Result<void> CheckpointAll();
   uint64_t synced_log_sequence() const;
 
@@ -274,10 +281,10 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   uint64_t checkpointed_ = 0;     // in the tree
   uint64_t frozen_last_ = 0;      // the frozen buffer's last sequence
   uint64_t swept_flushes_ = 0;
-  uint64_t frozen_flushes_ = 0;    // swept_flushes_ at the last checkpoint
-  std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark
-  Clock::time_point active_since_;
-  Clock::time_point rests_until_;  // a full buffer begins no checkpoint before then
+  uint64_t frozen_flushes_ = 0;       // swept_flushes_ at the last checkpoint
+  std::optional<LogMark> rolled_;     // after a roll of the log: the next checkpoint's mark
+  Clock::time_point checkpoint_due_;  // however little the buffer holds
+  Clock::time_point rests_until_;     // a full buffer begins no checkpoint before then
   // What the next buffer may take during this checkpoint. A bound that falls meanwhile must not put
   // it far beyond its room at once, because that would cut the node off from its peers.
   struct NextRoom {

@@ -11,6 +11,8 @@ namespace {
 
 // On a full disk, a checkpoint begins this soon after a write.
 constexpr std::chrono::milliseconds kFullCheckpointDelay{1000};
+// On a disk that is full or not roomy, deletions must not keep their room for longer than this.
+constexpr std::chrono::minutes kTightCheckpointDelay{1};
 // How often a start or stop looks at a checkpoint that it waits for.
 constexpr std::chrono::milliseconds kProgressLook{50};
 
@@ -29,9 +31,8 @@ CheckpointBounds LmdbEngine::BoundsNow() const {
   const uint64_t segments = IsRoomy(options_.dir) ? options_.segment_growth : 1;
   const uint64_t memory_bytes = max_cache_bytes_ != 0 ? CacheLimits::MostOfBuffer(max_cache_bytes_)
                                                       : options_.machine_bytes / kMachinePerBuffer;
-  return GrownBounds(
-      {BufferBytesOf(options_), segments * options_.segment_bytes, options_.checkpoint_interval},
-      {rewritten_bytes_, FreeDiskBytes(options_.dir), memory_bytes});
+  return GrownBounds({BufferBytesOf(options_), segments * options_.segment_bytes},
+                     {rewritten_bytes_, FreeDiskBytes(options_.dir), memory_bytes});
 }
 
 CacheLimits LmdbEngine::LimitsOf(const CheckpointBounds& bounds) const {
@@ -45,7 +46,7 @@ CacheLimits LmdbEngine::LimitsOf(const CheckpointBounds& bounds) const {
 void LmdbEngine::RenewBounds() {
   bounds_ = BoundsNow();
   limits_ = LimitsOf(bounds_);
-  bounds_due_ = Clock::now() + std::chrono::seconds(1);
+  bounds_due_ = options_.now() + std::chrono::seconds(1);
 }
 
 void LmdbEngine::BoundCaches(uint64_t max_bytes) {
@@ -54,28 +55,24 @@ void LmdbEngine::BoundCaches(uint64_t max_bytes) {
   has_new_bound_ = true;
 }
 
-// A full disk takes only deletions, and they make room only once they are in the tree. So they age
-// the buffer. Until one comes, its values wait: they may be deleted, and might not fit.
-[[gnu::noinline]] void LmdbEngine::AgeOnFullDisk() {
-  active_since_ = std::min(active_since_, Clock::now() + kFullCheckpointDelay - bounds_.age);
+void LmdbEngine::CheckpointWithin(Clock::duration time) {
+  checkpoint_due_ = std::min(checkpoint_due_, options_.now() + time);
 }
 
-// On a full disk it gives up.
-Result<void> LmdbEngine::CheckpointNow() {
-  do {
-    active_since_ = Clock::now() - bounds_.age;
-    if (auto done = WriteLog().and_then([this] { return MoveCheckpoint(); }); !done) return done;
-    const auto finished = FinishCheckpoint(Clock::duration::zero());
-    if (!finished) return std::unexpected(finished.error());
-  } while (HasNews() && !Full());
-  return {};
+// A large buffer must be saved while the disk still has room for it.
+[[gnu::noinline]] void LmdbEngine::LookAtDisk() {
+  RenewBounds();
+  if (Full() || !IsRoomy(options_.dir)) CheckpointWithin(kTightCheckpointDelay);
 }
+
+// A full disk takes only deletions, and they make room only once they are in the tree. So they age
+// the buffer. Until one comes, its values wait: they may be deleted, and might not fit.
+[[gnu::noinline]] void LmdbEngine::AgeOnFullDisk() { CheckpointWithin(kFullCheckpointDelay); }
 
 Result<void> LmdbEngine::MoveCheckpoint() {
   if (auto done = ServeCheckpointer(); !done) return done;
   if (checkpoints_now()) return {};
-  // A grown buffer must be saved while the disk still has room for it.
-  if (bounds_.age > options_.checkpoint_interval && Clock::now() >= bounds_due_) RenewBounds();
+  if (HasNews() && options_.now() >= bounds_due_) LookAtDisk();
   // If the disk refuses, the segment stays used up, and a checkpoint begins.
   if (log_->IsUsedUp() && MayExtendLog()) (void)log_->Extend();
   const auto all_written = [this] { return written_ == log_->last_sequence(); };
@@ -100,7 +97,7 @@ bool LmdbEngine::WantsFreeze() const {
   const uint64_t held = UnsavedBytes() + layers_.active().large_bytes();
   const bool is_filled = held >= limits_.buffer_bytes - limits_.buffer_bytes / 8;
   return (is_filled && Clock::now() >= rests_until_) || log_->IsUsedUp() ||
-         Clock::now() - active_since_ >= bounds_.age;
+         options_.now() >= checkpoint_due_;
 }
 
 // On a full disk the old segment may have had no room for the batch. The new one then begins with

@@ -24,7 +24,7 @@ bool LmdbEngine::MayPage(const Position& position, OpenRecord* record) {
 }
 
 void LmdbEngine::SetOpen(const Position& position, OpenRecord&& record) {
-  if (layers_.AllFrozen()) active_since_ = Clock::now();
+  BeginAging();
   layers_.SetOpen(position, std::move(record));
 }
 
@@ -100,7 +100,7 @@ void LmdbEngine::TakeBack(const Position& position, const Loan& loan) {
 }
 
 void LmdbEngine::SetLent(const Position& position, const Loan& loan, const RecordHead& old) {
-  if (layers_.AllFrozen()) active_since_ = Clock::now();
+  BeginAging();
   layers_.SetLent(position, loan, old);
 }
 

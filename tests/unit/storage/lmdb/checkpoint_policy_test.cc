@@ -18,19 +18,18 @@ namespace {
 TEST(CheckpointBounds, GrowWithTheTreeWithinMemoryAndDisk) {
   constexpr uint64_t kUnit = 64 << 20;
   constexpr uint64_t kPlenty = uint64_t{1} << 50;
-  const CheckpointBounds least{kUnit, 2 * kUnit, std::chrono::minutes(1)};
-  const auto expect = [&](const StoreRoom& room, uint64_t buffer, uint64_t log, int minutes) {
+  const CheckpointBounds least{kUnit, 2 * kUnit};
+  const auto expect = [&](const StoreRoom& room, uint64_t buffer, uint64_t log) {
     const CheckpointBounds bounds = GrownBounds(least, room);
     EXPECT_EQ(bounds.buffer_bytes, buffer * kUnit);
     EXPECT_EQ(bounds.log_bytes, log * kUnit);
-    EXPECT_EQ(bounds.age, std::chrono::minutes(minutes));
   };
-  expect({3 * kUnit, kPlenty, kPlenty}, 1, 2, 1);
-  expect({20 * kUnit, kPlenty, kPlenty}, 5, 5, 5);
-  expect({kPlenty, 48 * kUnit, kPlenty}, 3, 3, 3);
-  expect({kPlenty, kPlenty, 4 * kUnit}, 4, 4, 4);
-  expect({kPlenty, kPlenty, kPlenty}, 32, 32, 15);
-  expect({kPlenty, 0, 0}, 1, 2, 1);
+  expect({3 * kUnit, kPlenty, kPlenty}, 1, 2);
+  expect({20 * kUnit, kPlenty, kPlenty}, 5, 5);
+  expect({kPlenty, 48 * kUnit, kPlenty}, 3, 3);
+  expect({kPlenty, kPlenty, 4 * kUnit}, 4, 4);
+  expect({kPlenty, kPlenty, kPlenty}, 32, 32);
+  expect({kPlenty, 0, 0}, 1, 2);
 }
 
 class CheckpointsTest : public LmdbEngineTest {
