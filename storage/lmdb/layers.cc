@@ -17,6 +17,8 @@ namespace {
 constexpr size_t kPeekedBytes = 128 << 10;
 // LookAhead prefetches for this many positions at once.
 constexpr size_t kMostLookedAhead = 64;
+// Among the recent reads, this says that the tree has no record. No record is that short.
+constexpr std::string_view kNoRecord = "-";
 
 }  // namespace
 
@@ -28,6 +30,7 @@ Result<void> Layers::Load(Tree* tree) {
   records_ = *records;
   next_page_ = tree_->next_page();
   began_indexed_ = tree_->IsIndexed();
+  has_stale_due_ = tree_->HasDueJournal();
   CountIndexed();
   return {};
 }
@@ -61,6 +64,10 @@ uint64_t Layers::SequenceOf(const Position& position) const {
     return Found{image, entry->sequence};
   }
   if (const auto copy = takes_copies ? recent_.Find(position) : ""; !copy.empty()) {
+    if (copy == kNoRecord) {
+      memo_ = Memo{position, {}};
+      return std::nullopt;
+    }
     memo_ = Memo{position, HeadOf(copy), copy};
     return Found{copy, 0};
   }
@@ -238,10 +245,14 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, const
   if (!IsHint(position)) {
     records_ += static_cast<uint64_t>(after.present) - static_cast<uint64_t>(memo_->head.present);
   }
-  if (adopted.empty()) {
-    active_->Copy(position, image, sequence);
+  const bool is_first = !memo_->head.present && !memo_->damaged && !has_stale_due_;
+  if (!adopted.empty()) {
+    active_->Set(position, std::move(adopted), sequence, is_first);
+  } else if (image.empty() && (is_first || active_->EraseFirst(position))) {
+    has_dropped_ = true;
+    recent_.Add(position, kNoRecord);  // the name of a lock often comes again
   } else {
-    active_->Set(position, std::move(adopted), sequence);
+    active_->Copy(position, image, sequence, is_first);
   }
   memo_.reset();
   // A replay writes all its records in one turn.
@@ -292,12 +303,14 @@ std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
   frozen_pages_ = open_.SaveAll(active_.get(), &next_page_);
   frozen_ = std::exchange(active_, std::make_shared<ObjectBuffer>());
   frozen_due_ = std::exchange(active_due_, {});
+  has_dropped_ = false;
   memo_.reset();
   return std::exchange(settled_, nullptr);
 }
 
 std::shared_ptr<const void> Layers::Settle(bool keep) {
   if (keep) settled_ = frozen_;
+  has_stale_due_ = false;
   open_.Settle(std::exchange(frozen_pages_, {}));
   memo_.reset();
   return std::make_shared<std::pair<std::shared_ptr<const ObjectBuffer>, DueIndex>>(

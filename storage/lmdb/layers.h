@@ -61,7 +61,8 @@ class Layers {
   bool CopySome(const Position& position, std::string_view image, size_t bytes);
 
   // Puts the image (empty: a drop) into the active buffer. The buffer copies `image`, unless
-  // `adopted` holds it. Returns whether it replaces a damaged record, whose leaf needs a recount.
+  // `adopted` holds it. A drop that hides no older record leaves no entry there.
+  // Returns whether it replaces a damaged record, whose leaf needs a recount.
   Result<bool> Set(const Position& position, std::string_view image, const DueTimes& due,
                    uint64_t sequence, Image adopted);
   // The next Set does not trust the last Find, and a drop looks at the tree's own copy.
@@ -84,8 +85,8 @@ class Layers {
   // The lent record has changed in place. `old` is the head that it had.
   void SetLent(const Position& position, const Loan& loan, const RecordHead& old);
 
-  // Whether a checkpoint would have nothing to write.
-  bool AllFrozen() const { return active_->empty() && !open_.AnyAhead(); }
+  // Whether nothing was written since the last Freeze.
+  bool AllFrozen() const { return active_->empty() && !has_dropped_ && !open_.AnyAhead(); }
   // Freezes the active buffer for a checkpoint. Returns the settled one, which is no longer needed.
   std::shared_ptr<const ObjectBuffer> Freeze();
   // The tree has the frozen buffer now. With `keep` it stays as the settled one. Returns the
@@ -162,6 +163,10 @@ class Layers {
   ExpiryCounts expiring_;
   bool began_indexed_ = false;  // so expiring_ has always covered all records
   uint64_t records_ = 0;
+  bool has_dropped_ = false;  // since the last Freeze; the log grows even if the buffer does not
+  // A checkpoint was cut short. The tree's index of due times may name records that it has dropped,
+  // and only an entry in a buffer hides those.
+  bool has_stale_due_ = false;
   std::optional<Memo> memo_;
   std::optional<Position> damaged_at_;  // the last damage that Find has found
 };

@@ -50,7 +50,14 @@ const ObjectBuffer::Entry* ObjectBuffer::LikelyEntry(const Position& position) c
   }
 }
 
-[[gnu::noinline]] void ObjectBuffer::Set(const Position& position, Image image, uint64_t sequence) {
+void ObjectBuffer::Uncount(const Image& image) {
+  const size_t bytes = image.held();
+  image_bytes_ -= bytes;
+  if (bytes >= kLargeImageBytes) large_bytes_ -= bytes;
+}
+
+[[gnu::noinline]] void ObjectBuffer::Set(const Position& position, Image image, uint64_t sequence,
+                                         bool is_first) {
   const size_t bytes = image.held();
   image_bytes_ += bytes;
   if (bytes >= kLargeImageBytes) large_bytes_ += bytes;
@@ -59,27 +66,76 @@ const ObjectBuffer::Entry* ObjectBuffer::LikelyEntry(const Position& position) c
   uint64_t& place = table_[Probe(position)];
   if (place != 0) {
     Entry& entry = At(static_cast<uint32_t>(place & kNumberMask));
-    const size_t before = entry.image.held();
-    image_bytes_ -= before;
-    if (before >= kLargeImageBytes) large_bytes_ -= before;
+    Uncount(entry.image);
     entry.image = std::move(image);
     entry.sequence = sequence;
     return;
   }
-  if (size_ % kChunkEntries == 0) chunks_.push_back(std::make_unique<Entry[]>(kChunkEntries));
-  const uint32_t number = ++size_;
+  if (size_ == chunks_.size() * kChunkEntries)
+    chunks_.push_back(std::make_unique<Entry[]>(kChunkEntries));
+  ++size_;
+  const uint32_t number = unused_ != 0 ? std::exchange(unused_, At(unused_).next_in_chain) : size_;
   place = TagOf(position) | number;
-  At(number) = {position.high, position.low, std::move(image), sequence, 0, position.slot};
+  At(number) = {position.high, position.low, std::move(image), sequence, 0,
+                position.slot, is_first};
   Slot& slot = slots_[position.slot];
-  if (++slot.entries == kManyInSlot) Divide(&slot);
+  if (!slot.has_many() && ++slot.entries == kManyInSlot) Divide(&slot);
   Link(number);
 }
 
-void ObjectBuffer::Copy(const Position& position, std::string_view image, uint64_t sequence) {
+void ObjectBuffer::Copy(const Position& position, std::string_view image, uint64_t sequence,
+                        bool is_first) {
   auto* const entry = const_cast<Entry*>(Find(position));
   if (entry == nullptr || !entry->image.TryAssign(image))
-    return Set(position, Image(image), sequence);
+    return Set(position, Image(image), sequence, is_first);
   entry->sequence = sequence;
+}
+
+// A chain has no links back. So its newest entry leaves it, and moves into the erased one.
+[[gnu::noinline]] bool ObjectBuffer::EraseFirst(const Position& position) {
+  if (size_ == 0) return false;
+  const size_t place = Probe(position);
+  const auto number = static_cast<uint32_t>(table_[place] & kNumberMask);
+  if (number == 0 || !At(number).is_first) return false;
+  Entry& entry = At(number);
+  Uncount(entry.image);
+  FreePlace(place);
+  const uint32_t newest = UnlinkNewest(position);
+  Entry& moved = At(newest);
+  if (newest != number) {
+    table_[Probe(moved.position())] = TagOf(moved.position()) | number;
+    moved.next_in_chain = entry.next_in_chain;
+    std::swap(entry, moved);
+  }
+  moved.image = {};
+  moved.next_in_chain = std::exchange(unused_, newest);
+  --size_;
+  run_newest_ = 0;
+  return true;
+}
+
+// Moves up the later entries whose search would end at the gap (Knuth, algorithm 6.4 R).
+void ObjectBuffer::FreePlace(size_t place) {
+  const size_t mask = table_.size() - 1;
+  for (size_t next = (place + 1) & mask; table_[next] != 0; next = (next + 1) & mask) {
+    const size_t first = table_[next] >> shift_;
+    if (((next - first) & mask) < ((next - place) & mask)) continue;
+    table_[place] = table_[next];
+    place = next;
+  }
+  table_[place] = 0;
+}
+
+uint32_t ObjectBuffer::UnlinkNewest(const Position& position) {
+  Slot& slot = slots_[position.slot];
+  if (!slot.has_many()) {
+    --slot.entries;
+    return std::exchange(slot.newest, At(slot.newest).next_in_chain);
+  }
+  const auto chain = chains_.find(ChainOf(position));
+  const uint32_t newest = std::exchange(chain->second, At(chain->second).next_in_chain);
+  if (chain->second == 0) chains_.erase(chain);
+  return newest;
 }
 
 // Places keep the order of the tags. So this walks both tables from end to end, and visits no

@@ -1,5 +1,6 @@
 // ObjectBuffer: the newest image of every position that was written since the last checkpoint
-// began. A dropped position has an empty image. The buffer counts the memory that it really holds.
+// began. A dropped position has an empty image, or no entry if no older record lies beneath it.
+// The buffer counts the memory that it really holds.
 // The loop's thread writes it. Once it is frozen, the loop and the checkpoint thread only read it.
 // Dynamo, section 6.1.
 //
@@ -35,15 +36,19 @@ class ObjectBuffer {
     uint64_t sequence = 0;
     uint32_t next_in_chain = 0;  // its number, 0: none
     uint16_t slot = 0;
+    bool is_first = false;  // no older buffer shows a record here, and neither does the tree
 
     Position position() const { return {slot, high, low}; }
   };
 
   // The entry of exactly this position, or nullptr.
   const Entry* Find(const Position& position) const;
-  void Set(const Position& position, Image image, uint64_t sequence);
+  // Only a new entry takes `is_first`.
+  void Set(const Position& position, Image image, uint64_t sequence, bool is_first = false);
   // The same with a copy of the bytes. It uses the old image's memory if that fits.
-  void Copy(const Position& position, std::string_view image, uint64_t sequence);
+  void Copy(const Position& position, std::string_view image, uint64_t sequence, bool is_first);
+  // Removes the position's entry if it is the first. Returns whether it did.
+  bool EraseFirst(const Position& position);
   // For StorageEngine::LookAhead: a Find visits the table first, then an entry.
   void PrefetchPlace(const Position& position) const {
     if (size_ != 0) PrefetchLine(&table_[FirstPlace(position)]);
@@ -62,7 +67,8 @@ class ObjectBuffer {
   }
 
   // Walks in order from a position to the end of a slot. It stops there because the search for the
-  // next entry of a sparse buffer would be long. Valid until the next Set. The loop's thread only.
+  // next entry of a sparse buffer would be long. Valid until the next write. The loop's thread
+  // only.
   class Cursor {
    public:
     bool valid() const { return slot_ < end_; }
@@ -102,8 +108,8 @@ class ObjectBuffer {
   static constexpr uint32_t kManyInSlot = 256;
 
   struct Slot {
-    uint32_t newest = 0;  // the head of its chain, unless there are many
-    uint32_t entries = 0;
+    uint32_t newest = 0;   // the head of its chain, unless there are many
+    uint32_t entries = 0;  // it does not fall once there are many
 
     bool has_many() const { return entries >= kManyInSlot; }
   };
@@ -124,6 +130,10 @@ class ObjectBuffer {
   // The table is at most five eighths full.
   bool MustGrow(uint64_t entries) const { return entries * 8 > table_.size() * 5; }
   void Grow();
+  void FreePlace(size_t place);
+  void Uncount(const Image& image);
+  // Takes the newest entry out of the position's chain, and returns its number.
+  uint32_t UnlinkNewest(const Position& position);
   // Puts the entry at the head of its chain.
   void Link(uint32_t number);
   void Divide(Slot* slot);
@@ -136,6 +146,7 @@ class ObjectBuffer {
   std::vector<Slot> slots_;      // room for the hints' slots comes with the first hint
   Chains chains_;
   uint32_t size_ = 0;
+  uint32_t unused_ = 0;  // the head of a chain of erased entries
   uint64_t image_bytes_ = 0;
   uint64_t large_bytes_ = 0;
   // The chain that was sorted last. Its order stays valid while its newest entry is the same.

@@ -141,7 +141,7 @@ std::string TablesAfterCheckpoint(const RecordMap& records, const LeafChanges& l
   const ScratchDirectory directory;
   const std::string path = directory.path() + "/tree.mdb";
   ObjectBuffer buffer;
-  for (const auto& [position, image] : records) buffer.Copy(position, image, 1);
+  for (const auto& [position, image] : records) buffer.Copy(position, image, 1, false);
   {
     const auto tree = Tree::Open(path, kMapBytes);
     EXPECT_TRUE(tree && (*tree)->WriteBatch({buffer.InOrder(), &leaves, mark}, {}));
@@ -236,7 +236,7 @@ TEST(FormatOfPages, StaysAsFrozen) {
     uint64_t next_page = 300;
     PagesByPosition changes;
     ObjectBuffer buffer;
-    buffer.Copy(position, SavePaged(&record, &next_page, &changes[position]), 1);
+    buffer.Copy(position, SavePaged(&record, &next_page, &changes[position]), 1, false);
     std::vector<Tree::NewPage> pages;
     for (const auto& page : changes[position].pages) pages.push_back({position, &page});
     const LeafChanges leaves;

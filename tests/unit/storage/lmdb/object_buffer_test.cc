@@ -75,6 +75,29 @@ TEST(ObjectBuffer, HoldsWhatAMapHolds) {
   }
 }
 
+TEST(ObjectBuffer, ErasesOnlyFirstEntriesAndUsesTheirRoomAgain) {
+  for (const uint16_t slots : {uint16_t{1}, uint16_t{64}}) {
+    Random random(slots);
+    ObjectBuffer buffer;
+    Contents model;
+    for (uint64_t sequence = 1; sequence <= 60000; ++sequence) {
+      const Position position = CrowdedPosition(&random, slots);
+      const bool is_first = position.low == 0;
+      if (random.Chance(sequence, 60000)) {
+        ASSERT_EQ(buffer.EraseFirst(position), is_first && model.erase(position) == 1);
+      } else {
+        model[position] = {std::to_string(sequence), sequence};
+        buffer.Copy(position, model[position].first, sequence, is_first);
+      }
+      const auto cursor = buffer.Seek(position, kEngineSlots - 1);
+      const auto expected = model.lower_bound(position);
+      ASSERT_EQ(cursor.valid(), expected != model.end());
+      ASSERT_TRUE(!cursor.valid() || cursor.entry().position() == expected->first);
+      if (sequence % 10000 == 0) ExpectEqual(buffer, model);
+    }
+  }
+}
+
 // They are ordered by the node that they are for, then by the key's hash.
 TEST(ObjectBuffer, KeepsManyHintsOfASlotInOrder) {
   Random random(8);

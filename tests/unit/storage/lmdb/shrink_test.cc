@@ -102,7 +102,7 @@ TEST_F(ShrinkTest, TheCopyGetsTheCheckpointsBetweenItsSteps) {
       for (int i = 0; i < 500; ++i) {
         const std::string key = "key" + std::to_string(random.Below(uint64_t{2} * kFilled));
         const std::string image = i % 3 == 0 ? "" : TestRecord(key, ++version_, "new");
-        buffer.Copy(TestPosition(key), image, 1);
+        buffer.Copy(TestPosition(key), image, 1, false);
         expected_[TestPosition(key)] = image;
       }
       const LeafChanges leaves;
