@@ -7,7 +7,6 @@
 #include "base/allocated.h"
 #include "base/coding.h"
 #include "storage/cell.h"
-#include "storage/memory/packed_elements.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -21,8 +20,6 @@ constexpr int kRecordFlagBits = 2;
 constexpr size_t kMostNodes = 64;
 // Between the actor and the sibling's counter: no cloud, one sibling, of the first actor.
 constexpr std::string_view kOneSibling{"\0\1\0", 3};
-// The same before the elements of a collection: no cloud, and no sibling.
-constexpr std::string_view kNoSibling{"\0\0", 2};
 constexpr int kDistanceBits = 48;  // 24 days each way
 
 uint64_t HashOfLone(const Position& position, const Dot& dot) {
@@ -119,7 +116,8 @@ size_t HeldRecord::held() const {
 }
 
 void HeldRecord::PrefetchRest() const {
-  const std::string_view payload = PayloadOf(block_.get()).substr(0, RecordPacker::kMostBytes);
+  constexpr size_t kMostPrefetchedBytes = 1024;
+  const std::string_view payload = PayloadOf(block_.get()).substr(0, kMostPrefetchedBytes);
   PrefetchRange(block_.get() + kCacheLineBytes, payload.end());
 }
 
@@ -156,20 +154,14 @@ uint8_t RecordPacker::TryPack(const Position& position, std::string_view image) 
   const uint64_t node = object.Fixed64();
   const uint64_t birth = object.Fixed64();
   const uint64_t counter = object.Varint();
-  const bool has_elements = object.rest().starts_with(kNoSibling);
-  if (has_elements) {
-    object.Raw(kNoSibling.size());
-  } else if (object.Raw(kOneSibling.size()) != kOneSibling || object.Varint() != counter) {
-    return 0;
-  }
+  if (object.Raw(kOneSibling.size()) != kOneSibling || object.Varint() != counter) return 0;
   if (!object.ok() || (record->mark != 0 && record->mark != birth)) return 0;
   const auto index = static_cast<size_t>(std::ranges::find(nodes_, node) - nodes_.begin());
   if (index == kMostNodes) return 0;
   if (index == nodes_.size()) nodes_.push_back(node);
 
   packed_.clear();
-  if (!has_elements &&
-      TryPackLone(position, *record, {{node, birth}, counter}, index, object.rest())) {
+  if (TryPackLone(position, *record, {{node, birth}, counter}, index, object.rest())) {
     return HeldRecord::kPacked | HeldRecord::kLone;
   }
   PutFixed64(&packed_, record->version_hash);
@@ -178,12 +170,8 @@ uint8_t RecordPacker::TryPack(const Position& position, std::string_view image) 
   PutVarint(&packed_, counter);
   PutVarint(&packed_, record->db);
   PutBytes(&packed_, record->key);
-  if (!has_elements) {
-    packed_.append(object.rest());
-    return HeldRecord::kPacked;
-  }
-  const bool fits = PackElements(object.rest(), {node, birth}, &packed_);
-  return fits ? HeldRecord::kPacked | HeldRecord::kPackedElements : 0;
+  packed_.append(object.rest());
+  return HeldRecord::kPacked;
 }
 
 [[gnu::flatten]] bool RecordPacker::TryPackLone(const Position& position, const RecordView& record,
@@ -269,17 +257,13 @@ std::string_view RecordPacker::ImageOf(const Position& position, const HeldRecor
 
   BeginRecord(head, 0, buffer);
   const Dot dot{{nodes_[node >> kRecordFlagBits], birth}, counter};
-  const bool has_elements = record.Is(HeldRecord::kPackedElements);
   {
     Writer out(buffer);
     WriteLoneActor(dot, &out);
-    out.Raw(has_elements ? kNoSibling : kOneSibling);
-    if (!has_elements) {
-      out.Varint(counter);
-      out.Raw(packed.rest());
-    }
+    out.Raw(kOneSibling);
+    out.Varint(counter);
+    out.Raw(packed.rest());
   }
-  if (has_elements) UnpackElements(packed.rest(), dot.actor, buffer);
   EndRecord(0, buffer->size(), head.version_hash, buffer);
   return *buffer;
 }

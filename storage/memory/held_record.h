@@ -1,6 +1,6 @@
 // HeldRecord: one record in the memory engine, with a note of its use, in one heap block. Most
-// records have one actor, and one sibling or some elements. RecordPacker leaves out their repeated
-// fields. One thread.
+// small records have one actor and one sibling. RecordPacker leaves out their repeated fields. One
+// thread.
 //
 //   block  := used:fixed32 frequency:byte flags:byte length:varint
 //             (record | packed | lone | pointer)
@@ -9,7 +9,7 @@
 //             time:fixed64 operation:fixed64 value
 //
 // `node` is an index into the packer's list (six bits), and the record's flags (two bits). `rest`
-// is the object from the sibling's time on, or its elements (storage/memory/packed_elements.h).
+// is the object from the sibling's time on.
 // `pointer` owns the Bytes of a large record, or the OpenRecord of a large collection.
 //
 // `lone` is a value that is no counter and no copy. Its version hash follows from its position and
@@ -44,10 +44,9 @@ class HeldRecord {
     kAdopted = 2,   // the block holds a pointer to Bytes
     kOfClient = 4,  // neither a hint nor a script
     kExpires = 8,
-    kDead = 16,            // it holds no value
-    kOpen = 32,            // the block holds a pointer to an OpenRecord
-    kPackedElements = 64,  // beside kPacked
-    kLone = 128,           // beside kPacked
+    kDead = 16,  // it holds no value
+    kOpen = 32,  // the block holds a pointer to an OpenRecord
+    kLone = 64,  // beside kPacked
   };
 
   explicit HeldRecord(std::string_view bytes, uint8_t flags = 0);
@@ -84,8 +83,8 @@ class HeldRecord {
 
 class RecordPacker {
  public:
-  // Each read unpacks a copy, so larger records stay as they are.
-  static constexpr size_t kMostBytes = 1024;
+  // Each read unpacks a copy and computes its checksum, so larger records stay as they are.
+  static constexpr size_t kMostBytes = 160;
 
   HeldRecord Pack(const Position& position, std::string_view image);
   // Returns the image that Pack was given. A packed record is unpacked into `buffer`. An open

@@ -20,7 +20,7 @@ TEST(RecordPacker, GivesBackEveryImageAsItCame) {
   RecordPacker packer;
   std::string buffer;
   for (uint64_t node = 1; node < 100; ++node) {
-    Object object = ValueOfNode(node, node * 3, node % 3 == 0 ? 12345 : 0);
+    Object object = ValueOfNode(node, node * 13 % 120, node % 3 == 0 ? 12345 : 0);
     // The birth is 7, so some times are too far from it for the shortest form.
     object.siblings[0].time = uint64_t{1} << node % 60;
     if (node % 7 == 0) MergeInto(&object, ValueOfNode(node + 1, 1));
@@ -37,6 +37,11 @@ TEST(RecordPacker, GivesBackEveryImageAsItCame) {
 TEST(RecordPacker, NeedsTwentyFiveBytesBesideAShortKeyAndValue) {
   const std::string image = EncodeRecord({}, 0, std::string(16, 'k'), ValueOfNode(1, 16), 7);
   EXPECT_LE(RecordPacker().Pack({}, image).bytes().size(), 16U + 16 + 25);
+}
+
+TEST(RecordPacker, LeavesALargerRecordAsItIs) {
+  const std::string image = EncodeRecord({}, 0, "key", ValueOfNode(1, 100), 7);
+  EXPECT_EQ(RecordPacker().Pack({}, image).bytes(), image);
 }
 
 class Eviction : public testing::Test {
