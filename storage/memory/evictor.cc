@@ -9,9 +9,13 @@
 namespace cartwheel {
 namespace {
 
-constexpr size_t kPoolCandidates = 32;
-// In a slot with more records a draw begins at a random hash, and not at the first record.
-constexpr size_t kFewRecords = 16;
+constexpr size_t kPoolCandidates = 48;
+// The victims of one draw do not compete with newer keys. So they are a small share of all.
+constexpr uint64_t kMostVictimsOfDraw = 8;
+constexpr uint64_t kCandidatesPerVictim = 512;
+// Neighbours in the map share its cache lines. But they may share a hash tag or a database, too,
+// and then be used alike. So a draw takes only a few.
+constexpr uint64_t kMostNeighbours = 4;
 // A deleted or expired key that was unused for this long is evicted before all values. A younger
 // one would raise its floor above writes that are still on their way.
 constexpr uint32_t kDeadTicks = 10;
@@ -103,44 +107,83 @@ uint64_t Evictor::ScoreOf(const Position& position, const HeldRecord& record) {
   return parsed && DecodeOutline(parsed->outline, &object) ? ScoreByExpiry(object) : UINT64_MAX;
 }
 
-// Each candidate has about the same chance, however the keys are spread over the slots.
-Evictor::Candidate Evictor::Draw() {
+void Evictor::Draw(uint64_t count) {
   const Census& counts = census();
-  uint64_t rank = random_.Below(counts.all);
-  size_t group = 0;
-  while (rank >= counts.groups[group]) rank -= counts.groups[group++];
-  auto slot = static_cast<uint16_t>(group * kGroupSlots);
-  while (rank >= counts.slots[slot]) rank -= counts.slots[slot++];
-
-  const bool has_others = records_->SizeOf(slot) != counts.slots[slot];
-  Position from{slot, 0, 0};
-  if (records_->SizeOf(slot) > kFewRecords) {
-    from.high = random_.Next();
-    // The steps even out the gaps between hashes. Among other records each step costs a load.
-    rank %= has_others ? 2 : kFewRecords;
-  }
-  for (auto cursor = records_->Seek(from, slot);; cursor.Next()) {
-    if (!cursor.valid()) cursor = records_->Seek({slot, 0, 0}, slot);
-    const HeldRecord& record = cursor.value();
-    if (has_others && !MayEvict(record)) continue;
-    if (rank-- == 0) return {cursor.position(), record.use(), ScoreOf(cursor.position(), record)};
+  for (uint64_t first = random_.Below(counts.all); count > 0;) {
+    uint64_t rank = first;
+    size_t group = 0;
+    while (rank >= counts.groups[group]) rank -= counts.groups[group++];
+    auto slot = static_cast<uint16_t>(group * kGroupSlots);
+    while (rank >= counts.slots[slot]) rank -= counts.slots[slot++];
+    const uint64_t here = std::min(count, counts.slots[slot] - rank);
+    drawn_.push_back({slot, static_cast<uint32_t>(here)});
+    records_->PrefetchSlot(slot);
+    count -= here;
+    first = (first + here) % counts.all;
   }
 }
 
+void Evictor::Offer(const Position& position, const HeldRecord& record) {
+  const uint64_t score = ScoreOf(position, record);
+  if (pool_.size() == kPoolCandidates) {
+    if (score <= pool_.front().score) return;
+    pool_.erase(pool_.begin());
+  }
+  pool_.insert(std::ranges::lower_bound(pool_, score, {}, &Candidate::score),
+               {position, record.use(), score});
+}
+
+void Evictor::FillPool() {
+  constexpr size_t kMostDrawn = 64;  // bounds their memory, whatever the number of samples
+  const bool is_random = settings_.policy.order == EvictionOrder::kRandom;
+  victims_left_ = std::clamp<uint64_t>(census().all / kCandidatesPerVictim, 1, kMostVictimsOfDraw);
+  const uint64_t neighbours = is_random ? 1 : std::min(victims_left_, kMostNeighbours);
+  uint64_t left = std::min(victims_left_ * (is_random ? 1 : settings_.samples), census().all);
+  for (; left > neighbours; left -= neighbours) {
+    Draw(neighbours);
+    if (drawn_.size() >= kMostDrawn) OfferDrawn();
+  }
+  Draw(left);
+  OfferDrawn();
+}
+
+// One pass for each place in memory that a candidate needs.
+void Evictor::OfferDrawn() {
+  firsts_.clear();
+  for (const auto [slot, count] : drawn_) {
+    firsts_.push_back(records_->Draw(slot, random_.Next()));
+    firsts_.back().Prefetch(count);
+  }
+  // The visitor returns whether the record counts.
+  const auto walk = [this](const auto& visit) {
+    for (size_t i = 0; i < drawn_.size(); ++i) {
+      auto cursor = firsts_[i];
+      for (auto [slot, count] = drawn_[i]; count > 0; cursor.Next()) {
+        if (!cursor.valid()) cursor = records_->Begin(slot);
+        if (visit(cursor)) --count;
+      }
+    }
+  };
+  walk([](const auto& cursor) {
+    cursor.value().PrefetchHead();
+    return true;
+  });
+  walk([this](const auto& cursor) {
+    if (!MayEvict(cursor.value())) return false;
+    Offer(cursor.position(), cursor.value());
+    return true;
+  });
+  drawn_.clear();
+}
+
 Position Evictor::Choose() {
-  if (settings_.policy.order == EvictionOrder::kRandom) return Draw().position;
   while (true) {
-    for (uint64_t draws = std::min(uint64_t{settings_.samples}, census().all); draws > 0; --draws) {
-      const Candidate drawn = Draw();
-      pool_.insert(std::ranges::lower_bound(pool_, drawn.score, {}, &Candidate::score), drawn);
-      if (pool_.size() > kPoolCandidates) pool_.erase(pool_.begin());
-    }
-    while (!pool_.empty()) {
-      const Candidate best = pool_.back();
-      pool_.pop_back();
-      const HeldRecord* const record = records_->Find(best.position);
-      if (record != nullptr && MayEvict(*record) && record->use() == best.use) return best.position;
-    }
+    if (victims_left_ == 0 || pool_.empty()) FillPool();
+    --victims_left_;
+    const Candidate best = pool_.back();
+    pool_.pop_back();
+    const HeldRecord* const record = records_->Find(best.position);
+    if (record != nullptr && MayEvict(*record) && record->use() == best.use) return best.position;
   }
 }
 

@@ -1,6 +1,7 @@
 // Evictor: notes the uses of the memory engine's records, and chooses the next victim. It keeps no
-// list of keys. As Redis does, it draws a few records, and keeps the best candidates for later
-// draws. It drops nothing itself. One thread.
+// list of keys. As Redis does, it draws a few records for each victim, and keeps the best
+// candidates for later. It draws for several victims at once, so that the cache misses overlap.
+// It drops nothing itself. One thread.
 #pragma once
 
 #include <array>
@@ -57,12 +58,25 @@ class Evictor {
     uint64_t score = 0;  // the highest goes first
   };
 
+  // Some candidates that follow each other in a slot. The first follows the last.
+  struct Neighbours {
+    uint16_t slot = 0;
+    uint32_t count = 0;
+  };
+
   const Census& census() const {
     return settings_.policy.evicts == Evicts::kAll ? of_clients_ : expiring_;
   }
   uint8_t FrequencyOf(UseNote use) const;
   uint64_t ScoreOf(const Position& position, const HeldRecord& record);
-  Candidate Draw();
+  // Adds so many candidates to `drawn_`. Each has the same chance, however the keys are spread
+  // over the slots.
+  void Draw(uint64_t count);
+  void Offer(const Position& position, const HeldRecord& record);
+  // Offers the candidates in `drawn_`, and empties it.
+  void OfferDrawn();
+  // Draws for the next victims, and puts the best into the pool.
+  void FillPool();
 
   const SlotMap<HeldRecord>* records_;
   const RecordPacker* packer_;
@@ -72,6 +86,9 @@ class Evictor {
   Census of_clients_;
   Census expiring_;
   std::vector<Candidate> pool_;  // by score
+  uint64_t victims_left_ = 0;    // until the next FillPool
+  std::vector<Neighbours> drawn_;
+  std::vector<SlotMap<HeldRecord>::Cursor> firsts_;  // of those
   std::string image_;
 };
 

@@ -6,9 +6,8 @@
 namespace cartwheel {
 namespace {
 
-// With keys in random order, a B-tree node is two thirds full on average. The test
-// CountsWhatTheAllocatorHolds measures this.
-constexpr uint64_t kMapBytesPerRecord = 48;
+// An entry, and its share of the spare room. The test CountsWhatTheAllocatorHolds measures this.
+constexpr uint64_t kMapBytesPerRecord = 30;
 constexpr size_t kSpareBuffers = 256;
 constexpr size_t kLookedAheadAtOnce = 32;
 
@@ -57,11 +56,12 @@ Result<std::optional<Found>> MemoryEngine::Get(const Position& position) {
   while (positions.size() > 1) {
     const auto group = positions.first(std::min(positions.size(), found.size()));
     positions = positions.subspan(group.size());
-    for (const Position& position : group) records_.PrefetchSlot(position);
-    for (const Position& position : group) records_.PrefetchNode(position);
+    for (const Position& position : group) records_.PrefetchSlot(position.slot);
+    for (const Position& position : group) records_.PrefetchEntries(position);
     for (size_t i = 0; i < group.size(); ++i) {
       found[i] = records_.Find(group[i]);
-      if (found[i] != nullptr) found[i]->PrefetchHead();
+      // A missing key is usually written next.
+      found[i] != nullptr ? found[i]->PrefetchHead() : leaves_.Prefetch(group[i]);
     }
     for (size_t i = 0; i < group.size(); ++i) {
       if (found[i] != nullptr) found[i]->PrefetchRest();
@@ -268,6 +268,7 @@ std::optional<Position> MemoryEngine::NextVictim() {
   // Evict an oversized record first: evicting all other keys would not make room for it.
   const HeldRecord* oversized = oversized_ ? Find(*oversized_) : nullptr;
   victim_ = oversized != nullptr && evictor_.MayEvict(*oversized) ? *oversized_ : evictor_.Choose();
+  leaves_.Prefetch(*victim_);
   return victim_;
 }
 

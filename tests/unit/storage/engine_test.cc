@@ -288,7 +288,7 @@ TEST(MemoryEngine, RefusesValuesOnlyWhenItIsFull) {
     engine.Put(TestPosition(key), TestRecord(key, 1, "value"));
   }
   EXPECT_GT(puts, 20);
-  EXPECT_LT(puts, 125);
+  EXPECT_LT(puts, 135);
   EXPECT_GE(engine.stats().memory_bytes, 10'000u);
   for (int i = 1; i <= puts / 2; ++i) engine.Drop(TestPosition(std::to_string(i)));
   EXPECT_FALSE(engine.Full());

@@ -79,6 +79,20 @@ TEST_F(Eviction, LruKeepsTheKeysThatWereUsedLast) {
   EXPECT_FALSE(engine_.Full());
 }
 
+// So many keys are drawn in batches, with their neighbours.
+TEST_F(Eviction, LruFindsTheIdleKeysWhetherTheyShareASlotOrNot) {
+  engine_.Configure({{Evicts::kAll, EvictionOrder::kLeastRecent}});
+  for (const uint32_t hot_db : {0, 1}) {
+    engine_.set_time(hot_db * 2'000'000);
+    for (int key = 0; key < 10'000; ++key) Put(key / 2, 0, key % 2);
+    engine_.set_time(hot_db * 2'000'000 + 1'000'000);
+    for (int key = 0; key < 5000; ++key) engine_.Touch(At(key, hot_db));
+    ShrinkTo(70);
+    EXPECT_GT(Held(0, 5000, hot_db), 4975);
+    ShrinkTo(1);
+  }
+}
+
 TEST_F(Eviction, LfuKeepsTheKeysThatWereUsedOftenAndForgetsInTime) {
   engine_.Configure({.policy = {Evicts::kAll, EvictionOrder::kLeastFrequent}, .lfu_log_factor = 0});
   for (int key = 0; key < 200; ++key) Put(key);
