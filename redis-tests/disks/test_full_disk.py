@@ -4,6 +4,7 @@ test_disk_faults.py still tests a full disk with a shim."""
 import os
 import sys
 import tempfile
+import time
 import unittest
 
 import cluster
@@ -165,6 +166,34 @@ class FullDiskTest(unittest.TestCase):
                     connection.ask(*command), cluster.ReplyError), wait)
             with speed.within("until writes resume after " + command[0], 10):
                 cluster.wait_until(lambda: self.takes_writes(node), "writes after " + command[0])
+
+    def test_a_full_node_takes_no_room_that_is_too_small_for_it(self):
+        nodes = cluster.Cluster(1, n=1, r=1, w=1)
+        self.addCleanup(nodes.stop)
+        node = nodes.nodes[0]
+        disk = self.disk(nodes, "disk", 300, node)
+        nodes.start()
+        with node.connect() as connection:
+            connection.pipeline([("SET", key, os.urandom(500_000)) for key in range(80)])
+        self.assertEqual(node.stop(), 0)  # its checkpoint moves the values into the tree
+        disk.fill()
+        node.start()
+        nodes.wait_ready()
+        disk.filling.set()
+
+        def free_bytes():
+            status = os.statvfs(disk.path)
+            return status.f_bavail * status.f_frsize
+        for megabytes in (50, 70):  # the reserve has 64
+            for _ in range(2):  # the node first makes its log, and its spare segment
+                lacking = max(0, (megabytes << 20) - free_bytes())
+                os.truncate(disk.others, max(0, os.path.getsize(disk.others) - lacking))
+                time.sleep(1.5)
+            watch_until = time.monotonic() + 1.5
+            while time.monotonic() < watch_until:
+                self.assertGreater(free_bytes(), 10 << 20)
+        disk.make_room()
+        cluster.wait_until(lambda: self.takes_writes(node), "writes after there was room")
 
     def test_the_level_rises_without_room(self):
         nodes = cluster.Cluster(1, n=1, r=1, w=1)

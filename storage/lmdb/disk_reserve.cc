@@ -1,5 +1,6 @@
 #include "storage/lmdb/disk_reserve.h"
 
+#include <algorithm>
 #include <filesystem>
 
 namespace cartwheel {
@@ -15,8 +16,15 @@ uint64_t FreeDiskBytes(const std::string& directory) {
   return error ? 0 : bytes;
 }
 
-Result<void> DiskReserve::Restore(uint64_t free_in_tree) {
+Result<void> DiskReserve::Restore(uint64_t free_in_tree, uint64_t tree_bytes) {
   const std::lock_guard<std::mutex> lock(mutex_);
+  // A file that just fits would go again at the next checkpoint.
+  const uint64_t spare = full_ ? std::min(bytes_ / 4, tree_bytes / 2) : 0;
+  if (const uint64_t free = FreeDiskBytes(directory_);
+      spare != 0 && free != 0 && free < bytes_ + spare) {
+    full_ = free_in_tree < EnoughInTree();
+    return {};
+  }
   auto file = files_->Open(path(), OpenMode::kCreate);
   Result<void> done = file ? (*file)->Allocate(bytes_) : std::unexpected(file.error());
   if (!done && done.error().code != ErrorCode::kFull) return done;

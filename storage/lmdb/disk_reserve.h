@@ -26,7 +26,8 @@ class DiskReserve {
       : files_(files), directory_(std::move(directory)), bytes_(bytes) {}
 
   // Makes the file. A full disk is no error: full() then depends on the free bytes in the tree.
-  Result<void> Restore(uint64_t free_in_tree);
+  // With `tree_bytes`, a full node also wants some room for the tree to grow.
+  Result<void> Restore(uint64_t free_in_tree, uint64_t tree_bytes = 0);
   void GiveUp();
   bool full() const { return full_.load(std::memory_order_relaxed); }
   // If false, the caller should try Restore again.

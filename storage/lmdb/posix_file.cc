@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,6 +24,15 @@ std::unexpected<Status> SystemError(const std::string& path, const char* action)
 }
 
 namespace {
+
+// Whether the file certainly cannot grow to that size.
+bool LacksRoomFor(int descriptor, uint64_t bytes) {
+  struct stat file;
+  struct statvfs disk;
+  if (::fstat(descriptor, &file) != 0 || ::fstatvfs(descriptor, &disk) != 0 || disk.f_blocks == 0)
+    return false;
+  return bytes > static_cast<uint64_t>(file.st_size) + uint64_t{disk.f_bfree} * disk.f_frsize;
+}
 
 class PosixFile final : public File {
  public:
@@ -67,6 +77,11 @@ class PosixFile final : public File {
   }
 
   Result<void> Allocate(uint64_t bytes) override {
+    // A call that fails would first take all free room, from this node's log and from others.
+    if (LacksRoomFor(descriptor_, bytes)) {
+      errno = ENOSPC;
+      return SystemError(path_, "cannot reserve room");
+    }
     while (::fallocate(descriptor_, 0, 0, static_cast<off_t>(bytes)) != 0) {
       if (errno == EINTR) continue;
       // Some file systems cannot reserve room. There a write may meet a full disk.
