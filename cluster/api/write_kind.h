@@ -14,10 +14,12 @@ enum class WriteKind : uint8_t { kData, kList, kStream, kSortedSet, kScript, kEx
 inline constexpr size_t kWriteKinds = 6;
 
 // Redis names the writes of each type alike: LPUSH, RPOP, BLMOVE; XADD; ZADD, BZPOPMIN.
+// GEOADD writes a sorted set, too.
 inline WriteKind WriteKindOf(const CommandRow& row, bool is_in_exec) {
   if (is_in_exec) return WriteKind::kExec;
   if ((row.flags & kRunsScript) != 0) return WriteKind::kScript;
   switch (row.name[0]) {
+    case 'g': return row.name[2] == 'o' ? WriteKind::kSortedSet : WriteKind::kData;
     case 'l': return WriteKind::kList;
     case 'r': return row.name[1] == 'p' ? WriteKind::kList : WriteKind::kData;
     case 'x': return WriteKind::kStream;

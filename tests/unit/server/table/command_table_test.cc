@@ -43,7 +43,9 @@ TEST(CommandTableTest, TheKindOfAWriteFollowsItsGroup) {
     const WriteKind kind = WriteKindOf(*command, false);
     EXPECT_EQ(kind == WriteKind::kList, command->group == "list") << command->name;
     EXPECT_EQ(kind == WriteKind::kStream, command->group == "stream") << command->name;
-    EXPECT_EQ(kind == WriteKind::kSortedSet, command->group == "sorted-set") << command->name;
+    EXPECT_EQ(kind == WriteKind::kSortedSet,
+              command->group == "sorted-set" || command->group == "geo")
+        << command->name;
   }
 }
 
