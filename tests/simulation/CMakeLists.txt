@@ -92,6 +92,8 @@ seed_range(voted_races 0 16 128 --races --no-strict --seconds 10)
 seed_range(voted_races_in_motion 256 2 16 --races --no-strict --seconds 8)
 seed_range(races_across 0 16 64 --races --no-strict --across --seconds 10)
 seed_range(races_across_in_motion 256 2 16 --races --no-strict --across --seconds 8)
+# From this seed on, the transactions use WATCH.
+seed_range(races_across_with_watch 515 2 13 --races --no-strict --across --seconds 10)
 seed_range(voted_races_with_two_faults 0 8 64 --races --no-strict --two-faults --seconds 20)
 # The other checks hold with read leases, too.
 seed_range(leased 600000 3 ${quarter} --read-lease 100 --seconds 20)

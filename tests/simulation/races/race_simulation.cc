@@ -63,7 +63,8 @@ class RaceRun : public SeedRun {
   races::Racers racers_{&world_,
                         random_.Next(),
                         {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0 && !options_.across,
-                         (lap_ & 4) != 0, options_.two_faults, options_.across}};
+                         (lap_ & 4) != 0, options_.two_faults, options_.across,
+                         options_.across && !options_.two_faults && (lap_ & 64) != 0}};
   int64_t down_until_us_ = 0;
 };
 

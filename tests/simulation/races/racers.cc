@@ -38,6 +38,7 @@ constexpr RacedType kRacedTypes[] = {
     {"bf.add @;bf.exists @;del", "bf.exists a;bf.exists b"},
     {"pfadd @;pfcount;del", "pfcount"},
 };
+constexpr size_t kRacedStringTypes = 3;  // they come first
 constexpr RacedType kTypesForTwoFaults[] = {
     {"incr", "get"}, {"set # nx", "get"}, {"rpush #;lpop", "lrange 0 -1"}};
 constexpr int kRacingClients = 3;
@@ -130,12 +131,46 @@ void Racers::Send(Client client, std::vector<Words> commands) {
   }
   client.request = client.race->history.size();
   client.race->history.push_back({.commands = std::move(commands), .began = ++moment_});
+  Submit(client, std::move(operation));
+}
+
+void Racers::Submit(const Client& client, AnyOperation operation) {
   const uint64_t id = ++counts_.operations;
   open_.emplace(id, client);
   world_->Submit(client.node, {id, std::move(operation)});
 }
 
+// If the EXEC runs, the keys must still have the values that WATCH has seen. So the history takes
+// those reads as its first commands. A transfer that spends a balance twice would break that.
+void Racers::Watch(Client client) {
+  const std::vector<RacedKey>& keys = client.race->keys;
+  client.node = AnyReadyNode();
+  if (client.versions.size() < keys.size())
+    return Submit(client, ReadOperation{{habits_.db, keys[client.versions.size()].name}});
+  ProgramCall call;
+  call.is_across = true;
+  Request request{.commands = {}, .began = ++moment_};
+  for (size_t i = 0; i < keys.size(); ++i) {
+    call.watched.push_back({{habits_.db, keys[i].name}, client.versions[i]});
+    request.commands.push_back({"get", keys[i].name});
+  }
+  const std::vector<Words> commands = std::exchange(client.watching, {});
+  request.commands.append_range(commands);
+  client.request = client.race->history.size();
+  client.race->history.push_back(std::move(request));
+  Submit(client, MakeTransactionLike(std::move(call), {habits_.db, keys[0].name}, commands));
+}
+
+void Racers::OnWatched(Client client, const Answer& answer) {
+  const auto* const read = std::get_if<ReadAnswer>(&answer.result);
+  if (read == nullptr) return GoOn(client);
+  client.seen.push_back(ShownIn(read->object));
+  client.versions.push_back(WatchedVersion(read->object, {world_->NowOf(client.node).wall_ms, 0}));
+  world_->Call(world_->now_us() + 1, [client, this] { Watch(client); });
+}
+
 void Racers::GoOn(Client client) {
+  client = {client.race, client.requests_left};
   if (client.requests_left-- == 0) {
     --racing_;
     return;
@@ -145,6 +180,8 @@ void Racers::GoOn(Client client) {
     std::vector<Words> commands{Draw(client.race)};
     while (commands.size() < 3 && random_.Chance(habits_.goes_across ? 3 : 1, 5))
       commands.push_back(Draw(client.race));
+    if (habits_.watches && random_.Chance(1, 2))
+      return Watch({client.race, client.requests_left, 0, 0, 0, std::move(commands)});
     Send(client, std::move(commands));
   });
 }
@@ -155,7 +192,8 @@ void Racers::BeginRace() {
   race.last_value = std::to_string(tag * kNumbersApart);
   for (const char name : {'x', 'y'}) {
     // Most races are on strings, where plain writes meet programs.
-    const size_t type = random_.Chance(1, 3) ? 0 : random_.Below(std::size(kRacedTypes));
+    const size_t types = habits_.watches ? kRacedStringTypes : std::size(kRacedTypes);
+    const size_t type = random_.Chance(1, 3) ? 0 : random_.Below(types);
     race.keys.push_back(
         {habits_.goes_across ? fmt::format("{}{}", tag, name) : fmt::format("{{{}}}{}", tag, name),
          &kRacedTypes[type]});
@@ -184,6 +222,7 @@ void Racers::OnAnswer(const Answer& answer) {
   const auto found = open_.extract(answer.id);
   if (found.empty()) return;
   Client client = found.mapped();
+  if (!client.watching.empty()) return OnWatched(client, answer);
   Request& request = client.race->history[client.request];
   if (const uint64_t hold = std::exchange(client.hold, 0)) {
     const uint64_t id = ++counts_.operations;
@@ -194,7 +233,13 @@ void Racers::OnAnswer(const Answer& answer) {
     });
   }
   if (std::optional<Texts> replies = RepliesIn(answer)) {
-    request.replies = *std::move(replies);
+    request.replies = std::move(client.seen);
+    request.replies.append_range(*replies);
+    if (!client.versions.empty()) {
+      const bool has_run = !std::get<ProgramAnswer>(answer.result).outcome.ends.empty();
+      ++(has_run ? counts_.watches_kept : counts_.watches_lost);
+      if (!has_run) request = {.commands = {}, .began = request.began};
+    }
     request.ended = ++moment_;
     request.is_sloppy = answer.sloppy;
     counts_.transactions += request.commands.size() > 1 ? 1 : 0;

@@ -33,6 +33,8 @@ class Racers {
     bool meets_two_faults = false;
     // The keys then lie in two slots, and more requests are transactions.
     bool goes_across = false;
+    // Across slots: both keys are strings, and half of the transactions watch them.
+    bool watches = false;
   };
 
   Racers(World* world, uint64_t seed, Habits habits)
@@ -68,6 +70,10 @@ class Racers {
     int node = 0;
     size_t request = 0;  // the open one, in the race's history
     uint64_t hold = 0;   // if set, only the hold of that request is under way
+    // If set, it reads the keys that this transaction will watch.
+    std::vector<Words> watching = {};
+    Texts seen = {};
+    std::vector<uint64_t> versions = {};
   };
 
   int AnyReadyNode();
@@ -75,6 +81,9 @@ class Racers {
   Words Draw(Race* race);
   AnyOperation OperationOf(const std::vector<Words>& commands);
   void Send(Client client, std::vector<Words> commands);
+  void Submit(const Client& client, AnyOperation operation);
+  void Watch(Client client);
+  void OnWatched(Client client, const Answer& answer);
   void GoOn(Client client);
   void AddVersions(Request* request) const;
 
