@@ -169,7 +169,7 @@ void BackupSource::WatchCommits() {
 
 bool BackupSource::IsPastCut(const BackupRequest& request, const Asker& asker) const {
   if (request.is_forced()) return false;
-  return asker.cut ? asker.cut->is_frozen() : context_->transaction_gate.committed_us != INT64_MIN;
+  return asker.cut ? asker.cut->is_frozen() : context_->transaction_gate.has_heard_commit;
 }
 
 PartitionDump::IsWanted BackupSource::DatabasesOf(const BackupRequest& request) const {

@@ -203,6 +203,8 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
   if (stored.waits) return false;
   if (!request.is_plain) context_->holds.EndReservation(from, request.slot);
   if (stored.after) context_->witness.Keep(request.receipts, step.now.mono_us);
+  const bool was_promised = request.stamp.run == Stamp::kUntravelled;
+  if (was_promised && !stored.after) ++context_->transaction_gate.failed_stores;
   const MergeResponse response{.request = request.request,
                                .stored = stored.after.has_value(),
                                .placement = context_->placement(),
@@ -276,6 +278,8 @@ ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
   if (stored) result.after = Merge(step, writes, request.is_plain ? &result.findings : nullptr);
   result.holders = context_->grants.HoldersOf(
       step.now, writes, [](const Write& write) { return write.key.position.slot; });
+  // A round that changes nothing waits for the holders, too.
+  if (writes.empty()) result.holders = context_->grants.HoldersOf(step.now, request.slot);
   return result;
 }
 

@@ -17,10 +17,11 @@ struct TransactionGate {
   std::function<void(const Now&)> before_commit;
 
   // --- the transactions set these
-  uint64_t begun = 0;                // by this node
-  size_t under_way = 0;              // of those
-  size_t undecided = 0;              // in which this node has a share
-  int64_t committed_us = INT64_MIN;  // when it last heard of a commit
+  uint64_t begun = 0;    // by this node
+  size_t under_way = 0;  // of those
+  size_t undecided = 0;  // in which this node has a share
+  bool has_heard_commit = false;
+  uint32_t failed_stores = 0;  // of rounds that have won. It may wrap.
 };
 
 }  // namespace cartwheel

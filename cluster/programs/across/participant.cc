@@ -57,8 +57,10 @@ void Participant::On(const NodeStep& step, NodeId from, const TransactionWord& w
     case Saying::kAskStored: break;
   }
   // The writes of a promise are stored only at the end of this step. The coordinator asks again.
+  // Any store that has failed since the commit may have been its share.
   const Rulings::Ruling* const earlier = rulings_.Find(id);
-  const bool has_stored = earlier != nullptr && earlier->has_stored &&
+  const bool has_stored = earlier != nullptr && earlier->has_share &&
+                          earlier->failed_stores == context_->transaction_gate.failed_stores &&
                           !context_->waits.HasPosted() && !context_->waits.HasParked();
   End(step, id, true);
   if (!has_stored) return;
@@ -107,9 +109,10 @@ void Participant::On(const NodeStep& step, NodeId from, const TransactionVerdict
 void Participant::End(const NodeStep& step, uint64_t transaction, bool commits) {
   Rulings::Ruling& ruling = rulings_.Keep(transaction, {}, step.now.mono_us);
   if (ruling.is_final) return;
-  ruling = {commits, true, commits && opens_.contains(transaction)};
+  ruling = {commits, true, commits && opens_.contains(transaction),
+            context_->transaction_gate.failed_stores};
   if (TransactionGate& gate = context_->transaction_gate; commits) {
-    gate.committed_us = step.now.mono_us;
+    gate.has_heard_commit = true;
     if (gate.before_commit) gate.before_commit(step.now);
   }
   Close(step, transaction, commits ? PartRounds::End::kCommit : PartRounds::End::kAbort);

@@ -15,7 +15,8 @@ class Rulings {
   struct Ruling {
     bool commits = false;
     bool is_final = false;
-    bool has_stored = false;
+    bool has_share = false;      // this node has begun to store one
+    uint32_t failed_stores = 0;  // TransactionGate's count before that
   };
 
   // The pointer and the reference last until the next Keep.

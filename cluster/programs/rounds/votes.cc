@@ -259,7 +259,10 @@ Tally Votes::Win(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   RoundBallot& ballot = round.ballot;
   const Result<uint64_t> stored = ballot.unstored.Store(context_, step.now);
-  if (!stored) Abandon(step);
+  if (!stored) {
+    ++context_->transaction_gate.failed_stores;
+    Abandon(step);
+  }
   op->after = std::max(op->after, stored.value_or(0));
   Release(round, true);
   if (!ballot.said.logged.empty()) LogScripts(step, &ballot.said);
