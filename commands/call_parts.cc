@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "commands/node_programs.h"
+
 namespace cartwheel {
 namespace {
 
@@ -88,6 +90,11 @@ std::optional<CallParts> CallParts::Split(const ProgramCall& call, const KeyPlac
     slots.calls[index].second.watched.push_back(watched);
   }
   for (const ProgramCall::Command& command : call.commands) {
+    if (command.row->action.program == PublishAtHome) {
+      split.messages_.push_back(MessageOf(*command.row, command.words));
+      split.commands_.push_back({Joint::kSum, 0});
+      continue;
+    }
     if (const auto index = slots.IndexOf(command, *first_key)) {
       add(*index, command);
       split.commands_.push_back({Joint::kWhole, 1});
@@ -132,6 +139,7 @@ void CallParts::JoinReplies(Joint joint, std::span<const std::string_view> repli
 
 ProgramOutcome CallParts::Join() {
   ProgramOutcome whole;
+  whole.messages = std::exchange(messages_, {});
   std::vector<size_t> taken(parts_.size());  // replies
   std::vector<std::string_view> replies;
   auto piece = pieces_.begin();

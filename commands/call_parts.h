@@ -31,12 +31,14 @@ class CallParts {
   };
 
   // Returns nothing if a command has keys in several slots, and does not go key by key.
-  // A command without keys joins the slot of the first key.
+  // A command without keys joins the slot of the first key. A PUBLISH joins no part.
   static std::optional<CallParts> Split(const ProgramCall& call, const KeyPlacement& placement);
 
   std::span<Part> parts() { return parts_; }
   std::span<const Part> parts() const { return parts_; }
-  // Each part must have all its replies. This takes the outcomes away.
+  bool publishes() const { return !messages_.empty(); }
+  // Each part must have all its replies. This takes the outcomes away. The result has the messages,
+  // and each PUBLISH replies 0.
   ProgramOutcome Join();
 
  private:
@@ -53,6 +55,7 @@ class CallParts {
   std::vector<Part> parts_;
   std::vector<Command> commands_;
   std::vector<uint32_t> pieces_;  // the part of each
+  std::vector<ScriptMessage> messages_;
 };
 
 }  // namespace cartwheel

@@ -3,9 +3,12 @@
 // elements.
 #pragma once
 
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "commands/command_row.h"
+#include "commands/execution.h"
 #include "storage/object.h"
 
 namespace cartwheel {
@@ -31,11 +34,15 @@ inline bool CarriesResult(const CommandRow& row) {
   return row.action.program == OverwriteKey || row.action.program == ChangeElements;
 }
 
-// PUBLISH and SPUBLISH within an EXEC. The home sends the messages in the order of the writes.
+// PUBLISH and SPUBLISH within an EXEC. The home sends the messages in the order of the writes. In a
+// transaction across slots, the coordinator does.
 void PublishAtHome(Execution& x);
 inline constexpr CommandRow kPublishAtHome = {"|publish", 3, 0, kNoKeys, PublishAtHome, "", ""};
 inline constexpr CommandRow kShardPublishAtHome = {"|spublish",   3,  0, kNoKeys,
                                                    PublishAtHome, "", ""};
+inline ScriptMessage MessageOf(const CommandRow& row, std::span<const std::string_view> words) {
+  return {&row == &kShardPublishAtHome, std::string(words[1]), std::string(words[2])};
+}
 
 // Deletes a collection that has expired.
 void ExpireKey(Execution& x);

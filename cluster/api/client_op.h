@@ -150,6 +150,11 @@ struct PublishOperation {
   std::string message;
 };
 
+// Waits until the messages that this node has published have arrived (cluster/pubsub/deliveries.h).
+struct DeliveryOperation {
+  std::optional<uint16_t> slot;  // if set, those of its home instead
+};
+
 // Sends a keyspace event to these peers, in the same way. It has no answer.
 struct EventOperation {
   std::vector<NodeId> listeners;
@@ -204,7 +209,7 @@ struct AnyOperation
                    EndWaitOperation, ScriptsOperation, UpgradeOperation, EventOperation,
                    AudienceOperation, UsersOperation, SyncOperation, BackupOperation, ToolNote,
                    StrictOperation, SitesOperation, SearchOperation, LayoutOperation,
-                   ResolverChange> {
+                   ResolverChange, DeliveryOperation> {
   using variant::variant;
   AnyOperation();
   AnyOperation(const AnyOperation&);

@@ -38,6 +38,7 @@ struct PrepareRequest {
   bool is_retry = false;        // so the rounds confirm their keys
   bool when_full = false;       // as in ProgramRequest
   std::string_view calls = {};  // { index:varint slot:varint call:bytes }
+  bool publishes = false;       // the committed rounds stay in their lines until kDelivered
 
   std::string_view& body() { return calls; }
 };
@@ -68,6 +69,7 @@ struct PrepareResponse {
   std::string_view promisers = {};  // with kPrepared: the peers, as fixed64
   // With kPrepared: { index:varint hits:varint misses:varint outcome:bytes }. Else a reason.
   std::string_view outcomes = {};
+  bool has_published = false;  // with kStored: messages of this home may be under way
 
   std::string_view& body() { return outcomes; }
 };
@@ -80,6 +82,7 @@ enum class Saying : uint8_t {
   kAborted = 4,
   kReleased = 5,   // from a home: forget the promises to it
   kAskStored = 6,  // kCommitted, and it wants an answer
+  kDelivered = 7,  // from the coordinator: its published messages have arrived
 };
 struct TransactionWord {
   static constexpr uint8_t kType = 77;

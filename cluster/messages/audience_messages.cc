@@ -81,6 +81,12 @@ bool Layout(auto& frame, Is<RelayHeard> auto& m) {
   return frame.Fixed(m.last.run).Number(m.last.number).End();
 }
 
+bool Layout(auto& frame, Is<DeliveryQuery> auto& m) {
+  return frame.Fixed(m.request).Number(m.epoch).Flags(m.includes_sent).End();
+}
+
+bool Layout(auto& frame, Is<DeliveryReport> auto& m) { return frame.Fixed(m.request).End(); }
+
 bool Layout(auto& frame, Is<ExpiredNotice> auto& m) {
   return frame.Number(m.epoch).Db(m.db).Number(m.at_ms, INT64_MAX).Flags(m.met).End(m.key) &&
          IsKey(m.key);
@@ -93,6 +99,8 @@ template struct Codec<AudienceHeard>;
 template struct Codec<RelayPublish>;
 template struct Codec<RelaySettled>;
 template struct Codec<RelayHeard>;
+template struct Codec<DeliveryQuery>;
+template struct Codec<DeliveryReport>;
 template struct Codec<ExpiredNotice>;
 
 }  // namespace cartwheel

@@ -90,6 +90,20 @@ template <typename T>
 concept RelayMessage =
     std::same_as<T, RelayPublish> || std::same_as<T, RelaySettled> || std::same_as<T, RelayHeard>;
 
+// "Report that you have my earlier messages" (cluster/pubsub/deliveries.h).
+struct DeliveryQuery {
+  static constexpr uint8_t kType = 239;
+  uint64_t request = 0;
+  uint64_t epoch = 0;
+  bool includes_sent = false;  // "... and that your own have arrived"
+};
+struct DeliveryReport {
+  static constexpr uint8_t kType = 240;
+  uint64_t request = 0;
+};
+template <typename T>
+concept DeliveryMessage = std::same_as<T, DeliveryQuery> || std::same_as<T, DeliveryReport>;
+
 struct ExpiredNotice {
   static constexpr uint8_t kType = 122;
   uint64_t epoch = 0;

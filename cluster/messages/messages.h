@@ -453,7 +453,7 @@ using DataMessage = std::variant<
     SiteProgress, ValuesRequest, ValuesResponse, MatchesRequest, MatchesResponse, IndexesNotice,
     LeaseRequest, LeaseResponse, LeaseReturn, RevokeRequest, RevokeResponse, UsesNotice,
     VoteRequest, VoteResponse, HandedRound, PrepareRequest, PrepareResponse, TransactionWord,
-    TransactionVerdict>;
+    TransactionVerdict, DeliveryQuery, DeliveryReport>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -46,7 +46,7 @@ bool Layout(auto& frame, Is<PrepareRequest> auto& m) {
   return frame.Number(m.replaces)
              .Number(m.r)
              .Number(m.w)
-             .Flags(m.may_wait, m.is_apart, m.is_retry, m.when_full)
+             .Flags(m.may_wait, m.is_apart, m.is_retry, m.when_full, m.publishes)
              .End(m.calls) &&
          is_sound;
 }
@@ -58,7 +58,7 @@ bool Layout(auto& frame, Is<PrepareResponse> auto& m) {
       .Number(m.ran_in)
       .Number(m.sequence)
       .Number(m.allowance_us, kLongestTransactionUs)
-      .Flags(m.sloppy)
+      .Flags(m.sloppy, m.has_published)
       .End(m.promisers, m.outcomes);
 }
 
@@ -66,7 +66,7 @@ bool Layout(auto& frame, Is<TransactionWord> auto& m) {
   return frame.Number(m.epoch)
       .Sent(m.stamp)
       .Fixed(m.transaction)
-      .Number(m.word, Saying::kAskStored)
+      .Number(m.word, Saying::kDelivered)
       .Micros(m.age_us)
       .Number(m.allowance_us, kLongestTransactionUs)
       .End();

@@ -41,6 +41,16 @@ void SpreadPublish(const NodeStep& step, RingSubscriptions* audience, uint64_t c
   step.effects->answers.back().result = Done{};
 }
 
+// Any replica may have been the slot's home.
+void AwaitDelivery(const NodeStep& step, NodeContext* context, uint64_t client,
+                   const DeliveryOperation& operation) {
+  const NodeList senders =
+      operation.slot ? context->HoldersOf(*operation.slot) : NodeList{context->self()};
+  context->audience.deliveries().Await(step, senders, [client](const NodeStep& later) {
+    later.effects->answers.push_back({client, 0, Done{}});
+  });
+}
+
 // A client's reply rests on the receiver's copy of a key.
 template <typename Message>
 constexpr bool kRestsOnCopy =
@@ -112,6 +122,8 @@ void NodeParts::Dispatch(const NodeStep& step, ClientOp&& op) {
           backups.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, PublishOperation>) {
           SpreadPublish(step, &context.audience, op.id, operation);
+        } else if constexpr (std::is_same_v<Type, DeliveryOperation>) {
+          AwaitDelivery(step, &context, op.id, operation);
         } else if constexpr (std::is_same_v<Type, AudienceOperation>) {
           context.audience.Await(step, op.id);
         } else if constexpr (std::is_same_v<Type, UsersOperation>) {

@@ -109,6 +109,9 @@ struct NodeParts {
   void On(const NodeStep& step, NodeId from, const RelayMessage auto& m) {
     context.audience.On(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const DeliveryMessage auto& m) {
+    context.audience.deliveries().On(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const AudienceUpdate& m) {
     context.audience.OnUpdate(step, from, m);
   }

@@ -135,6 +135,7 @@ void RingSubscriptions::Spread(const NodeStep& step, bool sharded, std::string_v
     if (member.site == context_->site) {
       if (peer != nullptr && publish.large != 0) peer->large_sent = publish.large;
       step.Request(member.id, publish);
+      deliveries_.NoteSent(member.id);
     } else {
       by_site[member.site].push_back(member.id);
     }
@@ -344,12 +345,14 @@ void RingSubscriptions::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) 
 
 int64_t RingSubscriptions::NextDeadline() const {
   const bool may_have_peers = NeedsAllPeers() || !peers_.empty() || context_->with_sites != nullptr;
-  if (!may_have_peers) return INT64_MAX;
-  return std::min({next_us_, sender_.NextDeadline(), receiver_.NextDeadline()});
+  if (!may_have_peers) return deliveries_.NextDeadline();
+  return std::min(
+      {next_us_, sender_.NextDeadline(), receiver_.NextDeadline(), deliveries_.NextDeadline()});
 }
 
 void RingSubscriptions::Tick(const NodeStep& step) {
   if (step.now.mono_us < NextDeadline()) return;
+  deliveries_.Tick(step);
   sender_.Tick(step);
   receiver_.Tick(step);
   if (step.now.mono_us >= next_us_) GoOn(step);

@@ -29,6 +29,7 @@
 
 #include "cluster/api/types.h"
 #include "cluster/messages/audience_messages.h"
+#include "cluster/pubsub/deliveries.h"
 #include "cluster/pubsub/relays.h"
 #include "cluster/pubsub/seen_ids.h"
 #include "cluster/shared/node_step.h"
@@ -81,6 +82,7 @@ class RingSubscriptions {
   void OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate& update);
   void OnHeard(const NodeStep& step, NodeId from, const AudienceHeard& heard);
   void OnPeerLost(const NodeStep& step, NodeId lost);
+  Deliveries& deliveries() { return deliveries_; }
   bool MayEnd() const { return !sender_.DependsOnRelays(); }
   // The members have changed.
   void LookSoon() { next_us_ = 0; }
@@ -168,6 +170,7 @@ class RingSubscriptions {
   std::deque<Waiter> waiters_;
   SeenIds delivered_;
   bool uses_shards_ = false;  // it has run SSUBSCRIBE or SPUBLISH
+  Deliveries deliveries_{context_};
   RelaySender sender_{context_};
   RelayReceiver receiver_{context_};
   int64_t next_us_ = 0;

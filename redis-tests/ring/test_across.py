@@ -120,9 +120,12 @@ class OnOneNode(unittest.TestCase):
 
     def test_a_publish_keeps_the_order_of_the_writes(self):
         self.third.call("SUBSCRIBE", "prices")
-        for number in range(200):
-            self.race(*([("MULTI",), ("SET", "price", price), ("PUBLISH", "prices", price),
-                         ("EXEC",)] for price in (number, -number)))
+        for number in range(600):
+            others = [("INCR", "changes")] * (number % 3), [("INCR", "changes")] * (number % 2)
+            replies = self.race(*(
+                [("MULTI",), ("SET", "price", price), ("PUBLISH", "prices", price), *more,
+                 ("EXEC",)] for price, more in zip((number, -number), others)))
+            self.assertEqual([reply[1] for reply in replies], [1, 1])
             last = [self.third.read()[1] for _ in range(2)][-1][2]
             self.assertEqual(last, self.one.call("GET", "price"))
 

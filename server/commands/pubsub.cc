@@ -141,6 +141,7 @@ void PublishMessage(Call& call, bool sharded) {
   auto state = std::make_unique<PublishState>();
   state->publication = call.server().pubsub.Publish(sharded, call.arg(1), call.arg(2), true);
   call.state = std::move(state);
+  call.session().has_published = true;
   call.counter = call.server().pubsub.CountReceiversAtPeers(sharded, call.arg(1));
   // Ignore a failure: a node without a ring has no peers to tell.
   call.Start(PublishOperation{sharded, call.CopyOf(1), call.CopyOf(2)},

@@ -15,6 +15,7 @@
 #include "commands/siblings/sibling_host.h"
 #include "server/commands/families.h"
 #include "server/commands/queued_flush.h"
+#include "server/commands/queued_publish.h"
 #include "server/commands/watch.h"
 #include "server/execution/across.h"
 #include "server/execution/command.h"
@@ -205,18 +206,6 @@ ProgramCall ProgramOf(Call& call, bool knows_scripts) {
   return program;
 }
 
-// In `cluster` mode, a PUBLISH counts the subscribers of this node, and not those of the home.
-std::string OwnReceiversOf(const PubSub& pubsub, const QueuedCommand& publish) {
-  const std::string& channel = publish.words[1];
-  WorkMeter meter;
-  std::string reply;
-  ReplyWriter(&reply, Resp::k2)
-      .Integer(publish.command->name == "publish"
-                   ? pubsub.CountReceivers(channel, &meter)
-                   : static_cast<int64_t>(pubsub.SubscribersOf(Subscription::kShard, channel)));
-  return reply;
-}
-
 // The commands have run, unless a watched key had changed. Merges their replies, in order, with
 // those of the commands that have no keys.
 void RunRest(Call& call, Answer& answer) {
@@ -251,34 +240,11 @@ void RunRest(Call& call, Answer& answer) {
     if (!RunsAtHome(queued)) continue;
     const size_t end = outcome.ends[next++];
     queued.reply = outcome.reply.substr(begin, end - begin);
-    if (queued.publishes && call.server().options.mode == RedisMode::kCluster)
-      queued.reply = OwnReceiversOf(call.server().pubsub, queued);
     if (queued.unlinks && queued.reply->starts_with(':')) queued.reply = "+OK\r\n";
     begin = end;
   }
-  Run(call);
-}
-
-// For an EXEC in one slot that writes. Returns whether it has a PUBLISH.
-bool ChoosePublishing(Call& call, const ProgramCall& program, uint32_t db) {
-  const ClusterState& ring = call.server().node->cluster().state();
-  const auto writes = [](const ProgramCall::Command& one) {
-    return (one.row->flags & kReadonly) == 0;
-  };
-  std::vector<QueuedCommand>& queue = call.session().transaction.queue;
-  const auto publishes = [](const QueuedCommand& queued) {
-    return queued.command->name == "publish" || queued.command->name == "spublish";
-  };
-  if (std::ranges::none_of(queue, publishes) || std::ranges::none_of(program.commands, writes) ||
-      !Has(ring.level, Feature::kAcrossSlots) || ring.home_sites.contains(db) || call.sites() > 1)
-    return false;
-  // The client's own subscriptions must change first.
-  const auto subscribes = [](const QueuedCommand& queued) {
-    return queued.command->name.ends_with("subscribe");
-  };
-  if (std::ranges::any_of(queue, subscribes)) return false;
-  for (QueuedCommand& queued : queue) queued.publishes = publishes(queued);
-  return true;
+  const std::optional<DeliveryOperation> delivery = FinishPublishing(call);
+  delivery ? call.Start(*delivery, [](Call& told, Answer&) { Run(told); }) : Run(call);
 }
 
 // A command that gets -CROSSSLOT stays out of the call. Returns whether there is one.
@@ -302,6 +268,7 @@ void RunTransaction(Call& call, bool knows_scripts);
 void RunExecOverSlots(Call& call, ProgramCall program) {
   if (LeaveOutRefused(call, program)) return RunTransaction(call, call.counter != 0);
   ++call.server().counters.execs_over_slots;
+  if (ChoosePublishing(call, program, std::nullopt)) program = ProgramOf(call, call.counter != 0);
   const DynOptions quorums = ChooseDynPrograms(call);
   RunAcross(call, std::move(program), quorums.r, quorums.w, RunRest);
 }
@@ -332,7 +299,7 @@ void RunTransaction(Call& call, bool knows_scripts) {
   if (!first) return Run(call);
   call.set_sites(quorums.sites);
   if (!ShareSlot(call.server(), program)) return RunExecOverSlots(call, std::move(program));
-  if (ChoosePublishing(call, program, first->db)) program = ProgramOf(call, knows_scripts);
+  if (ChoosePublishing(call, program, first)) program = ProgramOf(call, knows_scripts);
   std::string bytes;
   EncodeCall(program, &bytes);
   call.Start(ProgramOperation{*std::move(first), std::move(bytes), quorums.r, quorums.w},
@@ -435,6 +402,7 @@ void ExecCommand(Call& call) {
     transaction = {};
     return call.Reply().NullArray();
   }
+  if (AwaitsOwnMessages(call, ExecCommand)) return;
   const bool calls_functions = std::ranges::any_of(transaction.queue, IsFcall);
   if (calls_functions) return call.Start(SearchForLibraries(call), RunWithFunctions);
   RunWithScripts(call);

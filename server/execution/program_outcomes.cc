@@ -29,6 +29,7 @@ void NoteOutcome(Call& call, const ProgramOutcome& outcome) {
   }
   for (const auto& [sharded, channel, text] : outcome.messages) {
     server.pubsub.Publish(sharded, channel, text);
+    call.session().has_published = true;
     call.Start(PublishOperation{sharded, channel, text}, [](Call&, Answer&) {});
   }
 }

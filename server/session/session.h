@@ -41,6 +41,7 @@ struct Session {
   // CLIENT REPLY OFF and CLIENT REPLY SKIP.
   bool reply_off = false;
   bool skip_next_reply = false;
+  bool has_published = false;  // from this node, and its message may be under way
   bool monitor = false;
   bool wants_only_rdb = false;  // REPLCONF rdb-only
   bool unix_socket = false;

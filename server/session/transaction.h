@@ -22,7 +22,7 @@ struct QueuedCommand {
   std::optional<std::string> reply = std::nullopt;
   std::string function = {};    // of an FCALL: a CalledFunction
   bool is_dyn_program = false;  // commands/siblings/dyn_programs.h
-  bool publishes = false;       // at the home
+  bool publishes = false;       // within the EXEC's call
   bool unlinks = false;         // this FLUSHDB deletes Transaction::flushed
   bool is_refused = false;      // it gets -CROSSSLOT
   bool in_script = false;       // it is no program, so a script runs it at the home
@@ -54,6 +54,7 @@ struct Transaction {
   WatchedKeys watched;
   uint64_t layout_epoch = 0;                // Layouts::epoch at the first WATCH
   std::optional<int64_t> missing_since_us;  // when WATCH first found a key missing
+  std::optional<uint16_t> publishing_slot;  // its home sends the messages
   // server/commands/queued_flush.h sets these.
   bool has_counted_keys = false;
   bool flushes_in_script = false;

@@ -61,9 +61,11 @@ class Across {
   void Tick(const NodeStep& step) {
     transactions_.Tick(step);
     participant_.Tick(step);
+    rounds_.Tick(step);
   }
   int64_t NextDeadline() const {
-    return std::min(transactions_.NextDeadline(), participant_.NextDeadline());
+    return std::min(
+        {transactions_.NextDeadline(), participant_.NextDeadline(), rounds_.NextDeadline()});
   }
   void Forgive(int64_t us) {
     transactions_.Forgive(us);

@@ -21,6 +21,7 @@ Attempt::Attempt(NodeContext* context, Participant* participant, std::vector<Acr
   size_t weight = 0;
   for (AcrossCall& call : calls_) {
     weight += call.weight;
+    publishes_ = publishes_ || call.split.publishes();
     for (CallParts::Part& part : call.split.parts()) {
       const Way& way = ways[pieces_.size()];
       pieces_.push_back({&part, way.home});
@@ -104,7 +105,8 @@ void Attempt::Ask(const NodeStep& step, Home* home, bool may_wait) {
                          .may_wait = may_wait,
                          .is_apart = first.is_apart,
                          .is_retry = first.refusals != 0,
-                         .when_full = first.when_full};
+                         .when_full = first.when_full,
+                         .publishes = publishes_};
   if (home->node != context_->self()) return step.RequestWith(home->node, request, calls);
   const NodeStep own{step.now, step.effects, calls.Flatten()};
   request.calls = own.source;
@@ -123,6 +125,7 @@ Attempt::Progress Attempt::On(const NodeStep& step, NodeId from, const PrepareRe
     case PrepareStatus::kStored:
       home->stored_us = step.now.mono_us;
       sloppy_ = sloppy_ || response.sloppy;
+      if (response.has_published && from != context_->self()) publishers_.push_back(from);
       return phase_ == Phase::kStoring ? CheckStored(step) : OnDecided(step, true);
     default: break;
   }
@@ -301,6 +304,12 @@ Attempt::Progress Attempt::Tick(const NodeStep& step, bool may_doubt) {
   }
   return still_us >= timeouts.ReplicaUs() + head_.allowance_us ? Abort(step, {})
                                                                : Progress::kGoesOn;
+}
+
+void Attempt::SayDelivered(const NodeStep& step) {
+  NodeList homes;
+  for (const Home& home : homes_) homes.push_back(home.node);
+  Say(context_, step, homes, {.transaction = id(), .word = Saying::kDelivered});
 }
 
 void Attempt::Forgive(int64_t us) {

@@ -56,6 +56,8 @@ class Attempt {
   // It must not have asked the judges.
   Progress Abort(const NodeStep& step, Failure failure);
   void Forgive(int64_t us);
+  // After kStored: its messages have arrived.
+  void SayDelivered(const NodeStep& step);
 
   uint64_t id() const { return head_.id; }
   uint64_t replaces() const { return replaces_; }
@@ -66,6 +68,9 @@ class Attempt {
   Failure& failure() { return failure_; }
   uint64_t after() const { return after_; }
   bool sloppy() const { return sloppy_; }
+  bool publishes() const { return publishes_; }
+  // The other homes whose earlier messages may be under way.
+  const NodeList& publishers() const { return publishers_; }
 
  private:
   struct Piece {
@@ -106,6 +111,8 @@ class Attempt {
   NodeList nodes_;           // the replicas of all slots, and the judges
   NodeList aborting_;        // judges
   NodeList storing_;         // they have answered kAskStored
+  NodeList publishers_;
+  bool publishes_ = false;
   Failure failure_;
   uint64_t after_ = 0;
   bool sloppy_ = false;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/programs/across/post.h"
+#include "cluster/pubsub/ring_subscriptions.h"
 
 namespace cartwheel {
 namespace {
@@ -32,6 +33,7 @@ bool PartRounds::Begin(const NodeStep& step, const PrepareRequest& request) {
     return false;
   }
   Part& part = parts_[head.id] = {.coordinator = head.coordinator, .unanswered = entries.size()};
+  if (request.publishes) part.lingers_us = context_->timeouts.ReplicaUs() / 2 + head.allowance_us;
   AddRounds(step, request, std::move(entries), &part);
   // No plain write may come between the two.
   const std::vector<uint16_t> slots = part.slots;
@@ -144,18 +146,47 @@ bool PartRounds::Finish(const NodeStep& step, uint64_t transaction, End end) {
        .word = part.is_committed ? Saying::kCommitted : Saying::kReleased,
        .allowance_us = end == End::kReplaced ? 2 * context_->timeouts.HedgeUs() : 0});
   if (end == End::kUnknown) uses_.votes->Abandon(step);
+  const bool lingers = part.is_committed && part.lingers_us != 0;
+  if (lingers) {
+    lingering_[transaction] = {part.slots, step.now.mono_us + part.lingers_us};
+    due_us_ = std::min(due_us_, step.now.mono_us + part.lingers_us);
+  }
   for (const uint16_t slot : part.slots) {
     Operation* const op = uses_.lines->RoundOfTransaction(slot, transaction);
     if (op == nullptr || RoundOf(*op).ran) continue;
     if (op->stage != Stage::kVoting) {
       uses_.driver->Refuse(step, op, {.status = ProgramStatus::kLate, .outcome = {}});
     } else if (part.is_committed && RoundOf(*op).ballot.is_prepared) {
+      RoundOf(*op).lingers = lingers;
       uses_.driver->AfterVote(step, op, uses_.votes->Commit(step, op));
     } else {
       uses_.driver->AfterVote(step, op, uses_.votes->GiveUp(step, op));
     }
   }
   return true;
+}
+
+void PartRounds::EndLingering(const NodeStep& step, uint64_t transaction) {
+  const auto ended = lingering_.extract(transaction);
+  if (ended.empty()) return;
+  for (const uint16_t slot : ended.mapped().slots) {
+    if (Operation* const op = uses_.lines->RoundOfTransaction(slot, transaction))
+      uses_.answers->LetGo(step, op);
+  }
+}
+
+void PartRounds::Tick(const NodeStep& step) {
+  if (NextDeadline() > step.now.mono_us) return;
+  due_us_ = kNoDeadline;
+  std::vector<uint64_t> lapsed;
+  for (const auto& [transaction, one] : lingering_) {
+    if (one.until_us <= step.now.mono_us) {
+      lapsed.push_back(transaction);
+    } else {
+      due_us_ = std::min(due_us_, one.until_us);
+    }
+  }
+  for (const uint64_t transaction : lapsed) EndLingering(step, transaction);
 }
 
 void PartRounds::ProlongLines(const NodeStep& step, uint64_t transaction, int64_t allowance_us) {
@@ -232,6 +263,7 @@ void PartRounds::OnAnswer(const NodeStep& step, const PartNews& news, Part* part
   if (is_stored && --part->unanswered > 0) return;
   response.status = is_stored ? PrepareStatus::kStored : PrepareStatus::kUnstored;
   response.sloppy = part->sloppy;
+  response.has_published = context_->audience.deliveries().HasUnconfirmed();
   Reply(context_, step, coordinator, response, part->after);
   parts_.erase(news.transaction);
 }

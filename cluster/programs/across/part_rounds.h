@@ -41,16 +41,27 @@ class PartRounds {
   // Passes on what the rounds have said.
   void TakeNews(const NodeStep& step);
 
+  // The messages of the transaction have arrived, so later rounds may send theirs.
+  void EndLingering(const NodeStep& step, uint64_t transaction);
+  // It does so by itself if the coordinator is silent.
+  void Tick(const NodeStep& step);
+  int64_t NextDeadline() const { return lingering_.empty() ? kNoDeadline : due_us_; }
+
  private:
   struct Part {
     NodeId coordinator = 0;
     std::vector<uint16_t> slots = {};
-    NodeList peers = {};    // the other replicas of those
-    size_t unanswered = 0;  // calls
+    NodeList peers = {};     // the other replicas of those
+    size_t unanswered = 0;   // calls
+    int64_t lingers_us = 0;  // at most so long after its commit
     bool is_committed = false;
     bool sloppy = false;
     uint64_t after = 0;
     int64_t prolonged_us = 0;
+  };
+  struct Lingering {
+    std::vector<uint16_t> slots;
+    int64_t until_us;
   };
 
   std::optional<PrepareResponse> ReadCalls(const NodeStep& step, const PrepareRequest& request,
@@ -64,6 +75,8 @@ class PartRounds {
   NodeContext* context_;
   Uses uses_;
   std::map<uint64_t, Part> parts_;  // by transaction
+  std::map<uint64_t, Lingering> lingering_;
+  int64_t due_us_ = kNoDeadline;
 };
 
 }  // namespace cartwheel

@@ -54,6 +54,7 @@ void Participant::On(const NodeStep& step, NodeId from, const TransactionWord& w
     case Saying::kCommitted: return End(step, id, true);
     case Saying::kAborted: return End(step, id, false);
     case Saying::kReleased: return Release(step, from, word);
+    case Saying::kDelivered: return rounds_->EndLingering(step, id);
     case Saying::kAskStored: break;
   }
   // The writes of a promise are stored only at the end of this step. The coordinator asks again.

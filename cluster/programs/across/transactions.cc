@@ -6,6 +6,8 @@
 
 #include "cluster/links/long_turns.h"
 #include "cluster/programs/across/post.h"
+#include "cluster/programs/in_place/script_output.h"
+#include "cluster/pubsub/ring_subscriptions.h"
 #include "cluster/quorum/operations/client_answers.h"
 #include "commands/deciding_calls.h"
 #include "commands/reading_calls.h"
@@ -97,12 +99,15 @@ bool Transactions::Group::Takes(const AcrossCall& call) const {
 
 void Transactions::EndTurn(const NodeStep& step) {
   if (!std::exchange(may_begin_, false)) return;
-  Slots taken;  // by calls that are undecided, or that wait
+  Slots taken;  // by calls that are undecided, or that wait or publish
   int64_t behind_large_us = 0;
   for (const auto& [id, attempt] : attempts_) {
-    if (attempt.phase() == Attempt::Phase::kStoring) continue;
+    if (attempt.phase() == Attempt::Phase::kStoring && !attempt.publishes()) continue;
     for (const AcrossCall& call : attempt.calls()) AddSlots(call, &taken);
     if (attempt.is_large()) behind_large_us = step.now.mono_us + 2 * context_->timeouts.ReplicaUs();
+  }
+  for (const auto& [id, attempt] : publishing_) {
+    for (const AcrossCall& call : attempt.calls()) AddSlots(call, &taken);
   }
   Group merged;
   Slots merging;
@@ -227,13 +232,13 @@ void Transactions::Follow(const NodeStep& step, Attempts::iterator at, Attempt::
     calls[0].client = kNobody;
     return;
   }
+  const bool publishes = progress == kStored && attempt.publishes();
+  if (progress == kStored && !publishes) AnswerStored(step, &attempt);
   std::vector<AcrossCall> again;
   for (AcrossCall& call : calls) {
-    if (progress == kStored) {
-      Answer(step, call, ProgramAnswer{call.split.Join()}, attempt.after(), attempt.sloppy());
-    } else if (progress == kUnknown) {
+    if (progress == kUnknown) {
       Answer(step, call, Unknown{});
-    } else if (attempt.phase() != Attempt::Phase::kHolding &&
+    } else if (progress == kAborted && attempt.phase() != Attempt::Phase::kHolding &&
                OnAborted(step, &attempt.failure(), calls.size() == 1, &call)) {
       again.push_back(std::move(call));
     }
@@ -242,9 +247,31 @@ void Transactions::Follow(const NodeStep& step, Attempts::iterator at, Attempt::
                   std::move_iterator(again.end()));
   may_begin_ = !waiting_.empty();
   const uint64_t replaced = attempt.replaces();
-  attempts_.erase(at);
+  Attempts::node_type ended = attempts_.extract(at);
   --context_->transaction_gate.under_way;
   EndHold(step, replaced);
+  if (!publishes) return;
+  const auto& [id, stored] = *publishing_.insert(std::move(ended)).position;
+  context_->audience.deliveries().Await(step, NodeList(stored.publishers()),
+                                        [this, id](const NodeStep& later) { Publish(later, id); });
+}
+
+// The homes answer no later round of these slots until the messages have arrived.
+void Transactions::Publish(const NodeStep& step, uint64_t transaction) {
+  AnswerStored(step, &publishing_.at(transaction));
+  const NodeId self = context_->self();
+  context_->audience.deliveries().Await(step, {&self, 1}, [=, this](const NodeStep& later) {
+    publishing_.extract(transaction).mapped().SayDelivered(later);
+    may_begin_ = !waiting_.empty();
+  });
+}
+
+void Transactions::AnswerStored(const NodeStep& step, Attempt* attempt) {
+  for (AcrossCall& call : attempt->calls()) {
+    ProgramAnswer answer{call.split.Join()};
+    SendMessages(context_, step, &answer.outcome);
+    Answer(step, call, std::move(answer), attempt->after(), attempt->sloppy());
+  }
 }
 
 bool Transactions::OnAborted(const NodeStep& step, Attempt::Failure* failure, bool was_alone,

@@ -56,6 +56,8 @@ class Transactions {
   void OnNoWay(const NodeStep& step, AcrossCall call, uint16_t slot);
   void Begin(const NodeStep& step, Group group, uint64_t replaces);
   void Follow(const NodeStep& step, Attempts::iterator at, Attempt::Progress progress);
+  void Publish(const NodeStep& step, uint64_t transaction);
+  void AnswerStored(const NodeStep& step, Attempt* attempt);
   void EndHold(const NodeStep& step, uint64_t transaction);
   // Returns whether the call goes again.
   bool OnAborted(const NodeStep& step, Attempt::Failure* failure, bool was_alone, AcrossCall* call);
@@ -67,6 +69,7 @@ class Transactions {
   Participant* participant_;
   std::deque<AcrossCall> waiting_;  // the oldest first
   Attempts attempts_;
+  Attempts publishing_;  // they are stored, and their messages have not arrived
   // The slots in which a transaction has met another, and until when they count as contended.
   absl::flat_hash_map<uint16_t, int64_t> contended_;
   bool may_begin_ = false;

@@ -18,9 +18,7 @@ void RepeatMessages(NodeContext* context, const NodeStep& step, std::string_view
   if (!DecodeCall(call, &decoded)) return;
   ProgramOutcome outcome;
   for (const auto& [db, row, words] : decoded.commands) {
-    if (row->action.program != PublishAtHome) continue;
-    outcome.messages.push_back(
-        {row == &kShardPublishAtHome, std::string(words[1]), std::string(words[2])});
+    if (row->action.program == PublishAtHome) outcome.messages.push_back(MessageOf(*row, words));
   }
   SendMessages(context, step, &outcome);
 }

@@ -80,9 +80,13 @@ void RoundAnswers::Release(const NodeStep& step, std::vector<uint64_t> rounds) {
     Operation* op = operations_->Find(rounds[i]);
     if (op == nullptr || op->answered || !RoundOf(*op).stored) continue;
     if (RoundOf(*op).waits > 0 || RoundOf(*op).woken_clients > 0) continue;
+    if (RoundOf(*op).lingers) {
+      if (!std::exchange(RoundOf(*op).has_answered_early, true)) AnswerRound(step, op);
+      continue;
+    }
     const std::vector<uint64_t> next = lines_->Leave(op);
     rounds.insert(rounds.end(), next.begin(), next.end());
-    AnswerRound(step, op);
+    if (!RoundOf(*op).has_answered_early) AnswerRound(step, op);
     op->answered = true;
     operations_->FreeIfDone(op);
   }

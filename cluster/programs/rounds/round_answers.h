@@ -13,6 +13,7 @@
 #include "cluster/messages/batch_messages.h"
 #include "cluster/programs/rounds/round_verdict.h"
 #include "cluster/programs/rounds/sent_back.h"
+#include "cluster/programs/shared/round.h"
 #include "cluster/programs/shared/round_lines.h"
 #include "cluster/programs/waiting/pop_keeper.h"
 #include "cluster/programs/waiting/wait_tasks.h"
@@ -71,6 +72,10 @@ class RoundAnswers {
   // The answer of a stored round stops waiting for woken clients. Returns false if it did not
   // wait.
   bool GiveUpWoken(const NodeStep& step, Operation* op);
+  // The round lingers no more.
+  void LetGo(const NodeStep& step, Operation* op) {
+    if (std::exchange(RoundOf(*op).lingers, false)) Release(step, {op->id});
+  }
 
   // All programs of the round get this answer, and the round is freed. It has written nothing, or
   // its outcome is unknown.

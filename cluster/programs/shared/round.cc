@@ -262,7 +262,7 @@ void Round::Clear() {
   ballot.Clear();
   slots.clear();
   waits = 0;
-  gathers = goes_first = is_followed = false;
+  gathers = goes_first = is_followed = lingers = has_answered_early = false;
   settled = true;
   entries.clear();
   batched.Clear();

@@ -100,7 +100,10 @@ struct Round final : RoundKeys {
   bool binds = false;
   bool is_bound = false;  // it is confirmed, and waits for such a round
   bool doomed = false;    // it has read writes that an earlier round failed to store
-  uint64_t time = 0;      // the hybrid time of all its writes; 0: not known yet
+  // Its transaction publishes. Once answered, it stays in its lines until RoundAnswers::LetGo.
+  bool lingers = false;
+  bool has_answered_early = false;
+  uint64_t time = 0;  // the hybrid time of all its writes; 0: not known yet
   Sliced sliced;
   RoundBallot ballot;
   std::vector<Excerpt> excerpts;  // of its large strings, if that is all it needs

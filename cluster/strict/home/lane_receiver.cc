@@ -138,10 +138,11 @@ bool LaneReceiver::EndRound(Ledger* news) {
 }
 
 void LaneReceiver::MarkReceipts(Feed* feed) {
+  const bool has_messages = seen_ != 0 && std::exchange(has_messages_, false);
   for (Kept& kept : kept_) {
     if (kept.stage > Kept::Stage::kLost || seen_ == 0) continue;
     const bool is_early =
-        kept.stage == Kept::Stage::kNew && way_ == node_ && feed->IsPartner(node_);
+        kept.stage == Kept::Stage::kNew && way_ == node_ && feed->IsPartner(node_) && !has_messages;
     kept.stage = is_early ? Kept::Stage::kEarly : Kept::Stage::kMarked;
     if (!is_early) kept.mark = feed->Mark();
   }

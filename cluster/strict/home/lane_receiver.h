@@ -44,6 +44,8 @@ class LaneReceiver {
   std::string* replies() { return &replies_; }
   void AddPutBack(std::string_view call) { PutBytes(&put_backs_, call); }
   void NoteWrite() { has_written_ = true; }
+  // An EXEC has published. Its reply must not leave before its messages.
+  void NoteMessages() { has_messages_ = true; }
   // The kind of reply for a call that has run.
   ReplyKind KindOfDone(bool may_repeat, const ProgramOutcome& outcome) {
     if (!may_repeat || outcome.changed) return ReplyKind::kDone;
@@ -101,6 +103,7 @@ class LaneReceiver {
   std::string replies_;
   std::string put_backs_;
   bool has_written_ = false;  // the next batch must have the marks and the receipts
+  bool has_messages_ = false;
   bool owes_status_ = false;  // the coordinator awaits a response without a receipt
   bool has_reads_ = false;    // a reply that is not stored yet may be a kRead
 };

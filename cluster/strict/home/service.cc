@@ -282,6 +282,7 @@ void Service::Reply(LaneReceiver* receiver, ReplyKind kind, uint64_t number,
                     ProgramOutcome* outcome) {
   AppendOutcome(kind, number, *outcome, receiver->replies());
   if (outcome->changed || !outcome->messages.empty()) receiver->NoteWrite();
+  if (!outcome->messages.empty() && !outcome->ends.empty()) receiver->NoteMessages();
   LogScripts(executor_.step(), outcome);
   for (ScriptMessage& message : outcome->messages) messages_.push_back(std::move(message));
   outcome->Clear();

@@ -135,6 +135,8 @@ class Forger {
   void Fill(RelayPublish* m);
   void Fill(RelaySettled* m);
   void Fill(RelayHeard* m);
+  void Fill(DeliveryQuery* m);
+  void Fill(DeliveryReport* m);
   void Fill(UsersPush* m);
   void Fill(UsersHeard* m);
   void Fill(BackupRequest* m);

@@ -271,6 +271,8 @@ void Forger::Fill(RelayPublish* m) {
 }
 void Forger::Fill(RelaySettled* m) { *m = {Epoch(), {Near(1), Near(4)}}; }
 void Forger::Fill(RelayHeard* m) { *m = {{Request(), Near(1)}}; }
+void Forger::Fill(DeliveryQuery* m) { *m = {Request(), Epoch(), Flag()}; }
+void Forger::Fill(DeliveryReport* m) { *m = {Request()}; }
 void Forger::Fill(UsersPush* m) {
   *m = {Epoch(), Flag()};
   m->table[std::string(Bytes())] = {Epoch(), Epoch(), Epoch(), std::string(Bytes())};

@@ -78,6 +78,7 @@ void Forger::Fill(PrepareRequest* m) {
         Flag(),
         Flag(),
         KeepEncoded(std::move(calls))};
+  m->publishes = Flag();
   Fill(&m->transaction);
 }
 
@@ -93,7 +94,7 @@ void Forger::Fill(TransactionWord* m) {
   *m = {Epoch(),
         SentNow(),
         kFirstTransaction + Small(3),
-        static_cast<Saying>(Small(static_cast<int>(Saying::kAskStored))),
+        static_cast<Saying>(Small(static_cast<int>(Saying::kDelivered))),
         Small(1000),
         Small(1000)};
 }

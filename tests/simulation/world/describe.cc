@@ -245,8 +245,8 @@ struct Words {
     return kStates[static_cast<int>(m.status)] + Named(m.transaction);
   }
   std::string operator()(const TransactionWord& m) const {
-    constexpr const char* kWords[] = {"goes on", "commit?",  "abort?", "committed",
-                                      "aborted", "released", "stored?"};
+    constexpr const char* kWords[] = {"goes on", "commit?",  "abort?",  "committed",
+                                      "aborted", "released", "stored?", "delivered"};
     return kWords[static_cast<int>(m.word)] + Named(m.transaction);
   }
   std::string operator()(const TransactionVerdict& m) const {

@@ -42,6 +42,13 @@ void CheckFramesOfLevel5(Frames* frames) {
   frames->Check("TransactionWord",
                 TransactionWord{kOfState, kSent, kHead.id, Saying::kAskStored, 300, 400});
   frames->Check("TransactionVerdict", TransactionVerdict{kHead.id, true, false, true, 300});
+  frames->Check("PrepareRequest.publishes",
+                PrepareRequest{.stamp = kSent, .transaction = kHead, .publishes = true});
+  frames->Check("PrepareResponse.has_published", PrepareResponse{.has_published = true});
+  frames->Check("TransactionWord.delivered",
+                TransactionWord{.stamp = kSent, .word = Saying::kDelivered});
+  frames->Check("DeliveryQuery", DeliveryQuery{kId, kOfState, true});
+  frames->Check("DeliveryReport", DeliveryReport{kId});
   frames->Check("BackupRequest.step", BackupRequest{.backup = kId, .step = BackupStep::kResume});
 }
 

@@ -191,6 +191,8 @@ std::vector<DataMessage> Samples() {
       RelayPublish{1, 2, 3, true, 4, "channel", "text", {{5, 7, 6}, {8, 9, 0}}},
       RelaySettled{1, {2, 3}},
       RelayHeard{{4, 5}},
+      DeliveryQuery{1, 2, true},
+      DeliveryReport{3},
       ExpiredNotice{74, 3, 75, true, "key"},
       PartsRequest{76, 77, 78, "question"},
       PartsResponse{79, {80, 81}, "answer"},
