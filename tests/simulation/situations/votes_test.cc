@@ -34,6 +34,17 @@ class VotedRounds : public HomeAndWitnesses {
     ring_.world.network().Clog(one, other, ring_.world.now_us() + ms * kMs);
     ring_.world.network().Clog(other, one, ring_.world.now_us() + ms * kMs);
   }
+  // No repair spreads the key afterwards.
+  void PutAtOnly(int node, const std::string& key) {
+    ring_.world.set_anti_entropy(false);
+    ring_.world.set_tamper([node](Delivery* delivery) {
+      if (delivery->from == node) delivery->Lose();
+    });
+    ring_.Ask(node,
+              {0, PutOperation{.key = {1, key}, .context = CausalContext(), .bytes = "1", .w = 1}});
+    ring_.Run(5);
+    ring_.world.set_tamper({});
+  }
   void StartHome() {
     ring_.world.Start(home_);
     ring_.Run(10'000);
@@ -113,6 +124,208 @@ TEST_F(VotedRounds, PopsGoBackIfTheirHomeAndCoordinatorDiesDuringTheVote) {
   EXPECT_EQ(AskAt(asked_, {"lrange", "key", "0", "-1"}), "a b");
 }
 
+TEST_F(VotedRounds, APeerJudgesARepeatedRequestOnce) {
+  int verdicts = 0;
+  ring_.world.network().weather().duplicate_ppm = 1'000'000;
+  ring_.world.set_tamper(
+      [&](Delivery* delivery) { verdicts += delivery->Is(VoteResponse::kType); });
+  EXPECT_EQ(AskAt(home_, {"incr", "key"}), "1");
+  ring_.Run(500);
+  ring_.world.set_tamper({});
+  EXPECT_LE(verdicts, 4);  // the links repeat those, too
+}
+
+TEST_F(VotedRounds, AValueThatOnlyTheHomeHasOutlivesItOnceItIsRead) {
+  PutAtOnly(home_, "key");
+  EXPECT_EQ(AskAt(home_, {"get", "key"}), "1");
+  KillHome(Loss::kAll);
+  EXPECT_EQ(AskAt(asked_, {"get", "key"}), "1");
+}
+
+TEST_F(VotedRounds, APeerChecksTheKeysThatARoundOnlyReads) {
+  ring_.world.set_anti_entropy(false);
+  ring_.world.set_tamper([this](Delivery* delivery) {
+    if (delivery->to == home_) delivery->Lose();
+  });
+  ring_.Ask(asked_,
+            {0, PutOperation{.key = {1, "other"}, .context = CausalContext(), .bytes = "1"}});
+  ring_.Run(5);
+  ring_.world.set_tamper({});
+  EXPECT_EQ(AskAt(home_, {"copy", "other", "key"}), "1");
+}
+
+TEST_F(VotedRounds, AHomeThatGivesAVoteUpUsesItsDotsNoMore) {
+  ASSERT_EQ(Ask({"set", "key", "a"}), "OK");
+  ring_.world.set_anti_entropy(false);
+  ring_.world.set_tamper([](Delivery* delivery) {
+    if (delivery->Is(VoteResponse::kType) || delivery->Is(ConfirmResponse::kType)) delivery->Lose();
+  });
+  ASSERT_EQ(AskAt(home_, {"append", "key", "b"}), "no quorum");
+  Lose(0);
+  ring_.Run(200);
+  ring_.Ask(home_, {0, PutOperation{.key = key_, .context = {}, .bytes = "c"}});
+  ring_.Run(200);
+  for (int node = 0; node < 3; ++node) {
+    const Answer read = ring_.Ask(node, {0, ReadOperation{.key = key_, .r = 1}});
+    const auto& siblings = std::get<ReadAnswer>(read.result).object.siblings;
+    ASSERT_EQ(siblings.size(), 1U);
+    EXPECT_EQ(siblings[0].bytes.view(), "c");
+  }
+}
+
+// The home has missed a lock that both peers had. One has lost it, and the other is slower.
+TEST_F(VotedRounds, APeerThatHasLostWritesOutvotesNobody) {
+  ring_.world.set_anti_entropy(false);
+  ring_.world.set_tamper([this](Delivery* delivery) {
+    if (delivery->to == home_) delivery->Lose();
+  });
+  ring_.Ask(asked_, {0, PutOperation{.key = key_, .context = CausalContext(), .bytes = "1"}});
+  ring_.world.Crash(asked_, Loss::kLog);
+  ring_.Run(5);
+  ring_.world.set_tamper({});
+  ring_.world.network().SetDistance(home_, second(), 4 * kMs);
+  ring_.world.Start(asked_);
+  ring_.Run(3000);
+  EXPECT_EQ(AskAt(home_, {"set", "key", "2", "NX"}), "(nil)");
+}
+
+TEST_F(VotedRounds, AVoidedProgramGoesAgainIfItsHomeDies) {
+  ASSERT_EQ(Ask({"set", "key", "a"}), "OK");
+  PutAtOnly(asked_, "other");
+  ring_.world.network().Clog(second(), home_, ring_.world.now_us() + 400 * kMs);
+  ring_.world.set_tamper([this](Delivery* delivery) {
+    if (delivery->from == home_ && delivery->Is(ProgramResponse::kType)) delivery->Lose();
+  });
+  ring_.Begin(asked_, {0, MakeTransaction(key_, {{"exists", "other"}, {"append", "key", "b"}})});
+  for (int ms = 0; ms < 300 && ring_.world.node(home_).status().counters().rounds_voided == 0; ++ms)
+    ring_.Run(1);
+  ASSERT_EQ(ring_.world.node(home_).status().counters().rounds_voided, 1U);
+  ring_.world.Crash(home_, Loss::kNothing);
+  EXPECT_EQ(Answers(), "2");
+}
+
+TEST_F(VotedRounds, AHomeIsNoCopyOfASetWhileItHoldsTheKey) {
+  ring_.world.set_tamper([this](Delivery* delivery) {
+    if (delivery->Is(VoteRequest::kType) || delivery->to == second()) delivery->Lose();
+  });
+  ring_.Begin(home_, {0, MakeProgram(key_, {"incr", "key"})});
+  ring_.Run(2);
+  ring_.Begin(asked_, {0, PutOperation{.key = key_, .context = CausalContext(), .bytes = "5"}});
+  ring_.Run(15);
+  EXPECT_TRUE(ring_.Take().empty());
+}
+
+// Only the slower peer has the lock that the home was about to grant.
+TEST_F(VotedRounds, AHomeThatHasJustStartedHearsBothPeers) {
+  ring_.world.set_anti_entropy(false);
+  ring_.world.set_tamper([this](Delivery* delivery) {
+    if (delivery->to != second()) delivery->Lose();
+  });
+  ring_.Begin(home_, {0, MakeProgram(key_, {"set", "key", "1", "NX"})});
+  ring_.Run(5);
+  KillHome();
+  ring_.world.network().SetDistance(home_, second(), 4 * kMs);
+  ring_.world.Start(home_);
+  ring_.Run(600);
+  EXPECT_EQ(AskAt(home_, {"set", "key", "2", "NX"}), "(nil)");
+}
+
+// Two SETs have missed each other, and no second version comes.
+class YoungSiblings : public VotedRounds {
+ protected:
+  void SetBoth(uint8_t peers) {
+    ring_.world.set_anti_entropy(false);
+    ring_.world.set_tamper([=, this](Delivery* delivery) {
+      const bool is_write = delivery->Is(MergeRequest::kType) || delivery->Is(MintRequest::kType);
+      if (is_write && (peers == 1 || delivery->from == home_ || delivery->to == home_))
+        delivery->Lose();
+    });
+    ring_.Ask(second(), {0, PutOperation{.key = key_, .context = {}, .bytes = "b", .w = peers}});
+    ring_.Run(10'000);  // the home is back on duty
+    ring_.Ask(home_, {0, PutOperation{.key = key_, .context = {}, .bytes = "a", .w = 1}});
+  }
+};
+
+TEST_F(YoungSiblings, DelayARound) {
+  SetBoth(2);
+  ring_.Begin(home_, {0, MakeProgram(key_, {"append", "key", "c"})});
+  ring_.Run(150);
+  EXPECT_TRUE(ring_.Take().empty());
+  EXPECT_EQ(Answers(), "2");
+}
+
+TEST_F(YoungSiblings, DelayAVoid) {
+  SetBoth(1);
+  ring_.world.network().Clog(asked_, home_, ring_.world.now_us() + 1000 * kMs);
+  ring_.Begin(home_, {0, MakeProgram(key_, {"append", "key", "c"})});
+  ring_.Run(150);
+  EXPECT_EQ(ring_.world.node(home_).status().counters().rounds_voided, 0U);
+  const std::string answer = Answers();
+  EXPECT_EQ(ring_.world.node(home_).status().counters().rounds_voided, 1U) << answer;
+}
+
+// A stream of DYN.PUTs reaches the home last.
+class StreamOfPuts : public VotedRounds {
+ protected:
+  bool Serves(ProgramOperation program) {
+    for (const int peer : {asked_, second()})
+      ring_.world.network().SetDistance(home_, peer, 4 * kMs);
+    CausalContext context;
+    const auto put_for = [&](int64_t ms) {
+      for (const int64_t end_us = ring_.world.now_us() + ms * kMs; ring_.world.now_us() < end_us;) {
+        const Answer put =
+            ring_.Ask(asked_, {0, PutOperation{.key = key_, .context = context, .bytes = "1"}});
+        context = std::get<PutAnswer>(put.result).context;
+      }
+    };
+    put_for(40);
+    const uint64_t id = ring_.Begin(home_, {0, std::move(program)});
+    put_for(400);
+    const auto answers = ring_.Take();
+    return answers.contains(id) && std::holds_alternative<ProgramAnswer>(answers.at(id).result);
+  }
+};
+
+TEST_F(StreamOfPuts, StarvesNoProgram) {
+  EXPECT_TRUE(Serves(MakeProgram(key_, {"getdel", "key"})));
+}
+
+TEST_F(StreamOfPuts, StarvesNoTransaction) {
+  EXPECT_TRUE(Serves(MakeAcross(key_.db, {{"getdel", "key"}})));
+}
+
+// Only one judge hears the coordinator's "commit". The other is the first to answer the homes.
+class DividedJudges : public VotedRounds, public testing::WithParamInterface<int> {
+ protected:
+  DividedJudges() : VotedRounds(5) {}
+};
+INSTANTIATE_TEST_SUITE_P(Coordinators, DividedJudges, testing::Range(0, 5));
+
+TEST_P(DividedJudges, CommitAllShares) {
+  const int coordinator = GetParam();
+  std::vector<std::vector<std::string>> commands;
+  commands.reserve(12);
+  for (int key = 0; key < 12; ++key) commands.push_back({"incr", std::to_string(key)});
+  int judge = -1;
+  ring_.world.set_tamper([&](Delivery* delivery) {
+    const bool is_word = delivery->Is(TransactionWord::kType);
+    if (judge < 0 && is_word) {
+      judge = delivery->to;
+      for (int node = 0; node < 5; ++node) ring_.world.network().SetDistance(judge, node, 3 * kMs);
+    } else if (judge >= 0 &&
+               (delivery->from == coordinator || delivery->to == coordinator ||
+                (delivery->from == judge && (is_word || delivery->Is(MergeResponse::kType))))) {
+      delivery->Lose();
+    }
+  });
+  ring_.Begin(coordinator, {0, MakeAcross(0, commands)});
+  ring_.Run(20);
+  ring_.world.Crash(coordinator, Loss::kNothing);
+  ring_.Run(3000);
+  Lose(0);
+  for (const auto& words : commands) EXPECT_EQ(ring_.Get((coordinator + 1) % 5, words[1]), "1");
+}
+
 struct Doubted {
   std::vector<std::string_view> first, doubted, read;
   std::string_view result;
@@ -138,15 +351,7 @@ TEST_P(VoidedRounds, LeaveNoTraceAtTheSilentPeer) {
   const Doubted& c = GetParam();
   AskAt(home_, c.first);
   ring_.Run(100);
-  ring_.world.set_anti_entropy(false);
-  ring_.world.set_tamper([this](Delivery* delivery) {
-    if (delivery->from == asked_) delivery->Lose();
-  });
-  ring_.Ask(
-      asked_,
-      {0, PutOperation{.key = {1, "other"}, .context = CausalContext(), .bytes = "1", .w = 1}});
-  ring_.Run(5);
-  ring_.world.set_tamper({});
+  PutAtOnly(asked_, "other");
   ring_.world.network().Clog(second(), home_, ring_.world.now_us() + 400 * kMs);
   const std::vector<std::string> doubted(c.doubted.begin(), c.doubted.end());
   ring_.Ask(home_, {0, MakeTransaction(key_, {{"exists", "other"}, doubted})});
