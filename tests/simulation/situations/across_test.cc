@@ -6,12 +6,16 @@
 #include <span>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "cluster/messages/messages.h"
+#include "cluster/node/full_context.h"
+#include "cluster/programs/across/participant.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world/small_world.h"
 #include "tests/times.h"
+#include "tests/unit/cluster/replica/fragile_engine.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -19,7 +23,8 @@ namespace {
 // Three keys with three homes. Each transaction adds 1 to all of them.
 class ThreeCounters {
  public:
-  explicit ThreeCounters(int nodes) : ring(nodes) {
+  explicit ThreeCounters(int nodes, uint8_t read_lease_ms = 0)
+      : ring({.nodes = nodes, .settings = {}, .read_lease_ms = read_lease_ms, .programs = {}}) {
     ring.Run(5000);  // the first rounds after a start confirm their keys
     std::set<NodeId> homes;
     for (int number = 0; keys.size() < 3; ++number) {
@@ -30,6 +35,9 @@ class ThreeCounters {
 
   std::span<const NodeId> ReplicasOf(const std::string& key) {
     return ring.world.node(0).cluster().ring().Replicas(PositionOf(0, key, ring.world.keys()).slot);
+  }
+  int ReplicaOf(const std::string& key, size_t rank) {
+    return ring.world.IndexOf(ReplicasOf(key)[rank]);
   }
   ClientOp OnAll(const std::string& command, uint64_t hold = 0, bool only_holds = false) const {
     std::vector<std::vector<std::string>> commands;
@@ -159,6 +167,138 @@ TEST(TransactionsAcross, AHoldWithoutItsCallLapses) {
   ThreeCounters three(3);
   three.ring.Ask(0, three.OnAll("exists", 9, true));
   EXPECT_EQ(three.Ask(1, "incr"), "1 1 1");
+}
+
+TEST(TransactionsAcross, TwoNeverWaitForEachOther) {
+  ThreeCounters three(3);
+  for (const int node : {0, 1}) three.ring.Begin(node, three.OnAll("incr"));
+  three.ring.Run(200);
+  EXPECT_EQ(three.ring.Take().size(), 2U);
+}
+
+TEST(TransactionsAcross, NoJudgeIsAskedBeforeAllPromptPeersHavePromised) {
+  ThreeCounters three(3);
+  World& world = three.ring.world;
+  int words = 0;
+  world.set_tamper([&](Delivery* delivery) { words += delivery->Is(TransactionWord::kType); });
+  world.network().Clog(1, 2, world.now_us() + 15 * kMs);
+  three.ring.Begin(0, three.OnAll("incr"));
+  three.ring.Run(14);
+  EXPECT_EQ(words, 0);
+  world.set_tamper({});
+}
+
+TEST(TransactionsAcross, AReadValueOutlivesTheOnlyNodeThatHadIt) {
+  ThreeCounters three(3);
+  World& world = three.ring.world;
+  const int home = three.ReplicaOf(three.keys[0], 0);
+  world.set_anti_entropy(false);
+  world.set_tamper([](Delivery* delivery) { delivery->Lose(); });
+  three.ring.Ask(
+      home, {0, PutOperation{
+                    .key = {0, three.keys[0]}, .context = CausalContext(), .bytes = "7", .w = 1}});
+  three.ring.Run(5);
+  // The home's first answer is the last that anybody hears of it.
+  bool has_answered = false;
+  world.set_tamper([&](Delivery* delivery) {
+    if (delivery->from != home) return;
+    const bool answers = delivery->Is(PrepareResponse::kType);
+    if (has_answered || delivery->Is(WritesRequest::kType)) delivery->Lose();
+    has_answered = has_answered || answers;
+  });
+  const std::string read = three.Ask((home + 1) % 3, "get");
+  world.Crash(home, Loss::kAll);
+  world.set_tamper({});
+  EXPECT_EQ(three.Ask((home + 1) % 3, "get"), read);
+}
+
+TEST(TransactionsAcross, AShareThatCouldNotBeStoredIsNoCopy) {
+  ThreeCounters three(3);
+  World& world = three.ring.world;
+  bool is_decided = false;
+  world.set_tamper([&](Delivery* delivery) {
+    if (delivery->Is(TransactionWord::kType) && !std::exchange(is_decided, true)) {
+      for (const int node : {1, 2}) world.SetFull(node, true);
+    }
+    // So the coordinator must ask for the copies.
+    if (is_decided && (delivery->Is(PrepareResponse::kType) || delivery->Is(MergeResponse::kType)))
+      delivery->Lose();
+  });
+  EXPECT_EQ(three.Ask(0, "incr"), "unknown");
+  world.set_tamper({});
+}
+
+// The holder has its lease from the peer alone, and misses a SET that is still under way.
+TEST(TransactionsAcross, OneThatChangesNothingWaitsForTheHoldersOfLeases) {
+  ThreeCounters three(3, 100);
+  World& world = three.ring.world;
+  const std::string& key = three.keys[0];
+  const int home = three.ReplicaOf(key, 0);
+  const int holder = three.ReplicaOf(key, 2);
+  world.set_anti_entropy(false);
+  world.network().Clog(home, holder, world.now_us() + 10'000 * kMs);
+  world.network().Clog(holder, home, world.now_us() + 10'000 * kMs);
+  for (int i = 0; i < 300; ++i) {
+    three.ring.Run(10);
+    ASSERT_EQ(three.ring.Get(holder, key), "");
+  }
+  three.ring.Begin(home, {0, PutOperation{.key = {0, key}, .context = {}, .bytes = "first"}});
+  three.ring.Run(4);
+  ASSERT_EQ(three.TextOf(three.ring.Ask(home, {0, MakeAcross(0, {{"setnx", key, "second"}})})),
+            "0");
+  EXPECT_EQ(three.ring.Get(holder, key), "first");
+}
+
+TEST(TransactionsAcross, ItsSlotsWaitForItsMessagesButNotForADeadCoordinator) {
+  ThreeCounters three(5);
+  World& world = three.ring.world;
+  const std::string& key = three.keys[0];
+  const int home = three.ReplicaOf(key, 0);
+  const int asked = (home + 1) % 5;
+  world.set_tamper([](Delivery* delivery) {
+    if (delivery->Is(DeliveryReport::kType)) delivery->Lose();
+  });
+  const ClientOp publishing{
+      0, MakeAcross(0, {{"incr", key}, {"|publish", "news", "1"}, {"incr", three.keys[1]}})};
+  ASSERT_EQ(three.TextOf(three.ring.Ask(asked, publishing)), "1 0 1");
+  const uint64_t later = three.ring.Begin(home, {0, MakeProgram({0, key}, {"incr", key})});
+  three.ring.Run(50);
+  EXPECT_TRUE(three.ring.Take().empty());
+  world.Crash(asked, Loss::kNothing);
+  three.ring.Run(250);
+  EXPECT_EQ(three.TextOf(three.ring.Take().at(later)), "2");
+}
+
+TEST(TransactionsAcross, AHangingNodeDelaysOnlyOneMessage) {
+  ThreeCounters three(5);
+  World& world = three.ring.world;
+  world.Pause(4, world.now_us() + 2000 * kMs);
+  for (const int64_t most_ms : {130, 10}) {
+    const int64_t began_us = world.now_us();
+    three.ring.Ask(0, {0, PublishOperation{false, "news", "1"}});
+    three.ring.Ask(0, {0, DeliveryOperation{}});
+    EXPECT_LT(world.now_us() - began_us, most_ms * kMs);
+  }
+}
+
+TEST(TransactionsAcross, AJudgeIsSilentAboutWhatItMayHaveForgotten) {
+  const ClusterState state;
+  FragileEngine engine;
+  NodeOptions options;
+  options.id = 1;
+  FullContext context(options, &engine, Births(0, 0));
+  context.state = &state;
+  Participant judge(&context, nullptr);
+  Effects effects;
+  for (int64_t us = 0; us < 60'000; ++us)
+    judge.End({{us, 0}, &effects}, kFirstTransaction + us, true);
+  for (const int64_t age_us : {60'000, 10}) {
+    judge.On(
+        {{60'000, 0}, &effects}, context.self(),
+        TransactionWord{
+            .transaction = kFirstTransaction, .word = Saying::kProposeAbort, .age_us = age_us});
+    EXPECT_EQ(context.waits.HasPosted(), age_us == 10);
+  }
 }
 
 TEST(TransactionsAcross, WithoutAMajorityOnlyMergingWritesMayGoKeyByKey) {
