@@ -129,7 +129,8 @@ void Checkpointer::Run() {
     } else {
       done = Tend();
     }
-    if (done && !reserve_->made()) done = reserve_->Restore(tree_->FreeBytes(), tree_->disk_bytes());
+    if (done && !reserve_->made())
+      done = reserve_->Restore(tree_->FreeBytes(), tree_->disk_bytes());
     if (!done) return Fail(std::move(done));
     if (phase == JobPhase::kWriting) SetPhase(JobPhase::kWritten);
     if (phase == JobPhase::kCleaning) SetPhase(JobPhase::kIdle);

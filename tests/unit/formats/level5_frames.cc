@@ -28,8 +28,8 @@ void CheckFramesOfLevel5(Frames* frames) {
   frames->Check("MissesResponse.relayed",
                 MissesResponse{kSent, 1, "notes", 2, "lapses", "keys", 3, true, "relayed"});
   frames->Check("VoteRequest",
-                VoteRequest{kId, kOfState, 3, kSent, 300, true, false, true, true, false, 400,
-                            "names", "bases", "receipts", "pops", "writes"});
+                VoteRequest{kId, kOfState, 3, kSent, 300, true, false, true, true, false, false,
+                            400, "names", "bases", "receipts", "pops", "writes"});
   frames->Check("VoteResponse",
                 VoteResponse{kId, Vote::kDenied, 3, 300, "lacked", "denied", "holders"});
   frames->Check("HandedRound", HandedRound{kOfState, kSent, 300, kRingId, "receipts", "writes"});

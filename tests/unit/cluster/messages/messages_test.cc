@@ -57,8 +57,23 @@ std::vector<DataMessage> Samples() {
                      {std::string_view("\0b", 2), KeyType::kNone, ""}};
   return {
       FollowRequest{4},
-      VoteRequest{
-          4, 5, 6, {7, 8}, 9, true, true, true, true, true, 10, "names", "bases", "r", "pops", "w"},
+      VoteRequest{4,
+                  5,
+                  6,
+                  {7, 8},
+                  9,
+                  true,
+                  true,
+                  true,
+                  true,
+                  true,
+                  true,
+                  10,
+                  "names",
+                  "bases",
+                  "r",
+                  "pops",
+                  "w"},
       VoteResponse{4, Vote::kBroken, 5, 6, "lacked", "denied", "holders"},
       HandedRound{4, {5, 6}, 7, UINT64_MAX, "receipts", "writes"},
       PrepareRequest{
