@@ -267,6 +267,8 @@ void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
   cache.Tick(step);
   std::vector<EndedKey> ended;
   std::vector<EndedKey> gone;
+  // To a long program an erasure would be a change of its key.
+  if (!context.slicer.empty()) context.replica.erasing()->PauseUntil(step.now.mono_us + kPauseUs);
   expiry.Tick(step.now, &gone, &ended);
   step.effects->swept_keys += gone.size();
   for (const EndedKey& key : gone) context.expired_events.OnSwept(step, key);

@@ -442,6 +442,11 @@ void Reaper::Apply(const NodeStep& step, const std::vector<Entry>& entries) {
   for (size_t index = 0; const Entry& entry : entries) {
     LookAheadFrom(context_->replica, entries, index++);
     if (!Patience(entry.position.slot)) continue;
+    // To a long program a drop would be a change of its key.
+    if (context_->HoldOf(entry.position.slot, 0, step.now).waits) {
+      if (entry.due_ms != 0) PutOff(entry);
+      continue;
+    }
     if (has_peers) context_->replica.reaped()->Note(entry.position, entry.hash, refused_until_us);
     auto found = context_->replica.Look(entry.position);
     if (!found || !found->has_value()) continue;

@@ -82,6 +82,14 @@ class LoneDeletions(unittest.TestCase):
         self.assertIn("this directory is an old copy", node.log())
         self.assertIsNone(peer.process.poll())
 
+    def test_keys_that_expire_do_not_stop_a_long_script(self):
+        client = self.enterContext(self.lone().connect())
+        client.pipeline([("SET", f"{{a}}{key}", 1, "PX", 20 + 20 * key) for key in range(1000)])
+        wait_until(lambda: not client.call("EXISTS", "{a}65"))
+        script = ("for i = 0, 999 do redis.call('EXISTS', '{a}' .. i) end "
+                  "for i = 1, 15e6 do end return redis.call('SET', KEYS[1], 1)")
+        self.assertEqual(client.ask("EVAL", script, 1, "{a}done"), "OK")
+
     def test_a_watched_key_may_not_come_and_go(self):
         node = self.lone()
         watcher, other = (self.enterContext(node.connect()) for _ in range(2))
