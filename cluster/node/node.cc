@@ -247,6 +247,11 @@ void Node::EndTurn(const Now& now, Effects* effects) {
   NodeContext& context = parts_->context;
   context.work_sum.EndTurn(now.mono_us);
   context.lazy_frames.EndTurn(now.mono_us, &effects->outbox);
+  size_t most_bytes = effects->outbox.frames.size();
+  for (const Rope& frame : effects->outbox.large_frames)
+    most_bytes = std::max(most_bytes, frame.size());
+  if (const int64_t us = Timeouts::LongWayUs(most_bytes); us != 0)
+    context.long_way_until_us = std::max(context.long_way_until_us, now.mono_us + us);
   context.applied_in_last_turn = context.replica.disk().sequences().applied;
 }
 

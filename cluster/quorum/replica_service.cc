@@ -243,7 +243,8 @@ bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeReque
   // A very late object may hold versions whose tombstones are already gone.
   const int64_t waited_us =
       context_->transit.Waited(from, step.SentAt(request.stamp), step.now.mono_us);
-  const bool late = waited_us > context_->timeouts.AcceptedUs(step.now.mono_us);
+  const bool late =
+      waited_us > context_->timeouts.AcceptedUs(step.now.mono_us, request.object.size());
   if (late) ++context_->counters.merges_too_late;
   const bool compares = request.exchange && !object.context.empty();
   const uint64_t incoming_hash = compares ? Pulls::HashOf(key.position, request.object, object) : 0;

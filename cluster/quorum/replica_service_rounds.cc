@@ -222,7 +222,7 @@ ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
                                              const WritesRequest& request, const Judge* judge) {
   const bool late = request.stamp.run != Stamp::kUntravelled &&
                     context_->transit.Waited(from, request.stamp, step.now.mono_us) >
-                        context_->timeouts.AcceptedUs(step.now.mono_us);
+                        context_->timeouts.AcceptedUs(step.now.mono_us, request.writes.size());
   // Store all writes or none, so that programs see another program's writes as a whole.
   bool stored = !late && context_->local_writes.HasRoomFor(request.hint_for);
   std::vector<Write> writes;

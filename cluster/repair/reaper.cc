@@ -133,6 +133,7 @@ bool Reaper::IsOld(const Now& now, int64_t wall_ms) const {
 
 // `is_seen`: this node has just found that very version fit to go.
 Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry, bool is_seen) const {
+  if (step.now.mono_us < context_->long_way_until_us) return Vote::kAgainst;
   const uint16_t slot = entry.position.slot;
   if (entry.needs_absent || context_->state->in_motion() || handoff_->HasLeftOvers() ||
       context_->replica.hints().AnyIn(slot)) {

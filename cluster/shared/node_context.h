@@ -119,6 +119,7 @@ struct NodeContext : KnownRing, HigherParts {
   TransactionGate transaction_gate;
   // This node has heard of a change. The members may need until then to decide it.
   int64_t undecided_until_us = 0;
+  int64_t long_way_until_us = INT64_MIN;     // of the frames that this node has sent
   uint64_t applied_in_last_turn = 0;         // the engine's sequence at that turn's end
   std::function<int64_t()> unsent_since_us;  // UnsentSince
   Forgetting forgetting{&options, &timeouts, this};

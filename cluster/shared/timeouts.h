@@ -54,9 +54,14 @@ class Timeouts {
   int64_t RememberedUs(int64_t mono_us) const {
     return Grown(kEarlyAgeMs * 1000, TombstoneAgeMs() * 1000, mono_us);
   }
-  // The node refuses data that was delayed for longer.
-  int64_t AcceptedUs(int64_t mono_us) const {
-    return Grown(kEarlyAgeMs * 500, OldestDataUs(), mono_us);
+  // The node refuses data of that size that was delayed for longer.
+  int64_t AcceptedUs(int64_t mono_us, size_t bytes = 0) const {
+    return Grown(kEarlyAgeMs * 500, OldestDataUs(), mono_us) + LongWayUs(bytes);
+  }
+  // A frame of a huge value may travel for this much longer. Its sender votes on no drop meanwhile.
+  static int64_t LongWayUs(size_t bytes) {
+    constexpr int64_t kUsualUs = 5'000'000;
+    return std::max<int64_t>(TransferUs(bytes) - kUsualUs, 0);
   }
 
   // Each MissesResponse gives a lease (cluster/cache/cache_watch.h). The lease lasts this long,

@@ -23,6 +23,14 @@ TEST(TombstoneAge, WhatRestsOnALongerAgeGrowsOnlyWithTheTime) {
   EXPECT_EQ(timeouts.RememberedUs(1000 * kSecond), 600 * kSecond);
 }
 
+TEST(TombstoneAge, AHugeValueHasTheTimeOfItsTransfer) {
+  const NodeOptions options;
+  Timeouts timeouts(&options);
+  timeouts.FollowRing(true, 0);
+  EXPECT_EQ(timeouts.AcceptedUs(0, 64 << 20), 15 * kSecond);
+  EXPECT_GT(timeouts.AcceptedUs(0, 512 << 20), TransferUs(512 << 20) + 5 * kSecond);
+}
+
 TEST(TombstoneAge, AnOptionHoldsInAnyRing) {
   NodeOptions options;
   options.tombstone_min_age_ms = 100'000;
