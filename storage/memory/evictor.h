@@ -69,7 +69,7 @@ class Evictor {
   }
   uint8_t FrequencyOf(UseNote use) const;
   uint64_t ScoreOf(const Position& position, const HeldRecord& record);
-  // Adds so many candidates to `drawn_`. Each has the same chance, however the keys are spread
+  // Adds so many candidates to `drawn_`. Each has a like chance, however the keys are spread
   // over the slots.
   void Draw(uint64_t count);
   void Offer(const Position& position, const HeldRecord& record);
