@@ -76,8 +76,11 @@ std::string RoundWriter::StandIn(const NodeStep& step, Operation* op, const KeyR
                          !context_->replica.MayEvict(key.db, object);
   // A voter cannot fetch the result of a patch: this node has not stored it yet.
   const bool lacks_parent = is_lacked && RoundOf(*op).is_voted && IsChunked(object);
+  // A vote waits while its peers pull an offer, and they would pull the old elements, too.
+  const bool spares_pull = RoundOf(*op).is_voted && !is_lacked && context_->offers.Takes(object) &&
+                           ByteSize(object) > 2 * ByteSize(events.delta);
   if ((has_receivers && (must_stay || lacks_parent || NeedsWholeString(events))) ||
-      Round::SendsAll(is_lacked, events.delta, object)) {
+      (!spares_pull && Round::SendsAll(is_lacked, events.delta, object))) {
     std::string offer = SendWhole(step, op, key, object, &events.delta);
     if (!offer.empty()) return offer;
   }
