@@ -117,7 +117,7 @@ class Replica {
   Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr) {
     return HeadUpTo(object != nullptr ? kSmallBytes : 0, key, object);
   }
-  // The same, but it reads no record of kLargeObjectBytes or more.
+  // The same, but it reads no large record.
   Result<VersionHead> SmallHead(const KeyRef& key, std::string_view* object) {
     return HeadUpTo(kLargeObjectBytes - 1, key, object);
   }
@@ -166,10 +166,7 @@ class Replica {
   // Drops the copy if it still has that hash. Returns false if the copy has changed.
   bool Drop(const KeyRef& key, uint64_t hash);
   // Whether Erase may take the place of a tombstone in this database.
-  bool MayErase(uint32_t db, int64_t mono_us) const {
-    return erasing_.IsOn(mono_us) && hints_.records() == 0 && db < kSelectableDatabases &&
-           !IsStrict(db);
-  }
+  bool MayErase(uint32_t db, int64_t mono_us) const;
   // Drops the copy, which has that hash. Returns the sequence.
   uint64_t Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms, bool has_expired = false);
   Erasing* erasing() { return &erasing_; }

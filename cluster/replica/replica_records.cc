@@ -320,6 +320,11 @@ bool Replica::Drop(const KeyRef& key, uint64_t hash) {
   return true;
 }
 
+bool Replica::MayErase(uint32_t db, int64_t mono_us) const {
+  return erasing_.IsOn(mono_us) && hints_.records() == 0 && db < kSelectableDatabases &&
+         !IsStrict(db);
+}
+
 [[gnu::noinline]] uint64_t Replica::Erase(const KeyRef& key, uint64_t hash, int64_t wall_ms,
                                           bool has_expired) {
   CountSinceFlush(key, nullptr);

@@ -468,9 +468,8 @@ MUTANTS = [
     ("a response that is passed on names no slot", "cluster/programs/forwarding/forwarder.cc",
      "  response.slot = slot;\n", "", SIMULATION),
     ("a very late merge is accepted", "cluster/quorum/replica_service.cc",
-     "late = waited_us > context_->timeouts.AcceptedUs(step.now.mono_us, request.object.size());\n"
-     "  if (late) ++context_->counters."
-     "merges_too_late;\n  const", "late = false;\n  const", CLUSTER),
+     "waited_us > context_->timeouts.AcceptedUs(", "false && context_->timeouts.AcceptedUs(",
+     CLUSTER),
     ("simulated: dots are used twice", "cluster/replica/replica.cc",
      "return {actor, known + 1};", "return {actor, known == 0 ? 1 : known};", SIMULATION),
     ("a cell replaces a concurrent one", "storage/cell.cc",

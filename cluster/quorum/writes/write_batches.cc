@@ -78,8 +78,7 @@ void WriteBatches::Add(const NodeStep& step, Item item, const BatchedPut& put, u
     batch.items.reserve(kUsualPuts);
     batch.puts.reserve(kUsualBytes);
   }
-  item.put_begin = static_cast<uint32_t>(batch.puts.size());
-  batch.items.push_back(item);
+  batch.items.emplace_back(item).put_begin = static_cast<uint32_t>(batch.puts.size());
   put.AppendTo(&batch.puts);
   ++batch.open;
   if (deletes_since_us) batch.began_us = std::min(batch.began_us, *deletes_since_us);
