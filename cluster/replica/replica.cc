@@ -275,4 +275,9 @@ void Replica::Replace(const KeyRef& key, const Object& object) {
   if (head) Store(key, object, VersionHash(key.position, object), 0, *head);
 }
 
+int64_t Replica::ExpiryClock(uint32_t db, int64_t wall_ms) const {
+  const auto found = standing_ms_.find(db);
+  return found == standing_ms_.end() ? wall_ms : std::min(wall_ms, found->second);
+}
+
 }  // namespace cartwheel

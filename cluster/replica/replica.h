@@ -80,8 +80,7 @@ class Replica {
   DiskState& disk() const { return *engine_; }
   // Gives the disk a write that changes nothing: no note has this position.
   void WriteForTest() { engine_->Drop({kSlotCount, 0, UINT64_MAX}); }
-  // nullptr if the engine has no disk.
-  DiskReads* disk_reads() const { return disk_reads_; }
+  DiskReads* disk_reads() const { return disk_reads_; }  // nullptr if the engine has no disk
   bool MayBeCold() const { return disk_reads_ != nullptr && disk_reads_->MayBeCold(); }
   bool IsCold(const Position& place, Reach reach) const {
     return MayBeCold() && disk_reads_->IsCold(place, reach);
@@ -182,14 +181,8 @@ class Replica {
   // While this is set, the replica notes each version of a client's key that it stores, except
   // hints.
   bool notes_changes() const { return notes_changes_; }
-  void set_notes_changes(bool notes) {
-    notes_changes_ = notes;
-    tells_changes_ = notes || watcher_ != nullptr;
-  }
-  void set_watcher(RecordWatcher* watcher) {
-    watcher_ = watcher;
-    set_notes_changes(notes_changes_);
-  }
+  void set_notes_changes(bool notes);
+  void set_watcher(RecordWatcher* watcher);
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
 
   // --- strict databases (cluster/replica/strict_records.h)
@@ -262,10 +255,7 @@ class Replica {
   // By database, while an import fills it.
   void set_standing_clocks(std::map<uint32_t, int64_t> clocks) { standing_ms_ = std::move(clocks); }
   // The time by which a sweep judges the database's expiries, when its own is `wall_ms`.
-  int64_t ExpiryClock(uint32_t db, int64_t wall_ms) const {
-    const auto found = standing_ms_.find(db);
-    return found == standing_ms_.end() ? wall_ms : std::min(wall_ms, found->second);
-  }
+  int64_t ExpiryClock(uint32_t db, int64_t wall_ms) const;
 
   // Whether MendLostPages has work, or a Take function has something for the log.
   bool HasNews() const {
@@ -335,13 +325,9 @@ class Replica {
     if (!peeks) Touch(key);
     return use;
   }
-  void SetUse(const Position& position, KeyUse use) {
-    if (eviction_ != nullptr) eviction_->SetUse(position, use);
-  }
+  void SetUse(const Position& position, KeyUse use);
   // Whether so many more bytes would evict no key.
-  bool HasRoomFor(uint64_t bytes) const {
-    return eviction_ == nullptr || eviction_->HasRoomFor(bytes);
-  }
+  bool HasRoomFor(uint64_t bytes) const;
   // Drops the copy, and raises its floor. Adds the key to `evicted` if it had a value.
   void Evict(const Position& position, std::vector<Key>* evicted = nullptr);
   // A new version of the key must be later than this hybrid time.
@@ -440,9 +426,7 @@ class Replica {
                  bool is_open = false);
 
   std::unexpected<Status> Full();
-  static std::unexpected<Status> LostPage() {
-    return Error(ErrorCode::kIo, "a page of this node's copy of the key is damaged");
-  }
+  static std::unexpected<Status> LostPage();
   // A cache merges no versions.
   bool KeepsOrigins() const { return !is_cache(); }
   bool KeepsOriginsOver(const Object& object) const;

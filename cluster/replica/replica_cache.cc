@@ -200,4 +200,12 @@ bool Replica::BringBack(const KeyRef& key, const Object& object) {
   return true;
 }
 
+void Replica::SetUse(const Position& position, KeyUse use) {
+  if (eviction_ != nullptr) eviction_->SetUse(position, use);
+}
+
+bool Replica::HasRoomFor(uint64_t bytes) const {
+  return eviction_ == nullptr || eviction_->HasRoomFor(bytes);
+}
+
 }  // namespace cartwheel

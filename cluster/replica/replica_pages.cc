@@ -62,4 +62,8 @@ uint64_t Replica::PutUnpaged(const KeyRef& key, Object object, uint64_t hash, ui
   return sequence;
 }
 
+std::unexpected<Status> Replica::LostPage() {
+  return Error(ErrorCode::kIo, "a page of this node's copy of the key is damaged");
+}
+
 }  // namespace cartwheel

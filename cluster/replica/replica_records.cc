@@ -427,4 +427,14 @@ uint64_t Replica::PutImage(const KeyRef& key, const Object& object, uint64_t has
   return engine_->PutEdited(place, image_, object, {hash, mark, journal, before.hash});
 }
 
+void Replica::set_notes_changes(bool notes) {
+  notes_changes_ = notes;
+  tells_changes_ = notes || watcher_ != nullptr;
+}
+
+void Replica::set_watcher(RecordWatcher* watcher) {
+  watcher_ = watcher;
+  set_notes_changes(notes_changes_);
+}
+
 }  // namespace cartwheel
