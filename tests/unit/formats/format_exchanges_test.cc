@@ -137,7 +137,8 @@ TEST(FormatOfExchanges, MintedHeadsStayAsFrozen) {
   }
   Samples(2, "minted_heads").Check("three_sets", heads);
 
-  // The third replica gets the objects that the coordinator has made of the heads.
+  // The third replica gets the objects that the coordinator has made of the heads, lazily.
+  ring.Run(10);
   const std::string writes = ring.Received(replicas[2], &WritesRequest::writes);
   for (const size_t index : {0, 2}) {
     const ReadOperation read{{1, std::string(sets[index][1])}, 1};

@@ -193,7 +193,7 @@ TEST_F(ReadBatchesTest, AKeyAsksOnePeerWhateverElseTheTurnReads) {
   for (int i = 0; i < 50; ++i) coordinator_.Start(step, 0, ReadOperation{{0, std::to_string(i)}});
   coordinator_.Start(step, 0, ReadOperation{{0, Tagged("a")}});
   coordinator_.reads().batches().SendAll(step);
-  EXPECT_EQ(ReceiversOf<SameRequest>().size(), 2U);
+  EXPECT_EQ(ReceiversOf<SameRequest>().size(), 1U);
   ForEachSent<SameRequest>([this](NodeId to, const SameRequest& request) {
     EXPECT_EQ(request.keys.find(Tagged("a")) != std::string_view::npos, to == peer_);
   });
