@@ -149,7 +149,9 @@ bool Layout(auto& frame, Is<CountRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<CountResponse> auto& m) {
-  return frame.Number(m.request).Number(m.placement).End(m.counts);
+  frame.Number(m.request).Number(m.placement);
+  if (frame.GoesOn(m.had_lazy_copies)) frame.Flags(m.had_lazy_copies);
+  return frame.End(m.counts);
 }
 
 bool Layout(auto& frame, Is<Ping> auto& m) {

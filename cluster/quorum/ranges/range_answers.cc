@@ -69,9 +69,11 @@ void AnswerCount(NodeContext* context, const NodeStep& step, NodeId from,
     PutVarint(&counts, in_use.size());
     for (const uint32_t db : in_use) PutVarint(&counts, db);
   }
-  step.Respond(
-      from, CountResponse{
-                .request = request.request, .placement = context->placement(), .counts = counts});
+  step.Respond(from,
+               CountResponse{.request = request.request,
+                             .placement = context->placement(),
+                             .counts = counts,
+                             .had_lazy_copies = context->lazy_frames.Hurry(step.now.mono_us)});
 }
 
 }  // namespace cartwheel

@@ -355,7 +355,15 @@ void RangeCoordinator::OnCountResponse(const NodeStep& step, NodeId from,
     }
   }
   count.waits_for.erase(waiting);
-  if (count.waits_for.empty() && Conclude(step, &count)) counts_.erase(it);
+  count.is_early = count.is_early || response.had_lazy_copies;
+  if (!count.waits_for.empty()) return;
+  // INFO needs no second count: its list of databases has hurried the copies.
+  if (count.is_early && !count.is_second && !count.for_info && count.in_use.empty()) {
+    count.is_second = true;
+    count.final_us = step.now.mono_us + context_->timeouts.ReplicaUs();
+    return Begin(step, std::move(counts_.extract(it).mapped()));
+  }
+  if (Conclude(step, &count)) counts_.erase(it);
 }
 
 // A count that waits for the lost node starts again without it, in the time that it has left. Each

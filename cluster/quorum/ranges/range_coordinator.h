@@ -74,6 +74,8 @@ class RangeCoordinator {
     int64_t final_us = 0;
     bool for_info = false;
     int64_t content_us = INT64_MAX;  // at this time, one count of each partition is enough
+    bool is_early = false;           // a peer had lazy copies, which left with its answer
+    bool is_second = false;
     // The counts of a partition's replicas.
     struct Said {
       absl::InlinedVector<uint64_t, 3> keys;

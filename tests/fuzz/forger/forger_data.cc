@@ -248,7 +248,7 @@ void Forger::Fill(CountRequest* m) {
   }
   *m = {Request(), Epoch(), Db(), Keep(std::move(partitions))};
 }
-void Forger::Fill(CountResponse* m) { *m = {Request(), Placement(), Bytes()}; }
+void Forger::Fill(CountResponse* m) { *m = {Request(), Placement(), Bytes(), Chance(1, 4)}; }
 void Forger::Fill(Ping* m) { *m = {Number(), Epoch(), SentNow(), Chance(1, 8), Chance(1, 8)}; }
 void Forger::Fill(Pong* m) { *m = {Number(), Number(), SentNow(), Chance(1, 8)}; }
 void Forger::Fill(AudienceUpdate* m) {

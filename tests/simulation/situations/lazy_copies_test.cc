@@ -56,6 +56,18 @@ TEST_F(LazyCopies, APeerThatHangsDelaysAWriteOnlyBriefly) {
   }
 }
 
+TEST_F(LazyCopies, ACountHasEveryAcknowledgedKey) {
+  uint64_t keys = 0;
+  for (int round = 0; round < 30; ++round) {
+    for (int node = 0; node < 3; ++node) {
+      const Key key = {key_.db, std::to_string(++keys)};
+      ring_.Ask(node, {0, PutOperation{key, std::nullopt, Kind::kValue, "value"}});
+    }
+    const Answer counted = ring_.Ask(round % 3, {0, CountOperation{key_.db}});
+    EXPECT_EQ(std::get<CountAnswer>(counted.result).keys, keys);
+  }
+}
+
 TEST_F(LazyCopies, APopThatFindsWorkIsKeptAsAnyOther) {
   ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
   EXPECT_EQ(Ask({"blpop", "key", "0"}), "a");
