@@ -103,7 +103,7 @@ seed_range(leased_sites 600000 2 8 --read-lease 100 --sites --seconds 20)
 
 # A collection's key outlives its expiry. Its home must not try to delete it for ever.
 pinned_seed(outlived_expiry replica/collection-outlives-expiry
-            --upgrade --seed 511003 --seconds 20 --ops-per-second 98)
+            --upgrade --seed 511003 --seconds 20 --ops-per-second 164)
 # Its own node refuses a program again and again. The client must get its answer in time.
 pinned_seed(refused_program programs/own-retry-at-deadline
             --upgrade --seed 1002 --seconds 20 --ops-per-second 21)
@@ -118,10 +118,10 @@ pinned_seed(stuck_write programs/returned-home-finds-write-beyond-r
             --no-runs --cold --seed 1096 --seconds 5)
 # A home finds its copy damaged during a round. Its own answer must not count then.
 pinned_seed(damage_in_a_round quorum/own-answer-lost-in-round
-            --upgrade --seed 66012 --seconds 20)
+            --upgrade --seed 66012 --seconds 20 --ops-per-second 48)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch links/read-beside-needless-patch
-            --no-runs --cold --seed 3310 --seconds 5 --ops-per-second 460
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 557
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
@@ -134,19 +134,19 @@ pinned_seed(slow_relay pubsub/relayed-message-overdue
             --sites --seed 88000014 --seconds 20)
 # A strict database loses its home site while all other replicas copy.
 pinned_seed(partial_site strict/partial-copy-wins-by-force
-            --sites --seed 10220212 --seconds 20 --ops-per-second 98)
+            --sites --seed 10220212 --seconds 20 --ops-per-second 97)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint quorum/mint-already-replaced
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 572
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 594
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
-            --upgrade --seed 252064 --seconds 20 --ops-per-second 69)
-pinned_seed(dropped_slices strict/sliced-call-dropped
             --strict --seed 11828 --seconds 20 --ops-per-second 24)
+pinned_seed(dropped_slices strict/sliced-call-dropped
+            --strict --seed 11828 --seconds 20 --ops-per-second 23)
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 24)
 pinned_seed(paged_remnants repair/paged-key-lacks-root
-            --documents --seed 88000219 --seconds 20 --ops-per-second 10)
+            --documents --seed 88000219 --seconds 20 --ops-per-second 12)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
