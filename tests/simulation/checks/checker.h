@@ -144,6 +144,7 @@ class Checker {
   struct Version {
     Sibling sibling;  // without its bytes
     uint64_t bytes_hash = 0;
+    int64_t size = 0;
     int64_t number = 0;      // the bytes as a number, if they are one
     bool rewritten = false;  // EXPIRE or PERSIST made it from a version of the same value
     bool dead = false;       // in all copies seen so far, the bytes had expired

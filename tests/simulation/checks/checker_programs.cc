@@ -50,11 +50,14 @@ void Checker::EndProgram(const Operation& op, const std::string& reply, int64_t 
   const bool counts = name == "incr";
   const int64_t least = counts ? ParseInteger(text).value_or(INT64_MAX) : 0;
   const uint64_t hash = name == "set" ? Hash64(op.words[2]) : 0;
+  // A DEL of its round may have replaced an APPEND. A shorter value is then of a later write.
+  const int64_t size = name == "append" ? ParseInteger(text).value_or(0) : 0;
   size_t others = 0;
   const auto found = MintedSince(state, op.began_us, [&](const Version& version) {
     if (version.rewritten) return false;
     ++others;
-    if (version.sibling.kind != Kind::kValue) return false;
+    if (version.sibling.kind != Kind::kValue || (!version.dead && version.size < size))
+      return false;
     return (hash == 0 || version.bytes_hash == hash) && (!counts || version.number >= least);
   });
   const bool kept = !found.empty() && state.versions[found.back()].minted_us > lost_us_;

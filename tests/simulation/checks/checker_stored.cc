@@ -78,6 +78,7 @@ void Checker::Meet(KeyState* state, uint64_t node, const Object& object, const S
   version.sibling = sibling;
   version.sibling.bytes.clear();
   version.bytes_hash = Hash64(sibling.bytes);
+  version.size = static_cast<int64_t>(sibling.bytes.size());
   version.number = ParseInteger(sibling.bytes).value_or(0);
   version.dead = IsDead(sibling);
   version.minted_us = now_us;
