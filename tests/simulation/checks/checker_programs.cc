@@ -50,14 +50,11 @@ void Checker::EndProgram(const Operation& op, const std::string& reply, int64_t 
   const bool counts = name == "incr";
   const int64_t least = counts ? ParseInteger(text).value_or(INT64_MAX) : 0;
   const uint64_t hash = name == "set" ? Hash64(op.words[2]) : 0;
-  // A DEL of its round may have replaced an APPEND. A shorter value is then of a later write.
-  const int64_t size = name == "append" ? ParseInteger(text).value_or(0) : 0;
   size_t others = 0;
   const auto found = MintedSince(state, op.began_us, [&](const Version& version) {
     if (version.rewritten) return false;
     ++others;
-    if (version.sibling.kind != Kind::kValue || (!version.dead && version.size < size))
-      return false;
+    if (version.sibling.kind != Kind::kValue) return false;
     return (hash == 0 || version.bytes_hash == hash) && (!counts || version.number >= least);
   });
   const bool kept = !found.empty() && state.versions[found.back()].minted_us > lost_us_;
@@ -69,7 +66,10 @@ void Checker::EndProgram(const Operation& op, const std::string& reply, int64_t 
   if (found.empty() && (state.exact || (others == 0 && !may_leave_none))) {
     Fail("a program was acknowledged without a version: key " + state.key.bytes);
   } else if (found.size() == 1) {
-    CheckProgram(state, op, state.versions[found.front()]);
+    const Version& written = state.versions[found.front()];
+    // A DEL of its round may have replaced an APPEND. A shorter value is then of a later write.
+    if (name == "append" && !written.dead && written.size < ParseInteger(text)) return;
+    CheckProgram(state, op, written);
     Acknowledge(&state, found.front(), now_us, op.sloppy);
   }
 }
