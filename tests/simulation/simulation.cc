@@ -91,7 +91,7 @@ class Run : public SeedRun {
       : SeedRun(options, &world_, options.seed * 0x9e3779b97f4a7c15ULL + 1),
         world_options_(WorldOf(options, &random_)),
         faults_(FaultsOf(options, &random_)),
-        checker_(TombstonesGo()),
+        checker_(TombstonesGo() || world_options_.nodes == 1),
         world_(world_options_, this),
         keepers_(&world_),
         nemesis_(&world_, faults_, world_options_, random_.Next()),
@@ -116,6 +116,7 @@ class Run : public SeedRun {
     if (!options.cell && HomesAgree(faults_) && !faults_.Has(FaultKind::kReorder))
       workload_.CheckOrder(world_options_.settings.w > 1);
     checker_.set_writes_overlap(2 * world_options_.settings.w > world_options_.settings.n);
+    checker_.set_is_alone(world_options_.nodes == 1);
     checker_.set_ripe_ms([this](size_t key) { return RipeMs(key); });
   }
 

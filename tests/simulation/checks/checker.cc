@@ -285,6 +285,7 @@ void Checker::EndDelete(const Operation& op, const DeleteAnswer& answer, int64_t
   if (!answer.deleted) return;
   ++counts_.acknowledged_writes;
   KeyState& state = keys_[op.key];
+  if (state.erased_us >= op.began_us) return;
   // With 2W > N a DEL is a program. A later one of its round may replace the tombstone at once.
   const auto found = MintedSince(state, op.began_us, [this](const Version& version) {
     return version.sibling.kind == Kind::kTombstone || writes_overlap_;
@@ -342,11 +343,13 @@ void Checker::OnDrop(const Position& position, std::string_view image, int64_t n
   const auto it = key_by_position_.find(HashOf(position));
   if (failed() || it == key_by_position_.end() || !object) return;
   KeyState& state = keys_[it->second];
+  const bool is_erased = is_alone_ && IsBeingDeleted(it->second);
+  if (is_erased) state.erased_us = now_us;
   for (const Sibling& sibling : object->siblings) {
     const auto known = state.by_dot.find(HashOf(sibling.dot));
     if (known == state.by_dot.end()) continue;
     Version& version = state.versions[known->second];
-    if (!MayBeGone(state, sibling)) {
+    if (!is_erased && !MayBeGone(state, sibling)) {
       Fail("dropped before its time: " + Describe(state, version));
       return;
     }
@@ -419,6 +422,8 @@ void Checker::Lost(int64_t since_us, int64_t now_us) {
 }
 
 bool Checker::MayBeGone(const KeyState& state, const Sibling& sibling) const {
+  const Version* const version = is_alone_ ? Find(state, sibling.dot) : nullptr;
+  if (version != nullptr && version->dropped) return true;  // a DEL may have erased it
   if (!MayBeDropped(sibling)) return false;
   if (sibling.is_orphan() || (sibling.kind == Kind::kTombstone && sibling.expires_at_ms == 0))
     return true;

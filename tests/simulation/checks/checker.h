@@ -59,6 +59,9 @@ class Checker {
   // `lacks_data` returns whether some node has yet to get back what its disk has lost.
   void set_lacks_data(std::function<bool()> lacks_data) { lacks_data_ = std::move(lacks_data); }
 
+  // The ring's only node may drop a key in the place of a tombstone.
+  void set_is_alone(bool is_alone) { is_alone_ = is_alone; }
+
   // Clients write the key by INCR alone.
   void CountExactly(size_t key) { keys_[key].exact = true; }
 
@@ -194,6 +197,7 @@ class Checker {
     absl::flat_hash_set<uint64_t> appended;  // hashes of the tokens
     int64_t increments = 0;
     int64_t expiry_asked_us = INT64_MIN / 2;
+    int64_t erased_us = -1;
     bool exact = false;
     std::vector<CountedIncr> counted;
     std::vector<size_t> uncovered;  // versions that no acknowledged write covers
@@ -270,10 +274,12 @@ class Checker {
   }
   // Like MayBeDropped, but an expiry must also have passed by the clocks that decide (`ripe_ms_`).
   bool MayBeGone(const KeyState& state, const Sibling& sibling) const;
+  bool IsBeingDeleted(size_t key) const;
   static bool HasCoveredTwin(const KeyState& state, const Sibling& sibling);
 
   const bool tombstones_go_;
   bool writes_overlap_ = false;
+  bool is_alone_ = false;
   std::function<bool()> lacks_data_ = [] { return false; };
   std::function<int64_t(size_t key)> ripe_ms_;
   int64_t lost_us_ = -1;  // when a disk last lost acknowledged writes

@@ -1,6 +1,7 @@
 // Checker: the rules for the answers of programs (docs/guarantees.md, promise 7). A program uses
 // one key, or the keys of a group.
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/decimal.h"
@@ -35,6 +36,14 @@ void Checker::BeginProgram(Operation* op, const ProgramOperation& program) {
   }
   if (name == "incr") ++state.increments;
   if (name == "pexpireat") state.expiry_asked_us = op->began_us;
+}
+
+// The time of a PEXPIREAT may have passed when it runs.
+bool Checker::IsBeingDeleted(size_t key) const {
+  return std::ranges::any_of(std::views::values(pending_), [key](const Operation& op) {
+    return op.key == key &&
+           (op.type == Type::kDelete || (op.type == Type::kProgram && op.words[0] == "pexpireat"));
+  });
 }
 
 // Programs that ran together leave one version of a key: the result of the last one.

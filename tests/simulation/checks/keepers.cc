@@ -28,6 +28,9 @@ std::optional<std::string> Keepers::Judge(int node, const Position& place, std::
   const auto record = ParseRecord(image);
   const Object object = ObjectIn(image);
   const Position key = PositionOf(record->db, record->key, world_->keys());
+  // Only its own log could bring an older version back, and the drop follows that in the log.
+  if (!IsHint(place) && world_->node(node).cluster().state().members.size() == 1)
+    return std::nullopt;
   const bool kept =
       IsHint(place) || !world_->node(node).cluster().ring().Holds(key.slot, World::IdOf(node));
   const auto wrong = kept ? JudgeKept(node, key, object) : JudgeDead(key, object);
