@@ -46,7 +46,8 @@ class SlotMap {
     size_t index;
   };
 
-  SlotMap() : last_runs_(kEngineSlots) {}
+  // The first split must not take memory that a tight `maxmemory` has promised to keys.
+  SlotMap() : last_runs_(kEngineSlots) { earlier_runs_.reserve(kEngineSlots); }
 
   Place LowerBound(const Position& position) const {
     const Hash hash = HashOf(position);
