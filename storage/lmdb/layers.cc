@@ -250,7 +250,8 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, const
     active_->Set(position, std::move(adopted), sequence, is_first);
   } else if (image.empty() && (is_first || active_->EraseFirst(position))) {
     has_dropped_ = true;
-    recent_.Add(position, kNoRecord);  // the name of a lock often comes again
+    // The name of a lock often comes again. But that alone is not worth the ring's memory.
+    if (!recent_.empty()) recent_.Add(position, kNoRecord);
   } else {
     active_->Copy(position, image, sequence, is_first);
   }
