@@ -384,10 +384,11 @@ void World::Apply(int node, Deferred input) {
   }
   const KeyPlacement& placement = at(node).node->cluster().state().settings.keys;
   // The receiver may keep a batch until it knows the sender's layout.
-  if (!tamper_ && delivery.Is(BatchRequest::kType) && IsUp(delivery.from))
+  if (delivery.Is(BatchRequest::kType) && IsUp(delivery.from))
     slot_watch_.Note(delivery.from, node, fields,
                      at(delivery.from).node->cluster().state().settings.keys);
-  if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields, placement) && !broken_) {
+  // A request from a time of tampering may be answered after that time.
+  if (!slot_watch_.Note(delivery.from, node, fields, placement) && !tamper_ && !broken_) {
     broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
   }
   if (IsIgnored(fields) || IsKeptOut(delivery)) return;
