@@ -82,6 +82,9 @@ void Prober::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {
   context_.liveness.Measure(from, took_us, step.now.mono_us);
   context_.links.OnPong(from, step.now.mono_us - took_us, step.now.mono_us);
   context_.transit.Correct(from, pong.stamp, took_us, step.now.mono_us);
+  // A quick answer also gives a new run's offset. Its first request may have waited in a link.
+  if (took_us < context_.timeouts.ReplicaUs() / 10)
+    context_.transit.Waited(from, pong.stamp, step.now.mono_us);
 }
 
 void Prober::PingNext(const NodeStep& step, size_t count) {
