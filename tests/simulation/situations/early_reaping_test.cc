@@ -50,7 +50,7 @@ TEST_P(EarlyReaping, NoDeletedKeyReturns) {
     const Answer answer = ring_.Ask(2, {0, DeleteOperation{{0, NameOf(key)}}});
     ASSERT_TRUE(std::holds_alternative<DeleteAnswer>(answer.result));
   }
-  ring_.Run(seconds * 1000);
+  ring_.Run(int64_t{seconds} * 1000);
   if (fault == LongFault::kDown) ring_.world.Start(0);
   ring_.Run(150'000);
   for (int node = 0; node < 3; ++node) {
