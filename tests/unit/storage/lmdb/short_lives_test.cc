@@ -34,7 +34,19 @@ TEST_F(ShortLives, FillNoBufferButStillEndTheLog) {
 }
 
 TEST_F(ShortLives, ANameThatComesAgainNeedsNoSearchOfTheTree) {
-  const auto engine = Open(Options());
+  // The recent reads begin with a record from the tree.
+  std::chrono::steady_clock::time_point now;
+  LmdbOptions options = Options();
+  options.now = [&now] { return now; };
+  const auto engine = Open(options);
+  for (int key = 1; key <= 3; ++key) {
+    Put(engine.get(), key, 1);
+    ASSERT_TRUE(engine->Flush());
+    now += options.checkpoint_interval;
+    ASSERT_TRUE(engine->Flush());
+    ASSERT_TRUE(waker_.FlushUntil(engine.get(), [&] { return !engine->checkpoints_now(); }));
+  }
+  ASSERT_TRUE(engine->Get(TestPosition("key1"))->has_value());
   const Position at = TestPosition("key0");
   for (uint64_t version = 1; version < 4; ++version) {
     Put(engine.get(), 0, version);
