@@ -33,7 +33,7 @@ class Transit {
  public:
   // Waited returns how many microseconds longer the message took than the fastest one. For a
   // message from an earlier run of the sender, it returns kTooOld. The first message of a run sets
-  // the fastest time. That message opens the run's first connection (Node::Opening).
+  // the fastest time. That is a quick pong, or the message that opens a connection (Node::Opening).
   static constexpr int64_t kTooOld = INT64_MAX;
   int64_t Waited(NodeId from, const Stamp& stamp, int64_t now_us) {
     Sender& sender = senders_[from];

@@ -181,6 +181,7 @@ class Replica {
   // While this is set, the replica notes each version of a client's key that it stores, except
   // hints.
   bool notes_changes() const { return notes_changes_; }
+  bool tells_changes() const { return tells_changes_; }
   void set_notes_changes(bool notes);
   void set_watcher(RecordWatcher* watcher);
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }

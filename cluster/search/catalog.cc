@@ -9,15 +9,6 @@
 #include "storage/collection/interruption.h"
 
 namespace cartwheel::searching {
-namespace {
-
-// One replica of each partition counts its documents for the scores, so none may lag.
-void KeepCopiesPrompt(NodeContext* context, int64_t mono_us) {
-  constexpr int64_t kPromptUs = 10'000'000;
-  context->lazy_frames.PauseUntil(mono_us + kPromptUs);
-}
-
-}  // namespace
 
 std::optional<Definitions> DefinitionsIn(const Turn& turn, Object* object, const Key* only) {
   Definitions found;
@@ -83,7 +74,6 @@ void Catalog::Tick(const NodeStep& step) {
   if (step.now.mono_us < look_us_) return;
   if (began_ms_ == INT64_MAX) began_ms_ = step.now.wall_ms;
   look_us_ = step.now.mono_us + kLookUs;
-  if (!indexes_.empty()) KeepCopiesPrompt(context_, step.now.mono_us);
   are_all_due_ = true;
   // The replicas fall silent when the last index is dropped.
   if (!indexes_.empty() && ++quiet_looks_ > kMostQuietLooks) wants_read_ = true;
@@ -155,7 +145,6 @@ void Catalog::Adopt(const Definitions& definitions, bool are_inherited, int64_t 
   RecordWatcher* const watcher = this;
   context_->replica.set_watcher(indexes_.empty() ? nullptr : watcher);
   are_all_due_ = true;
-  if (!indexes_.empty()) KeepCopiesPrompt(context_, mono_us);
 }
 
 View Catalog::ViewOf(uint32_t db, const Now& now) const {

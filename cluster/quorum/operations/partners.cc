@@ -35,9 +35,10 @@ NodeId PartnerOfReads(const NodeContext& context, uint16_t slot) {
 
 NodeId LazyReplica(const NodeContext& context, uint16_t slot, uint8_t w) {
   const auto replicas = context.ring->Replicas(slot);
-  // Leases, tracking and R = 1 want the third copy soon. A sync takes too long to choose a disk.
+  // Leases, tracking, search indexes and R = 1 want the third copy soon. A sync takes too long to
+  // choose a disk.
   if (replicas.size() != 3 || w != 2 || context.ring->r() == 1 || context.ring->in_motion() ||
-      context.state->ReadLeaseUs() != 0 || context.replica.notes_changes() ||
+      context.state->ReadLeaseUs() != 0 || context.replica.tells_changes() ||
       !context.options.stores_in_turn || !Contains(replicas, context.self()))
     return 0;
   const Partners partners = PartnersOf(context, replicas);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/messages/messages.h"
+#include "tests/simulation/search/reference.h"
 #include "tests/simulation/situations/home_and_witnesses.h"
 #include "tests/times.h"
 
@@ -21,6 +22,7 @@ class LazyCopies : public HomeAndWitnesses {
     options.nodes = 3;
     options.sync = SyncPolicy::kEverySecond;
     options.max_latency_us = 300;
+    options.runs_in_four = 4;  // only the SETs of runs have lazy copies
     return options;
   }
   int64_t TimeOfIncrUs() {
@@ -29,11 +31,8 @@ class LazyCopies : public HomeAndWitnesses {
     EXPECT_TRUE(std::holds_alternative<ProgramAnswer>(answer.result));
     return ring_.world.now_us() - began_us;
   }
-};
-
-TEST_F(LazyCopies, TheThirdReplicaIsAtMostTenMillisecondsBehind) {
-  int64_t longest_us = 0;
-  for (int round = 0; round < 20; ++round) {
+  // When the peers get the round of an INCR.
+  std::vector<int64_t> ArrivalsOfVotes() {
     std::vector<int64_t> arrivals;
     ring_.world.set_tamper([&](Delivery* delivery) {
       if (delivery->Is(VoteRequest::kType)) arrivals.push_back(ring_.world.now_us());
@@ -41,6 +40,14 @@ TEST_F(LazyCopies, TheThirdReplicaIsAtMostTenMillisecondsBehind) {
     EXPECT_LE(TimeOfIncrUs(), 2 * kMs);
     ring_.Run(37);
     ring_.world.set_tamper({});
+    return arrivals;
+  }
+};
+
+TEST_F(LazyCopies, TheThirdReplicaIsAtMostTenMillisecondsBehind) {
+  int64_t longest_us = 0;
+  for (int round = 0; round < 20; ++round) {
+    const std::vector<int64_t> arrivals = ArrivalsOfVotes();
     ASSERT_EQ(arrivals.size(), 2U);
     longest_us = std::max(longest_us, arrivals[1] - arrivals[0]);
   }
@@ -53,6 +60,17 @@ TEST_F(LazyCopies, APeerThatHangsDelaysAWriteOnlyBriefly) {
     ring_.world.Pause(peer, ring_.world.now_us() + 2000 * kMs);
     for (int round = 0; round < 100; ++round) EXPECT_LT(TimeOfIncrUs(), 15 * kMs);
     ring_.Run(20'000);
+  }
+}
+
+// One replica of each partition counts its documents for the scores.
+TEST_F(LazyCopies, NoCopyWaitsWhileAnIndexExists) {
+  ring_.Ask(home_, {0, CreationOfIndex(key_.db, false)});
+  ring_.Run(3000);
+  for (int round = 0; round < 20; ++round) {
+    const std::vector<int64_t> arrivals = ArrivalsOfVotes();
+    ASSERT_EQ(arrivals.size(), 2U);
+    EXPECT_LT(arrivals[1] - arrivals[0], kMs);
   }
 }
 
