@@ -331,7 +331,13 @@ TEST(TemporaryIndex, ClientsWaitUntilAnotherNodeHasEndedIt) {
   const int first = ring.Member(0);
   const int other = ring.Member(3);
   ring.Run(9000);
-  while (ring.Find(other).total == ring.kDocuments) ring.Run(1);
+  // A query would take so long that the index might end meanwhile.
+  const auto held = [&] { return ring.world.engine(first).CountKeys(0, 0, kSlotCount - 1).keys; };
+  const uint64_t all = held();
+  for (int ms = 0; held() == all; ++ms) {
+    ASSERT_LT(ms, 5000);
+    ring.Run(1);
+  }
   ring.world.Crash(first, Loss::kNothing);
   ASSERT_EQ(ring.Indexes(other), 2U);
   const uint64_t query = ring.Begin(other, {0, ring.Use()});
