@@ -15,7 +15,8 @@ namespace {
 // Whether the round may keep the rounds behind it waiting for more than a round trip.
 bool MayTakeLong(const Operation& op) {
   const Round& round = RoundOf(op);
-  const bool is_quick = op.stage == Stage::kCollecting || op.stage == Stage::kReading;
+  const bool is_quick =
+      op.stage == Stage::kCollecting || op.stage == Stage::kReading || op.stage == Stage::kVoting;
   return !is_quick || round.IsLong() || round.largest > Round::kMostSharedBytes;
 }
 

@@ -110,6 +110,18 @@ TEST_F(Batches, ThePlainWayNeedsOneRequest) {
   EXPECT_EQ(Seen(" program "), 0);
 }
 
+// Most of these batches reach the home while its peers vote on an earlier one.
+TEST_F(Batches, AHotKeyStaysInBatches) {
+  constexpr int kBatches = 40;
+  for (int i = 0; i < kBatches; ++i) {
+    Send({{"incr", "key"}});
+    ring_.world.RunUntil(ring_.world.now_us() + 100);
+  }
+  EXPECT_EQ(Answers(), CountTo(kBatches));
+  EXPECT_EQ(Seen(" batch done"), kBatches);
+  EXPECT_EQ(Seen(" program "), 0);
+}
+
 TEST_F(Batches, SetsShareOneRequestAlsoIfTheirMinterDies) {
   const auto set_both = [this](const char* value) {
     std::vector<ClientOp> ops;
