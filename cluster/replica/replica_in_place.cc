@@ -206,8 +206,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Cell& incoming, cons
   // As KeepLatest.
   const auto is_latest = [&] {
     // For a program's result, only KeepLatest looks at the trace of a missing key.
-    return incoming.has_value() &&
-           (taken_.head.hash != 0 || IsTimeOfPlainWrite(incoming.hybrid_time())) &&
+    const bool is_plain_value = incoming.has_value() && IsTimeOfPlainWrite(incoming.hybrid_time());
+    return (taken_.head.hash != 0 || is_plain_value) &&
            incoming.hybrid_time() >
                (taken_.head.hash != 0 ? taken_.cell.hybrid_time() : FloorAt(key.position)) &&
            !key_notes()->Replaces(key.position, incoming.hybrid_time());
