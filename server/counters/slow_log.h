@@ -23,11 +23,16 @@ struct SlowCommand {
 
 class SlowLog {
  public:
-  // Gives the entry an id. Drops the oldest entries beyond `most`.
-  void Add(SlowCommand&& command, uint64_t most) {
-    command.id = next_id_++;
-    commands_.push_front(std::move(command));
-    while (commands_.size() > most) commands_.pop_back();
+  // Drops the oldest entries beyond `most`, and returns the new one, or nullptr if `most` is 0. The
+  // caller sets all but its id. On a busy node every command is slow, so it reuses old strings.
+  SlowCommand* Add(uint64_t most) {
+    const int64_t id = next_id_++;
+    SlowCommand command;
+    for (; !commands_.empty() && commands_.size() >= most; commands_.pop_back())
+      command = std::move(commands_.back());
+    if (most == 0) return nullptr;
+    command.id = id;
+    return &commands_.emplace_front(std::move(command));
   }
   void Clear() { commands_.clear(); }
   // The newest first.

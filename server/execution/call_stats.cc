@@ -24,19 +24,18 @@ bool ReachesLimit(uint64_t amount, int64_t limit) { return amount >= static_cast
 
 [[gnu::noinline]] void AddToLog(const Server& server, const Finished& finished, uint64_t amount,
                                 uint64_t most_entries, SlowLog* log) {
-  std::string shown;
+  SlowCommand* const entry = log->Add(most_entries);
+  if (entry == nullptr) return;
+  entry->wall_s = server.now.wall_ms / 1000;
+  entry->amount = static_cast<int64_t>(amount);
+  entry->row = finished.command;
+  entry->address = finished.session->address;
+  entry->name = finished.session->name;
   if (finished.words.empty()) {
-    shown = finished.kept->shown;
+    entry->words = finished.kept->shown;
   } else {
-    PackWords(finished.words, &shown);
+    PackWords(finished.words, &entry->words);
   }
-  log->Add({.wall_s = server.now.wall_ms / 1000,
-            .amount = static_cast<int64_t>(amount),
-            .row = finished.command,
-            .words = std::move(shown),
-            .address = finished.session->address,
-            .name = finished.session->name},
-           most_entries);
 }
 
 // A command may end within one tick of the clock, and must still count.
