@@ -1,5 +1,5 @@
 // Losses finds out whether this site has lost data, and when it has that back
-// (docs/internals/sites.md). It sends nothing.
+// (docs/internals/site-progress.md). It sends nothing.
 //
 // A node's copy of a partition is *empty* after a start without its records, or if the node gains
 // the partition when no former replica is left. The partition is *lost* while a copy is empty, and

@@ -1,5 +1,5 @@
 // Progress: up to which times this site and one other have each other's writes. It joins the
-// reports of this site's members (docs/internals/sites.md). It sends nothing.
+// reports of this site's members (docs/internals/site-progress.md). It sends nothing.
 //
 // All times are the ring's wall times, and 0 means unknown. Nodes pass them on unchanged, so the
 // errors of their clocks do not add up.

@@ -1,4 +1,4 @@
-// The compressed forms of the tree's records and pages (docs/internals/storage.md). They never
+// The compressed forms of the tree's records and pages (docs/internals/checkpoints.md). They never
 // leave the engine. Any thread; each has zstd's working memory of its own.
 //
 // A compressed record is a record (storage/record.h) with the flag kRecordIsCompressed, checksums
