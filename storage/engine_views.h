@@ -60,6 +60,8 @@ class DiskState {
   virtual WriteHold hold() const { return WriteHold::kNone; }
   bool HoldsBulkWork() const { return hold() != WriteHold::kNone; }
   virtual EngineStats stats() const = 0;
+  // Whether a log may take renewals (storage/renewal.h). At first it may not.
+  virtual void AllowRenewals(bool) {}
 
  protected:
   ~DiskState() = default;

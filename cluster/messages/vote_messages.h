@@ -49,7 +49,7 @@ struct VoteRequest {
   std::string_view bases = {};  // a BaseOfKey for each key that the round has used
   std::string_view receipts = {};  // these three are as in a WritesRequest
   std::string_view pops = {};
-  std::string_view writes = {};
+  std::string_view writes = {};  // but these may have renewals (storage/renewal.h)
   // With one, a yes stores nothing. It is a promise to store the writes if that commits.
   TransactionHead transaction = {};
 

@@ -59,6 +59,7 @@ void NodeParts::AdoptState(const NodeStep& step) {
   context.ring.emplace(state);
   context.options.programs.level = state.level;
   context.options.programs.has_imports = !state.imports.empty();
+  context.replica.disk().AllowRenewals(whole.Has(Feature::kLoggedRenewals));
   context.replica.set_standing_clocks(StandingClocks(state.imports));
   // No write is concurrent with those of a ring's only member.
   context.replica.set_notes_removals(whole.members.size() > 1);

@@ -6,6 +6,7 @@
 #include <absl/functional/function_ref.h>
 
 #include <span>
+#include <string>
 
 #include "cluster/messages/messages.h"
 #include "cluster/shared/node_context.h"
@@ -34,7 +35,9 @@ class ReplicaService {
   // A voter's say, once the writes are in memory. The places include theirs.
   struct Judge {
     std::span<const Position> places;
-    absl::FunctionRef<bool()> admits;
+    // If it admits writes with renewals (storage/renewal.h), it has left them whole in `restored`.
+    absl::FunctionRef<bool(bool has_renewals)> admits;
+    const std::string* restored;
   };
   Stored Store(const NodeStep& step, NodeId from, const WritesRequest& request,
                const Judge* judge = nullptr);

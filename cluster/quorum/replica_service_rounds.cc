@@ -9,9 +9,11 @@
 #include "cluster/links/offers.h"
 #include "cluster/links/pulls.h"
 #include "cluster/messages/asked_key.h"
+#include "cluster/messages/written.h"
 #include "cluster/quorum/replica_service_waits.h"
 #include "storage/collection/edit.h"
 #include "storage/collection/patch.h"
+#include "storage/renewal.h"
 
 namespace cartwheel {
 namespace {
@@ -232,6 +234,7 @@ ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
   const size_t expected = std::min<size_t>(request.writes.size() / kUsualWriteBytes + 1, 256);
   writes.reserve(expected);
   places.reserve(expected);
+  bool has_renewals = false;
   Reader in(request.writes);
   while (stored && in.ok() && !in.done()) {
     const uint64_t db = in.Varint();
@@ -243,7 +246,9 @@ ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
     if (stored && IsOffer(write.encoded) &&
         !HasPulled(step, from, request, write.key, write.encoded))
       return {.waits = true};
-    stored = stored && Decode(step, &write, &cold_pages);
+    const bool is_renewal = judge != nullptr && IsRenewal(write.encoded);
+    has_renewals = has_renewals || is_renewal;
+    stored = stored && (is_renewal || Decode(step, &write, &cold_pages));
     if (!stored) ++context_->counters.messages_bad;
     places.push_back(write.key.place());
   }
@@ -258,7 +263,14 @@ ReplicaService::Stored ReplicaService::Store(const NodeStep& step, NodeId from,
   if (stored && request.is_plain && !context_->waits.MayWrite(step, from, request, places))
     return {.waits = true};
   stored = stored && !context_->replica.RefusesCopy(std::ranges::any_of(writes, &Write::has_value));
-  stored = stored && (judge == nullptr || judge->admits());
+  stored = stored && (judge == nullptr || judge->admits(has_renewals));
+  if (stored && has_renewals) {
+    auto write = writes.begin();
+    ForEachWritten(*judge->restored, [&write](const Written& whole) {
+      if (IsRenewal(write->encoded)) write->encoded = whole.encoded;
+      ++write;
+    });
+  }
   // The parent of a patch may have waited in the same line.
   for (Write& write : writes) {
     const bool may_end_many =

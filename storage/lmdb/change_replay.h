@@ -1,11 +1,12 @@
-// ChangeReplay: applies the log's changes of collections at a start
-// (docs/internals/large-collections.md).
+// ChangeReplay: applies the log's changes of collections (docs/internals/large-collections.md) and
+// its renewals of strings at a start.
 //
 // A change applies only to the version that it was made from. A checkpoint that was cut short may
 // have left a later version, which a later change then leads to. Damage may have left an older one.
 #pragma once
 
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -37,6 +38,28 @@ class ChangeReplay {
       return layers_->Set(position, next.Encode(), DueOf(next.object), 0, {}).transform([](bool) {
       });
     layers_->SetOpen(position, std::move(next));
+    return {};
+  }
+  // The same for one at kRenewalPosition.
+  Result<void> Renew(std::string_view image) {
+    const auto logged = DecodeLoggedChange(image);
+    const auto renewal = logged ? Renewal::Decode(logged->change) : std::nullopt;
+    has_skipped_ = has_skipped_ || !renewal;
+    if (!renewal) return {};
+    const Position& position = logged->position;
+    layers_->EndTurn();  // bounds the expanded records
+    const auto found = layers_->Find(position, true);
+    if (!found) return std::unexpected(found.error());
+    behind_.insert(position);
+    if (!*found || (*found)->damaged || (*found)->unread) return {};
+    const auto parent = ParseRecord((*found)->image);
+    if (!parent) return {};
+    std::string next;
+    if (renewal->Restore(parent->version_hash, parent->object, &next) && RecordIntact(next)) {
+      behind_.erase(position);
+      return layers_->Set(position, next, DueOf(next), 0, {}).transform([](bool) {});
+    }
+    if (parent->version_hash == HeadOf(renewal->front).version_hash) behind_.erase(position);
     return {};
   }
   // The log has replaced or dropped the whole record.

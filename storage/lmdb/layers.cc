@@ -213,6 +213,14 @@ void Layers::UncountExpiry(const Memo& old) {
   expiring_.Note(old.position, old.head, due, -1);
 }
 
+std::string_view Layers::FindReplaced(const Position& position) {
+  if (FindAhead(position) != nullptr) return {};
+  const auto is_located = [&] { return memo_.has_value() && memo_->position == position; };
+  // Set meets an error again, and reports it.
+  if (!is_located() && !Locate(position, Source::kCopies, true)) return {};
+  return is_located() && !memo_->damaged && !memo_->unread ? memo_->image : std::string_view();
+}
+
 Result<bool> Layers::Set(const Position& position, std::string_view image, const DueTimes& due,
                          uint64_t sequence, Image adopted) {
   IndexNext(position, due);

@@ -65,6 +65,9 @@ class Layers {
   // Returns whether it replaces a damaged record, whose leaf needs a recount.
   Result<bool> Set(const Position& position, std::string_view image, const DueTimes& due,
                    uint64_t sequence, Image adopted);
+  // The image that a Set of the position will replace, which then does not search again. Empty
+  // unless it is intact and all there. Valid until that Set.
+  std::string_view FindReplaced(const Position& position);
   // The next Set does not trust the last Find, and a drop looks at the tree's own copy.
   void ForgetLastFind() { memo_.reset(); }
   // Invalidates the images that Find has returned.

@@ -82,13 +82,23 @@ uint64_t LmdbEngine::Append(const Position& position, std::string_view image) {
   return large_->SequenceOf(log_->Append(position, image));
 }
 
+// The parent must be in the log before its renewal, and a large write may still wait.
+[[gnu::noinline]] uint64_t LmdbEngine::AppendOrRenew(const Position& position,
+                                                     std::string_view image) {
+  const bool renews =
+      logs_renewals_ && large_->empty() &&
+      EncodeLoggedRenewal(position, layers_.FindReplaced(position), image, &change_);
+  return renews ? Append(kRenewalPosition, change_) : Append(position, image);
+}
+
 [[gnu::flatten, gnu::noinline]] uint64_t LmdbEngine::Write(const Position& position,
                                                            std::string_view image,
                                                            const DueTimes& due) {
   if (image.size() > options_.part_bytes) return WriteLarge(position, RecordDraft(image));
   if (!large_->empty()) large_->Replaced(position);
   const bool was_full = Full();
-  const uint64_t sequence = Append(position, image);
+  const uint64_t sequence =
+      image.size() > kLeastRenewedBytes ? AppendOrRenew(position, image) : Append(position, image);
   Apply(position, image, due, sequence);
   if (was_full) AgeOnFullDisk();
   return sequence;

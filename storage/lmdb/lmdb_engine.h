@@ -157,6 +157,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   bool TakesNothing() const override;
   WriteHold hold() const override { return hold_; }
   EngineStats stats() const override;
+  void AllowRenewals(bool allows) override { logs_renewals_ = allows; }
 
   DiskReads* disk_reads() override { return this; }
   bool MayBeCold() const override { return !closed_ && tree_->cold_spell().lasts(); }
@@ -197,6 +198,8 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   void SetLent(const Position& position, const Loan& loan, const RecordHead& old);
   // Appends a record to the log, and returns its sequence.
   uint64_t Append(const Position& position, std::string_view image);
+  // The same for an image that may keep the value of the position's present record.
+  uint64_t AppendOrRenew(const Position& position, std::string_view image);
   // The same for `change_`.
   uint64_t LogChange(const Position& position);
   bool MayLogJournal(const Journal& journal, const Elements& elements) const;
@@ -296,7 +299,8 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   WriteHold hold_ = WriteHold::kNone;
   uint64_t holds_ = 0;
   Clock::time_point log_retry_;  // on a full disk
-  std::string change_;           // for PutOpen
+  std::string change_;           // or a renewal, on its way into the log
+  bool logs_renewals_ = false;
   RunNotes run_notes_{options_.files,
                       options_.dir,
                       {.synced = options_.fsync == FsyncPolicy::kAlways, .boot = options_.boot}};

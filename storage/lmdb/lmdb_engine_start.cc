@@ -36,7 +36,7 @@ std::string WhatReplayLost(const ReplayReport& report, const ChangeReplay& chang
   if (!report.damaged.empty()) return "damage in the log was skipped at " + report.damaged.front();
   if (!report.cut.empty()) return "the log was cut off at " + report.cut;
   if (!changes.LeftAnyBehind()) return {};
-  return "the log has changes of a collection whose record is damaged or missing";
+  return "the log has changes of a key whose record is damaged or missing";
 }
 
 // A segment is made with its header and with spare room. So one that ends in a record was cut.
@@ -145,6 +145,7 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
   };
   auto log = Log::Open(std::move(log_options), mark, [&](const LogRecord& record) {
     if (auto done = SaveReplayed(mark); !done) return done;
+    if (record.position == kRenewalPosition) return changes.Renew(record.image);
     if (record.position.slot == kChangeSlot) return changes.Apply(record.image);
     if (record.position.slot != kPartSlot) {
       replace(record.position, record.image);

@@ -90,6 +90,9 @@ seed_range(races 0 8 64 --races --seconds 10)
 seed_range(voted_races 0 16 128 --races --no-strict --seconds 10)
 # From this seed on, each fault strikes while a motion switches the reads.
 seed_range(voted_races_in_motion 256 2 16 --races --no-strict --seconds 8)
+# From this seed on, most races renew long strings.
+seed_range(voted_races_with_renewals 1024 8 64 --races --no-strict --seconds 10
+           --reaches programs/vote-renewal-restored --reaches programs/vote-renewal-lacks-parent)
 seed_range(races_across 0 16 64 --races --no-strict --across --seconds 10)
 seed_range(races_across_in_motion 256 2 16 --races --no-strict --across --seconds 8)
 # From this seed on, the transactions use WATCH.

@@ -10,6 +10,7 @@
 #include "cluster/messages/written.h"
 #include "cluster/programs/in_place/script_output.h"
 #include "cluster/programs/shared/electorate.h"
+#include "cluster/programs/votes/renewed_writes.h"
 #include "cluster/quorum/operations/candidates.h"
 #include "cluster/quorum/operations/partners.h"
 #include "cluster/quorum/writes/holder_waits.h"
@@ -71,12 +72,29 @@ Tally Votes::Begin(const NodeStep& step, Operation* op) {
   return Tally::kOpen;
 }
 
+// A peer refuses a renewal if it lacks the parent. A second try, a wide vote and a transaction must
+// not fail for that.
+Rope Votes::Shortened(const Round& round, const Now& now) const {
+  Rope shortened;
+  if (!round.ballot.is_confirmed && !round.ballot.is_wide && round.transaction() == 0 &&
+      round.writes.is_flat() && now.mono_us >= whole_until_us_)
+    ShortenWrites(context_, now, round.writes.tail_view(), shortened.tail());
+  return shortened;
+}
+
+// A refuser gets the round only after the next ones have left. With renewals of a hot key it would
+// refuse those too, and never catch up.
+void Votes::NoteVote(Vote vote, const Now& now) {
+  constexpr int64_t kWholeForUs = 50'000;
+  if (vote == Vote::kUnable) whole_until_us_ = now.mono_us + kWholeForUs;
+}
+
 void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
   const Round& round = RoundOf(*op);
   // A round without writes may run again, so it needs no witness.
   const std::string names = round.writes.empty() ? std::string() : round.Names();
   const bool claims = round.ballot.claims;
-  const Rope none;
+  const Rope shortened = Shortened(round, step.now);
   auto& sends = step.effects->outbox.sends;
   for (const NodeId peer : peers) {
     op->asked.push_back({.node = peer});
@@ -106,7 +124,7 @@ void Votes::Ask(const NodeStep& step, Operation* op, const NodeList& peers) {
             .pops = claims ? std::string_view() : round.pops,
             .transaction =
                 round.entries.empty() ? TransactionHead() : round.entries[0].transaction},
-        claims ? none : round.writes);
+        claims || !shortened.empty() ? shortened : round.writes);
     step.SetLazy(peer == round.ballot.lazy);
   }
   op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs() + op->transfer_us;
@@ -117,6 +135,7 @@ Tally Votes::OnResponse(const NodeStep& step, Operation* op, NodeId from,
                         const VoteResponse& response) {
   RoundBallot& ballot = RoundOf(*op).ballot;
   op->placement = std::max(op->placement, response.placement);
+  NoteVote(response.vote, step.now);
   if (ballot.is_prepared) return Tally::kOpen;
   if (ballot.voiding) return Follow(step, op, voids_.OnVote(step, op, from, response));
   if (op->FindAsked(from) == nullptr || !IsOpen(*op, from)) return Tally::kOpen;
@@ -326,6 +345,7 @@ void Votes::OnLateResponse(const NodeStep& step, Operation* op, NodeId from,
   // A promise is no copy.
   if (asked == nullptr || op->write.HasStored(from) || RoundOf(*op).transaction() != 0) return;
   op->placement = std::max(op->placement, response.placement);
+  NoteVote(response.vote, step.now);
   if (response.vote == Vote::kYes)
     return TakeYes(step, op, {from, std::string(response.lacked), std::string(response.holders)});
   CODE_PROBE(context_, "programs/vote-refuser-gets-won-round");

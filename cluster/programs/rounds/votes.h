@@ -67,6 +67,9 @@ class Votes {
   // Whether the peer's answer may still come.
   static bool IsOpen(const Operation& op, NodeId peer);
   void Ask(const NodeStep& step, Operation* op, const NodeList& peers);
+  // Empty if the peers need the round's whole writes.
+  Rope Shortened(const Round& round, const Now& now) const;
+  void NoteVote(Vote vote, const Now& now);
   void Hurry(const NodeStep& step, Operation* op);
   Tally Count(const NodeStep& step, Operation* op);
   Tally AddYes(const NodeStep& step, Operation* op, NodeId from, const VoteResponse& yes);
@@ -90,6 +93,7 @@ class Votes {
   RoundAnswers* answers_;
   PopKeeper* keeper_;
   Voids voids_;
+  int64_t whole_until_us_ = 0;  // no request has renewals before then
 };
 
 }  // namespace cartwheel

@@ -4,6 +4,7 @@
 
 #include "cluster/leases/grants.h"
 #include "cluster/messages/written.h"
+#include "cluster/programs/votes/renewed_writes.h"
 #include "storage/collection/patch.h"
 
 namespace cartwheel {
@@ -14,6 +15,9 @@ bool Voter::ReadBases(const VoteRequest& request) {
     bases_ = {};
     places_ = {};
   }
+  constexpr size_t kKeptRestoredBytes = 1 << 20;
+  if (restored_.capacity() > kKeptRestoredBytes) std::string().swap(restored_);
+  restored_.clear();
   bases_.clear();
   places_.clear();
   lacked_.clear();
@@ -49,8 +53,10 @@ bool Voter::Answer(const NodeStep& step, NodeId from, const VoteRequest& request
   VoteResponse response{
       .request = request.request, .placement = context_->placement(), .slot = request.slot};
   std::string denied;
-  const auto admits = [&] {
+  const auto admits = [&](bool has_renewals) {
     response.vote = Judge(step, from, request, &denied);
+    if (response.vote == Vote::kYes && has_renewals && !RestoreRenewals(request))
+      response.vote = Vote::kUnable;
     return response.vote == Vote::kYes && request.transaction.id == 0;
   };
   const WritesRequest writes{.request = request.request,
@@ -58,7 +64,7 @@ bool Voter::Answer(const NodeStep& step, NodeId from, const VoteRequest& request
                              .writes = request.writes,
                              .pops = request.pops,
                              .slot = request.slot};
-  const ReplicaService::Judge judge{places_, admits};
+  const ReplicaService::Judge judge{places_, admits, &restored_};
   ReplicaService::Stored stored = service_->Store(step, from, writes, &judge);
   if (stored.waits) return false;
   const bool promises = response.vote == Vote::kYes && request.transaction.id != 0;
@@ -76,9 +82,11 @@ bool Voter::Answer(const NodeStep& step, NodeId from, const VoteRequest& request
   if (response.vote == Vote::kYes && !stored.after) response.vote = Vote::kBroken;
   if (request.is_void && stored.after) context_->holds.NoteVoided(places_, now_us);
   const std::string lacked = stored.after ? StillLacked() : std::string();
-  // A receipt says that this node has all on which the answer rests.
+  // A receipt says that this node has all on which the answer rests. The other witness may lack
+  // the parent of a renewal.
+  const std::string_view whole = restored_.empty() ? request.writes : restored_;
   if (stored.after && lacked.empty() && !promises)
-    context_->witness.Keep({from, request.slot, request.receipts, request.writes}, now_us);
+    context_->witness.Keep({from, request.slot, request.receipts, whole}, now_us);
   response.lacked = lacked;
   response.denied = denied;
   response.holders = context_->grants.HoldersOf(step.now, places_, &Position::slot);
@@ -145,6 +153,15 @@ Vote Voter::Compare(const NodeStep& step, NodeId from, const VoteRequest& reques
     lacks_parent = lacks_parent || (IsPatch(write.encoded) && std::ranges::any_of(lacked_, is_it));
   });
   return lacks_parent ? Vote::kUnable : Vote::kYes;
+}
+
+// A promise keeps the request's own writes, so these must be whole.
+bool Voter::RestoreRenewals(const VoteRequest& request) {
+  const bool is_whole =
+      request.transaction.id == 0 && RestoreWrites(context_, request.writes, &restored_);
+  CODE_PROBE_IF(context_, "programs/vote-renewal-restored", is_whole);
+  CODE_PROBE_IF(context_, "programs/vote-renewal-lacks-parent", !is_whole);
+  return is_whole;
 }
 
 // A write of a whole value brings its base along.

@@ -49,6 +49,7 @@ class Voter {
   bool ReadBases(const VoteRequest& request);
   Vote Judge(const NodeStep& step, NodeId from, const VoteRequest& request, std::string* denied);
   Vote Compare(const NodeStep& step, NodeId from, const VoteRequest& request);
+  bool RestoreRenewals(const VoteRequest& request);
   std::string StillLacked();
   void Remember(const RequestName& name);
 
@@ -60,6 +61,7 @@ class Voter {
   std::vector<Base> bases_;
   std::vector<Position> places_;
   std::vector<Lacked> lacked_;
+  std::string restored_;  // its whole writes, if it has renewals
   uint64_t after_ = 0;
 };
 

@@ -12,7 +12,7 @@
 // Sequences are consecutive, also across segments. `synced` is the highest sequence that was known
 // to be on the disk when the record was written. A record without an image is a drop. A record at
 // slot kPartSlot, which has no keys, holds a part of a large image (large_writes.h). One at
-// kChangeSlot holds a change of a large collection (logged_changes.h).
+// kChangeSlot holds a change of a collection, or a renewal of a string (logged_changes.h).
 //
 // The records between one at kGroupBegin and one at kGroupEnd are a *group*. These two have no
 // image, so a release without groups skips them as broken parts. No record of a group says that the

@@ -1,7 +1,7 @@
 // The changes of collections in the log (storage/collection/open_record.h). Each is the image of
-// a log record at kChangePosition.
+// a log record at kChangePosition. A string's renewal (storage/renewal.h) lies at kRenewalPosition.
 //
-//   logged_change := position:18 bytes change
+//   logged_change := position:18 bytes (change | renewal)
 #pragma once
 
 #include <optional>
@@ -11,10 +11,13 @@
 #include "storage/collection/open_record.h"
 #include "storage/lmdb/log/log_format.h"
 #include "storage/position.h"
+#include "storage/record.h"
+#include "storage/renewal.h"
 
 namespace cartwheel {
 
 inline constexpr Position kChangePosition{kChangeSlot, 0, 0};
+inline constexpr Position kRenewalPosition{kChangeSlot, 0, 1};
 
 // Replaces `out`. Returns false if it would take more than `most` bytes.
 inline bool EncodeLoggedChange(const Position& position, const OpenRecord& old,
@@ -29,6 +32,23 @@ inline void EncodeLoggedChange(const Position& position, const Object& object, c
   out->resize(kPositionBytes);
   EncodePosition(position, out->data());
   EncodeChange(object, edited, out);
+}
+
+// `old` and `next` are images. Returns false unless the next one keeps the old one's value.
+inline bool EncodeLoggedRenewal(const Position& position, std::string_view old,
+                                std::string_view next, std::string* out) {
+  // Most other writes fail this quick test.
+  constexpr size_t kTestedBytes = 16;
+  if (old.size() <= kLeastRenewedBytes || !next.ends_with(old.substr(old.size() - kTestedBytes)))
+    return false;
+  const auto parent = ParseRecord(old);
+  if (!parent || HasOutline(old) || IsPaged(old)) return false;
+  const auto renewal = Renewal::Of(next, parent->version_hash, parent->object);
+  if (!renewal) return false;
+  out->resize(kPositionBytes);
+  EncodePosition(position, out->data());
+  renewal->Encode(out);
+  return true;
 }
 
 struct LoggedChange {

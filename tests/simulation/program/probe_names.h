@@ -89,6 +89,8 @@ inline constexpr std::string_view kProbeNames[] = {
     "programs/vote-name-denied",
     "programs/vote-program-leaves-stalled-home",
     "programs/vote-refuser-gets-won-round",
+    "programs/vote-renewal-lacks-parent",
+    "programs/vote-renewal-restored",
     "programs/vote-round-abandoned",
     "programs/vote-round-awaits-second-version",
     "programs/vote-round-handed-on",

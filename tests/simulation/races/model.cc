@@ -31,7 +31,7 @@ Texts AddTo(std::string* number, std::string_view more) {
 Reply RunOnString(const Words& words, Parts* parts) {
   const std::string& name = words[0];
   const std::string old = PartOf(*parts, "");
-  if (name == "get") return Texts{old};
+  if (name == "get" || name == "getex") return Texts{old};
   if (name == "incr") return AddTo(&(*parts)[""], "1");
   if (name == "append") return Counted((*parts)[""].append(words[2]).size());
   if (name == "getdel") {

@@ -60,11 +60,12 @@ class RaceRun : public SeedRun {
   const Trouble& trouble_ = kTroubles[options_.seed % std::size(kTroubles)];
   const uint64_t lap_ = options_.seed / std::size(kTroubles);
   World world_{DrawWorld(), this};
-  races::Racers racers_{&world_,
-                        random_.Next(),
-                        {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0 && !options_.across,
-                         (lap_ & 4) != 0, options_.two_faults, options_.across,
-                         options_.across && !options_.two_faults && (lap_ & 64) != 0}};
+  races::Racers racers_{
+      &world_,
+      random_.Next(),
+      {options_.strict ? kRacedStrictDb : 0, (lap_ & 2) != 0 && !options_.across, (lap_ & 4) != 0,
+       options_.two_faults, options_.across,
+       options_.across && !options_.two_faults && (lap_ & 64) != 0, (lap_ & 128) != 0}};
   int64_t down_until_us_ = 0;
 };
 

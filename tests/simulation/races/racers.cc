@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "storage/record.h"
+#include "storage/renewal.h"
 #include "storage/shown.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/races/conflicts.h"
@@ -15,7 +16,7 @@
 namespace cartwheel::sim::races {
 
 // The commands for a type, without their key. # is a new number, and ^ the race's last one.
-// @ is one of two members.
+// @ is one of two members, and % a new long value.
 struct RacedType {
   std::string_view commands;
   std::string_view last_reads;
@@ -39,6 +40,9 @@ constexpr RacedType kRacedTypes[] = {
     {"pfadd @;pfcount;del", "pfcount"},
 };
 constexpr size_t kRacedStringTypes = 3;  // they come first
+constexpr RacedType kRenewedType = {
+    "set %;set % nx;set % xx;getex ex #;getex ex #;getex ex #;getex ex #;getex persist;get;del",
+    "get"};
 constexpr RacedType kTypesForTwoFaults[] = {
     {"incr", "get"}, {"set # nx", "get"}, {"rpush #;lpop", "lrange 0 -1"}};
 constexpr int kRacingClients = 3;
@@ -89,6 +93,8 @@ Words Racers::Fill(std::string_view pattern, const RacedKey& key, Race* race) {
   for (const std::string_view word : SplitAt(pattern, " ")) {
     if (word == "#") {
       words.push_back(race->last_value = std::to_string(++last_number_ * kNumbersApart));
+    } else if (word == "%") {
+      words.push_back(fmt::format("{:-<{}}", ++last_number_, kLeastRenewedBytes));
     } else if (word == "@") {
       words.emplace_back(random_.Chance(1, 2) ? "a" : "b");
     } else {
@@ -197,6 +203,7 @@ void Racers::BeginRace() {
     race.keys.push_back(
         {habits_.goes_across ? fmt::format("{}{}", tag, name) : fmt::format("{{{}}}{}", tag, name),
          &kRacedTypes[type]});
+    if (habits_.renews && random_.Chance(3, 4)) race.keys.back().type = &kRenewedType;
   }
   if (habits_.meets_two_faults) {
     race.keys.pop_back();

@@ -35,6 +35,8 @@ class Racers {
     bool goes_across = false;
     // Across slots: both keys are strings, and half of the transactions watch them.
     bool watches = false;
+    // Most races are on long strings whose expiry changes. Not with two faults.
+    bool renews = false;
   };
 
   Racers(World* world, uint64_t seed, Habits habits)

@@ -144,6 +144,26 @@ TEST_F(LmdbEngineTest, DropsWhatTheTreeHas) {
   EXPECT_FALSE(Open(options)->may_have_lost().empty());
 }
 
+TEST_F(LmdbEngineTest, ReportsALossIfARenewalsParentIsDamaged) {
+  const ScratchDirectory copy;
+  LmdbOptions options = Options();
+  Put(Open(options).get(), 0, 1, 1500);
+  {
+    const auto engine = Open(options);
+    ASSERT_TRUE(waker_.FlushUntil(engine.get(), [&] { return !engine->checkpoints_now(); }));
+    engine->AllowRenewals(true);
+    Put(engine.get(), 0, 2, 1500);
+    ASSERT_TRUE(engine->Flush());
+    fs::copy(options.dir, copy.path());
+  }
+  options.dir = copy.path();
+  DamageTree(fs::path(options.dir) / "tree.mdb", TestRecord("key0", 1, std::string(1500, 'v')),
+             999);
+  const auto engine = Open(options);
+  EXPECT_TRUE(engine->may_have_lost().contains("changes of a key")) << engine->may_have_lost();
+  EXPECT_TRUE(engine->Get(TestPosition("key0")).value().value().damaged);
+}
+
 TEST_F(LmdbEngineTest, KeepsWhatWasRecounted) {
   {
     const auto engine = Open(Options());
