@@ -124,7 +124,7 @@ pinned_seed(damage_in_a_round quorum/own-answer-lost-in-round
             --upgrade --seed 66012 --seconds 20 --ops-per-second 48)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch links/read-beside-needless-patch
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 557
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 642
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
