@@ -45,6 +45,15 @@ class ExpiryCounts {
     if (CountsAsExpiring(head, due) && !IsHint(position)) Add(head.db, position.slot, change);
     if (CountsAsConflict(head, due) && !IsHint(position)) conflicts_ += change;
   }
+  // One record takes the place of another.
+  void Replace(const Position& position, const RecordHead& old, const DueTimes& old_due,
+               const RecordHead& next, const DueTimes& due) {
+    if (old.db == next.db && CountsAsExpiring(old, old_due) == CountsAsExpiring(next, due) &&
+        CountsAsConflict(old, old_due) == CountsAsConflict(next, due))
+      return;
+    Note(position, old, old_due, -1);
+    Note(position, next, due, 1);
+  }
   void Add(uint32_t db, uint16_t slot, int64_t change);
   void Add(const ExpiryChanges& changes);
   // False if no value of the database counts, or has ever had an expiry.

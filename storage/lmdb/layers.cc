@@ -192,25 +192,28 @@ bool Layers::CopySome(const Position& position, std::string_view image, size_t b
   return reads_.CopySome(position, image, bytes);
 }
 
-// Call this before the position gets its next record.
-void Layers::IndexNext(const Position& position, const DueTimes& next, const Loan* loan) {
-  DueTimes before;
+// Call this before the position gets its next record. Returns the due times of its present one, if
+// it has read them.
+std::optional<DueTimes> Layers::IndexNext(const Position& position, const DueTimes& next,
+                                          const Loan* loan) {
+  std::optional<DueTimes> before;
   if (active_due_.empty()) {
-    if (!next.any()) return;
+    if (!next.any()) return before;
   } else if (const OpenRecord* const open = FindAhead(position)) {
     before = loan != nullptr ? loan->due : DueOf(open->object);
   } else if (const ObjectBuffer::Entry* const entry = active_->Find(position)) {
     before = DueOf(entry->image.view());
   }
-  active_due_.Replace(position, before, next);
+  active_due_.Replace(position, before.value_or(DueTimes()), next);
   new_due_.Lower(next);
+  return before;
 }
 
-void Layers::UncountExpiry(const Memo& old) {
-  if (!old.head.has_value || (began_indexed_ && !expiring_.Knows(old.head.db))) return;
+DueTimes Layers::CountedDueOf(const Memo& old, const std::optional<DueTimes>& known) const {
+  if (!old.head.has_value || (began_indexed_ && !expiring_.Knows(old.head.db))) return {};
+  if (known) return *known;
   const OpenRecord* const open = FindAhead(old.position);
-  const DueTimes due = open != nullptr ? DueOf(open->object) : DueOf(old.image);
-  expiring_.Note(old.position, old.head, due, -1);
+  return open != nullptr ? DueOf(open->object) : DueOf(old.image);
 }
 
 std::string_view Layers::FindReplaced(const Position& position) {
@@ -223,10 +226,11 @@ std::string_view Layers::FindReplaced(const Position& position) {
 
 Result<bool> Layers::Set(const Position& position, std::string_view image, const DueTimes& due,
                          uint64_t sequence, Image adopted) {
-  IndexNext(position, due);
+  const std::optional<DueTimes> known = IndexNext(position, due);
   if (const OpenRecord* const open = FindAhead(position)) memo_ = Memo{position, open->head()};
   const bool is_located = memo_.has_value() && memo_->position == position;
-  if (is_located) UncountExpiry(*memo_);
+  DueTimes old_due;
+  if (is_located) old_due = CountedDueOf(*memo_, known);
   if (!reads_.empty()) reads_.Forget(position);
   if (open_.Peek(position) != nullptr) open_.Forget(position);
   if (!is_located) {
@@ -235,12 +239,12 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, const
     auto found = Locate(position, source, true);
     if (found && !memo_.has_value()) found = Locate(position, source);
     if (!found) return std::unexpected(found.error());
-    UncountExpiry(*memo_);
+    old_due = CountedDueOf(*memo_, known);
   }
   recent_.Forget(position);
   if (damaged_at_ == position) damaged_at_.reset();
   const RecordHead after = HeadOf(image);
-  expiring_.Note(position, after, due, 1);
+  expiring_.Replace(position, memo_->head, old_due, after, due);
   const bool damaged = memo_->damaged && !IsHint(position);
   RecordHead before = memo_->head;
   const bool has_fine = leaves_.HasFine(position.slot);
@@ -273,8 +277,7 @@ void Layers::SetOpen(const Position& position, OpenRecord&& record) {
   const DueTimes due = DueOf(record.object);
   IndexNext(position, due);
   const OpenRecord& old = *open_.Find(position);
-  expiring_.Note(position, old.head(), DueOf(old.object), -1);
-  expiring_.Note(position, record.head(), due, 1);
+  expiring_.Replace(position, old.head(), DueOf(old.object), record.head(), due);
   leaves_.Replace(position, old.head(), record.head());
   open_.Set(position, std::move(record), true);
   recent_.Forget(position);
@@ -285,8 +288,7 @@ void Layers::SetLent(const Position& position, const Loan& loan, const RecordHea
   const RecordHead head = loan.record->head();
   const DueTimes due = DueOf(loan.record->object);
   IndexNext(position, due, &loan);
-  expiring_.Note(position, old, loan.due, -1);
-  expiring_.Note(position, head, due, 1);
+  expiring_.Replace(position, old, loan.due, head, due);
   leaves_.Replace(position, old, head);
   open_.SetLent(position, loan);
   recent_.Forget(position);

@@ -126,8 +126,10 @@ class Layers {
   const OpenRecord* FindAhead(const Position& position) const {
     return open_.AnyAhead() ? open_.FindAhead(position) : nullptr;
   }
-  void IndexNext(const Position& position, const DueTimes& next, const Loan* loan = nullptr);
-  void UncountExpiry(const Memo& old);
+  std::optional<DueTimes> IndexNext(const Position& position, const DueTimes& next,
+                                    const Loan* loan = nullptr);
+  // The due times with which `expiring_` has counted the record. `known` is from IndexNext.
+  DueTimes CountedDueOf(const Memo& old, const std::optional<DueTimes>& known) const;
   // Scan over the buffers and the tree. A record that is ahead shows an older image there.
   template <typename Visit>
   Result<void> ScanImages(const Position& first, const Position& last, const Visit& visit) const;
