@@ -19,6 +19,9 @@ class Boxed {
     return *this;
   }
 
+  // Makes a new value, and moves none.
+  T& emplace() { return *(value_ = std::make_unique<T>()); }
+
   explicit operator bool() const { return value_ != nullptr; }
   T& operator*() { return *value_; }
   const T& operator*() const { return *value_; }

@@ -13,6 +13,7 @@ void Writer::AppendLong(std::string_view bytes) {
 }
 
 void Writer::Flush() {
+  if (size_ == 0) return;
   out_->append(buffer_, size_);
   size_ = 0;
 }

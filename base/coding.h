@@ -49,6 +49,20 @@ void PutAppended(std::string* out, const Append& append) {
   std::memcpy(out->data() + begin, &length, sizeof(length));
 }
 
+// Like PutBytes, for a few bytes that `append` writes in place.
+template <typename Append>
+void PutBytesBy(std::string* out, const Append& append) {
+  const size_t at = out->size();
+  out->push_back('\0');
+  append(out);
+  const size_t length = out->size() - at - 1;
+  (*out)[at] = static_cast<char>(length);
+  if (length < 0x80) return;
+  std::string varint;
+  PutVarint(&varint, length);
+  out->replace(at, 1, varint);
+}
+
 // How many bytes PutVarint appends.
 inline size_t VarintLength(uint64_t value) {
   return (static_cast<size_t>(std::bit_width(value | 1)) + 6) / 7;

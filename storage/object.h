@@ -25,6 +25,8 @@
 
 namespace cartwheel {
 
+class SpareElements;
+
 enum class Kind : uint8_t { kValue = 0, kTombstone = 1 };
 
 // Two times decide whether a version is live. One is the reader's wall clock, which stands still
@@ -253,13 +255,15 @@ void EncodeContext(const CausalContext& context, std::string* out);
 Result<CausalContext> DecodeContext(std::string_view bytes);
 void EncodeObject(const Object& object, std::string* out);
 void EncodeObject(const Object& object, Rope* out);
-std::string EncodeWithoutElements(const Object& object);
+// Appends a varint length, and the object without its elements.
+void PutWithoutElements(const Object& object, std::string* out);
 Result<Object> DecodeObject(std::string_view bytes);
 // Decodes into an existing object. For malformed bytes, returns false and leaves it unspecified.
 // If `source` contains the bytes, large values share it.
 bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source = {});
 // For the object of an intact record: does not look at the single elements of a collection.
-bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source = {});
+bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source = {},
+                        SpareElements* spares = nullptr);
 // For an object that was encoded without its elements.
 bool DecodeHead(std::string_view bytes, Object* object);
 // Whether `next` replaces all of an intact encoded object, and shares no sibling with it. Their

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "storage/collection/chunks.h"
+#include "storage/collection/spare_elements.h"
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 #include "storage/object_outline.h"
@@ -281,7 +282,7 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
   WriteContext(context, ActorsOf(context, &room), &writer);
 }
 
-Result<CausalContext> DecodeContext(std::string_view bytes) {
+[[gnu::flatten, gnu::noinline]] Result<CausalContext> DecodeContext(std::string_view bytes) {
   Reader reader(bytes);
   ActorList actors;
   CausalContext context;
@@ -300,10 +301,8 @@ void EncodeObject(const Object& object, std::string* out) {
 
 void EncodeObject(const Object& object, Rope* out) { WriteObject(object, out->tail(), out); }
 
-std::string EncodeWithoutElements(const Object& object) {
-  std::string head;
-  WriteVersions(object, &head, nullptr);
-  return head;
+void PutWithoutElements(const Object& object, std::string* out) {
+  PutBytesBy(out, [&object](std::string* head) { WriteVersions(object, head, nullptr); });
 }
 
 void EncodeReplaces(const std::vector<Replaced>& replaces, const Boxed<Counter>& seen,
@@ -334,10 +333,11 @@ namespace {
 
 enum class Form : uint8_t { kUnchecked, kIntact, kHead };
 
-[[gnu::noinline]] bool ReadElements(Reader* reader, Form form, Object* object) {
+[[gnu::noinline]] bool ReadElements(Reader* reader, Form form, SpareElements* spares,
+                                    Object* object) {
   if (form == Form::kHead) return false;
-  object->elements = Elements();
-  Elements* const elements = &*object->elements;
+  if (spares != nullptr) object->elements = spares->Take();
+  Elements* const elements = object->elements ? &*object->elements : &object->elements.emplace();
   if (form == Form::kIntact) return elements->DecodeIntact(reader);
   if (!elements->Decode(reader, object->context)) return false;
   const ElementTable* const chunks = elements->Find(ElementKind::kChunk);
@@ -348,8 +348,8 @@ enum class Form : uint8_t { kUnchecked, kIntact, kHead };
 }
 
 // Every read and write decodes an object, so all but the rare forms are inlined.
-[[gnu::flatten]] bool Decode(std::string_view bytes, const Bytes* source, Form form,
-                             Object* object) {
+[[gnu::flatten]] bool Decode(std::string_view bytes, const Bytes* source, Form form, Object* object,
+                             SpareElements* spares = nullptr) {
   Reader reader(bytes);
   ActorList actors;
   if (!ReadContext(&reader, &actors, &object->context)) return false;
@@ -360,7 +360,7 @@ enum class Form : uint8_t { kUnchecked, kIntact, kHead };
     if (!ReadSibling(&reader, actors, source, &object->siblings.emplace_back())) return false;
   }
   const bool has_elements = !reader.done() || (form != Form::kHead && IsChunked(*object));
-  if (has_elements && !ReadElements(&reader, form, object)) return false;
+  if (has_elements && !ReadElements(&reader, form, spares, object)) return false;
   if (!reader.done()) return false;
   return *count == 1 ? IsInContext(object->context, object->siblings[0]) : AreSiblings(*object);
 }
@@ -371,8 +371,9 @@ bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source) {
   return Decode(bytes, &source, Form::kUnchecked, object);
 }
 
-bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source) {
-  return Decode(bytes, &source, Form::kIntact, object);
+bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source,
+                        SpareElements* spares) {
+  return Decode(bytes, &source, Form::kIntact, object, spares);
 }
 
 bool DecodeOutline(std::string_view bytes, Object* object) {

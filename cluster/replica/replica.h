@@ -40,6 +40,7 @@
 #include "cluster/replica/unreplaced.h"
 #include "cluster/replica/values_since_flush.h"
 #include "cluster/replica/versions.h"
+#include "storage/collection/spare_elements.h"
 #include "storage/engine.h"
 #include "storage/excerpt.h"
 
@@ -280,6 +281,8 @@ class Replica {
   void GiveBack(const KeyRef& key, TakenKey* taken, Object* object, bool keeps);
   // Stores an object whose changes are all in the open journal. `hash` is its VersionHash.
   uint64_t StoreEdited(const KeyRef& key, TakenKey* taken, Object* object, uint64_t hash);
+  // A taker leaves the elements of its object here when it is done.
+  SpareElements* spare_elements() { return &spare_elements_; }
   // Whether a cell of the key may be overwritten as bytes.
   bool WritesInPlace(const KeyRef& key) const;
   StoredBytes Overwrite(const KeyRef& key, TakenKey* taken, const CellWrite& write,
@@ -381,13 +384,6 @@ class Replica {
                       Object* object);
   // Call this before any version of the key is stored.
   void NoteStoring(const KeyRef& key, uint64_t hash);
-  // An edit on its way through the phases of a Runner (cluster/programs/in_place/runner.h).
-  struct Editing {
-    TakenKey taken;
-    Object object;
-    bool is_taken = false;
-    bool has_applied = false;
-  };
   void TakeFor(const EditOfKey& edit, Editing* editing);
   void Apply(const EditOfKey& edit, Editing* editing) const;
   Result<VersionHead> StoreOrMerge(const EditOfKey& edit, Editing* editing);
@@ -477,6 +473,7 @@ class Replica {
   SiblingWatch sibling_watch_{engine_, counters_, limits_.siblings_warn};
   std::string delta_;  // Minted::encoded
   std::vector<Editing> editing_;
+  SpareElements spare_elements_;
   TakenKey taken_;  // by the replica itself
   HintIndex hints_;
   Evicts evicts_ = Evicts::kNothing;

@@ -266,6 +266,7 @@ Result<VersionHead> Replica::StoreOrMerge(const EditOfKey& edit, Editing* editin
     stored = Merge(edit.key, edit.edit->Delta(), edit.view);
   }
   taken.journal.Reset(false, false);
+  spare_elements_.Keep(&editing->object.elements);
   editing->object = {};
   return stored;
 }
@@ -316,8 +317,10 @@ Result<uint64_t> Replica::StoreOwn(const KeyRef& key, std::string_view encoded, 
     if (object.elements) EmptyDead(&object, view);
     write->after = VersionHash(key.position, object);
   }
-  return Store(key, object, write->after, write->mark, *head, {},
-               has_journal ? &write->journal : nullptr);
+  const uint64_t sequence = Store(key, object, write->after, write->mark, *head, {},
+                                  has_journal ? &write->journal : nullptr);
+  spare_elements_.Keep(&object.elements);
+  return sequence;
 }
 
 Result<uint64_t> Replica::Merge(std::span<const EditOfKey> edits) {

@@ -153,7 +153,7 @@ size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, si
 [[gnu::noinline]] Result<void> Replica::Decode(const KeyRef& key, const RecordView& record,
                                                const VersionHead& head, Object* object) {
   const Bytes source = record.CountPieces() > 0 ? engine_->Share(key.place()) : Bytes();
-  if (!DecodeIntactObject(record.object, object, source)) {
+  if (!DecodeIntactObject(record.object, object, source, &spare_elements_)) {
     SetAside(key.place());
     return Damaged();
   }

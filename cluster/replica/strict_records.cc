@@ -70,6 +70,7 @@ bool StrictRecords::Apply(const KeyRef& key, const Edit& edit) {
     replica_->GiveBack(key, &taken, &editing_.object, taken.journal.is_open());
   }
   taken.journal.Reset(false, false);
+  replica_->spare_elements()->Keep(&editing_.object.elements);
   editing_.object = {};
   return editing_.has_applied || Apply(key, edit.head().after, [&edit](Object* object) {
            return TryMergeInto(object, edit.Delta());

@@ -60,7 +60,7 @@ class StrictRecords {
   const uint16_t slot_;
   StrictFindings* const findings_;
   uint64_t sequence_ = 0;
-  Replica::Editing editing_;
+  Editing editing_;
 };
 
 }  // namespace cartwheel

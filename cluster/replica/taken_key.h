@@ -56,4 +56,12 @@ struct EditOfKey {
   View view = {};
 };
 
+// An edit on its way through the phases of a Runner (cluster/programs/in_place/runner.h).
+struct Editing {
+  TakenKey taken;
+  Object object;
+  bool is_taken = false;
+  bool has_applied = false;
+};
+
 }  // namespace cartwheel

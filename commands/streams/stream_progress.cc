@@ -39,8 +39,11 @@ std::string StreamProgress::Encode() const {
   }
   std::string value;
   PutVarint(&value, entries_read_ ? *entries_read_ + 1 : 0);
-  actors.Encode(&value);
-  return value + reaches;
+  Writer out(&value);
+  actors.Encode(&out);
+  out.Raw(reaches);
+  out.Flush();
+  return value;
 }
 
 // An old reach stays unless the new one covers both its id and all the writes it had seen.

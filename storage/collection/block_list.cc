@@ -39,6 +39,9 @@ const Held* LastNotBehind(std::span<const Held> shelf, uint64_t order) {
 // The last node of the shelf that begins in time. `last` is the last one that may.
 [[gnu::noinline]] const Held* SearchEqualOrders(std::span<const Held> shelf, const Held* last,
                                                 const ElementKey& key) {
+  // Queues change at their ends.
+  if (const auto [rest, is_whole] = last->node->first_rest(); is_whole && rest <= key.rest)
+    return last;
   const auto begins_in_time = [&](const Held& below) { return BeginsInTime(below, shelf, key); };
   return std::partition_point(shelf.data() + 1, last + 1, begins_in_time) - 1;
 }
@@ -49,6 +52,12 @@ void VisitCovered(const Held& held, absl::FunctionRef<void(ElementBlock)> visit)
   for (const Held& below : node.shelf) {
     if (below.sums.covered > 0) VisitCovered(below, visit);
   }
+}
+
+void SummarizeBlock(ElementBlock block, Held* held) {
+  held->first_order = block.OrderAt(0);
+  held->elements = block.count();
+  held->bytes = block.bytes().size();
 }
 
 // The nodes of one level.
@@ -91,6 +100,7 @@ BlockList::Path<const Held> BlockList::PathTo(Spot spot) const {
 }
 
 [[gnu::noinline]] BlockList::Spot BlockList::After(Spot spot) const {
+  if (!has_shelves()) return end();
   const Path<const Held> path = PathTo(spot);
   for (size_t level = 0; level < height_; ++level) {
     if (++spot.on_shelf[level] < path[level + 1]->node->shelf.size()) return spot;
@@ -247,6 +257,25 @@ std::array<BlockList::Unshared, 2> BlockList::Compare(const BlockList& a, const 
   Splice(path, last, std::move(fresh), true);
 }
 
+bool BlockList::IsReusable() const {
+  const BlockNode* const node = root_.node.get();
+  return !has_shelves() && root_.node.use_count() == 1 && node->IsPlain() &&
+         node->cache == nullptr && node->block.capacity() <= 2 * ElementBlock::kMostBytes &&
+         shape_ == BlockShape();
+}
+
+void BlockList::Assign(std::string_view block, size_t most_bytes) {
+  if (empty() || root_.node->block.capacity() < most_bytes) {
+    std::string bytes;
+    bytes.reserve(most_bytes);
+    root_ = {};
+    return Append(std::move(bytes.append(block)));
+  }
+  root_.node->block.clear();
+  root_.node->block.append(block);
+  SummarizeBlock(ElementBlock(block), &root_);
+}
+
 [[gnu::noinline]] void BlockList::Replace(Spot spot, std::span<std::string> blocks) {
   Several fresh;
   for (std::string& block : blocks) {
@@ -366,9 +395,7 @@ void BlockList::SummarizeEdit(const Path<Held>& path, const ElementSums& change,
   const BlockNode& node = *held->node;
   held->allocated = AllocatedForShared(sizeof(BlockNode));
   if (node.shelf.empty()) {
-    held->first_order = ElementBlock(node.block).OrderAt(0);
-    held->elements = ElementBlock(node.block).count();
-    held->bytes = node.block.size();
+    SummarizeBlock(ElementBlock(node.block), held);
     held->allocated += AllocatedBy(node.block);
     return;
   }

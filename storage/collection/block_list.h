@@ -90,6 +90,11 @@ class BlockList {
   static std::array<Unshared, 2> Compare(const BlockList& a, const BlockList& b);
 
   void Append(std::string block);
+  // Whether the list is one small block that nothing else uses.
+  bool IsReusable() const;
+  // Makes a copy of the block the only one, with room for `most_bytes`. The list is empty, or
+  // reusable.
+  void Assign(std::string_view block, size_t most_bytes);
   // Replaces one block by any number of them. Leaves out the empty ones.
   void Replace(Spot spot, std::span<std::string> blocks);
   // Calls edit(std::string*), which must leave an element in the block, and at most `most_bytes`.

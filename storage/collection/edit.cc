@@ -3,25 +3,11 @@
 #include <algorithm>
 #include <array>
 
+#include "base/check.h"
+
 namespace cartwheel {
-namespace {
-
-// The element has one entry. Its actor follows the count and the flags (element.h).
-void WriteWithFirstActor(const PackedElement& element, Writer* out) {
-  constexpr size_t kActorAt = 2;
-  if (element.data.empty() || element.data[kActorAt] == 0) return WriteChange(element, out);
-  Reader rest(element.data.substr(kActorAt));
-  rest.Varint();
-  std::string data(element.data.substr(0, kActorAt));
-  data.append(1, '\0').append(rest.rest());
-  WriteChange({element.key, data}, out);
-}
-
-}  // namespace
 
 [[gnu::flatten]] void Edit::Encode(const Head& head, const Journal& journal, std::string* out) {
-  std::string seen;
-  EncodeContext(journal.seen(), &seen);
   Writer writer(out);
   writer.Raw(kEditMagic);
   writer.Fixed64(head.before);
@@ -31,16 +17,26 @@ void WriteWithFirstActor(const PackedElement& element, Writer* out) {
   writer.Fixed64(head.dots.actor.birth);
   writer.Varint(head.dots.first);
   writer.Varint(head.dots.last - head.dots.first);
-  writer.Bytes(seen);
+  writer.Flush();
+  PutBytesBy(out, [&](std::string* seen) { EncodeContext(journal.seen(), seen); });
+  std::string room;
   for (size_t i = 0; i < journal.size(); ++i) {
     const Journal::Step step = journal[i];
-    Reader change(step.change);
+    Reader in(step.change);
+    PackedElement change = ReadChange(&in);
+    if (!change.data.empty()) change.data = WithActor(change.data, 0, &room);
     writer.Byte(static_cast<uint8_t>(step.kind));
-    WriteWithFirstActor(ReadChange(&change), &writer);
+    WriteChange(change, &writer);
   }
 }
 
-bool Edit::Decode(std::string_view bytes) {
+ActorIndex Edit::Minter() const {
+  ActorIndex actors;
+  actors.Note(head_.dots.actor);
+  return actors;
+}
+
+[[gnu::flatten]] bool Edit::Decode(std::string_view bytes) {
   Reader in(bytes);
   if (in.Raw(kEditMagic.size()) != kEditMagic) return false;
   head_ = {in.Fixed64(), in.Fixed64(), in.Fixed64(), {{in.Fixed64(), in.Fixed64()}, in.Varint()}};
@@ -55,42 +51,46 @@ bool Edit::Decode(std::string_view bytes) {
   if (dots.first != seen_.HighestCounter(dots.actor) + 1) return false;
   // A change takes more bytes than this, and most events change one element.
   changes_.reserve(std::min<uint64_t>(more + 1, in.rest().size() / sizeof(uint64_t)));
-  ActorIndex actors;
-  actors.Note(dots.actor);
+  const ActorIndex actors = Minter();
+  Element element;
   while (!in.done()) {
-    if (!DecodeChange(&in, actors)) return false;
+    if (!DecodeChange(&in, actors, &element)) return false;
   }
   return true;
 }
 
-bool Edit::DecodeChange(Reader* in, const ActorIndex& actors) {
+bool Edit::DecodeChange(Reader* in, const ActorIndex& actors, Element* element) {
   const auto kind = static_cast<ElementKind>(in->Byte());
   const PackedElement packed = ReadChange(in);
   if (!in->ok() || kind > kLastElementKind || kind == ElementKind::kChunk ||
       !IsKeyOf(kind, packed.key))
     return false;
-  Change& change = changes_.emplace_back();
-  change.kind = kind;
-  change.key = packed.key;
-  if (packed.data.empty()) return true;
-  const Element& element = change.element;
-  if (!DecodeElement(packed.data, actors, &change.element)) return false;
-  if (element.entries.size() != 1 || !element.cover.empty()) return false;
-  const Entry& entry = element.entries.front();
+  if (packed.data.empty()) {
+    changes_.push_back({kind, packed.key, {}});
+    return true;
+  }
+  if (!DecodeElement(packed.data, actors, element)) return false;
+  if (element->entries.size() != 1 || !element->cover.empty()) return false;
+  changes_.push_back({kind, packed.key, FactsOf(kind, packed.key, *element, packed.data)});
+  const Entry& entry = element->entries.front();
   return entry.dot.counter >= head_.dots.first && entry.dot.counter <= head_.dots.last &&
          entry.time == head_.time && IsEntryOf(kind, entry);
 }
 
 bool Edit::HasValue() const {
   return std::ranges::any_of(changes_, [](const Change& change) {
-    return change.kind != ElementKind::kExpiry && !change.element.IsBare();
+    return change.kind != ElementKind::kExpiry && !change.element.is_bare;
   });
 }
 
 Object Edit::Delta() const {
   Elements sent;
+  const ActorIndex actors = Minter();
   for (const Change& change : changes_) {
-    sent.Set(change.kind, change.key, {change.element.entries, seen_});
+    Element element;
+    if (change.element.exists()) CHECK(DecodeElement(change.element.data, actors, &element));
+    element.cover = seen_;
+    sent.Set(change.kind, change.key, element);
   }
   sent.NoteTime(head_.time);
   Object delta;
@@ -108,22 +108,28 @@ void Edit::LookAhead(const Elements& elements, size_t first) const {
   blocks->LookAhead(std::span(orders).first(count));
 }
 
+[[gnu::flatten, gnu::noinline]] bool Edit::ApplyChanges(Elements* elements,
+                                                        Journal* journal) const {
+  std::string room;
+  for (size_t index = 0; index < changes_.size(); ++index) {
+    if (index % BlockList::kMostLookedAhead == 0) LookAhead(*elements, index);
+    auto [kind, key, next] = changes_[index];
+    const Elements::Sought old = elements->Seek(kind, key, {});
+    if (!journal->Takes(*elements, kind, !old.data.empty(), next.exists())) return false;
+    if (next.exists())
+      next.data = WithActor(next.data, elements->NumberOf(head_.dots.actor), &room);
+    elements->Set(kind, key, old, next, journal);
+  }
+  return true;
+}
+
 bool Edit::Apply(Object* object, Journal* journal) const {
   const Dot first{head_.dots.actor, head_.dots.first};
   if (object->context != seen_ || !journal->Begin(*object, first)) return false;
   const Journal::Mark begin = journal->SetMark(*object, first.counter);
-  if (!object->elements) object->elements = Elements();
-  Elements& elements = *object->elements;
-  const auto apply = [&](const Change& change) {
-    const auto index = static_cast<size_t>(&change - changes_.data());
-    if (index % BlockList::kMostLookedAhead == 0) LookAhead(elements, index);
-    const Elements::Located old = elements.Locate(change.kind, change.key);
-    if (!journal->Takes(*object, old, change.element)) return false;
-    elements.Set(old, change.element, journal);
-    return true;
-  };
+  Elements& elements = object->elements ? *object->elements : object->elements.emplace();
   bool has_all = false;
-  (void)RunInterruptible([&] { has_all = std::ranges::all_of(changes_, apply); });
+  (void)RunInterruptible([&] { has_all = ApplyChanges(&elements, journal); });
   if (!has_all || elements.empty()) {
     journal->Rollback(begin, object);
     return false;

@@ -50,15 +50,18 @@ class Edit {
   struct Change {
     ElementKind kind;
     ElementKey key;
-    Element element = {};
+    ElementFacts element;
   };
 
   void LookAhead(const Elements& elements, size_t first) const;
-  bool DecodeChange(Reader* in, const ActorIndex& actors);
+  ActorIndex Minter() const;
+  // `element` is room for the check.
+  bool DecodeChange(Reader* in, const ActorIndex& actors, Element* element);
+  bool ApplyChanges(Elements* elements, Journal* journal) const;
 
   Head head_;
   CausalContext seen_;
-  absl::InlinedVector<Change, 1> changes_;
+  absl::InlinedVector<Change, 4> changes_;
 };
 
 }  // namespace cartwheel

@@ -4,10 +4,13 @@
 #include <array>
 #include <bit>
 #include <cmath>
+#include <span>
 #include <utility>
 
+#include "base/allocated.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "storage/collection/deadlines.h"
 #include "storage/collection/value_start.h"
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
@@ -165,6 +168,19 @@ class LoneReader {
   size_t at_;
 };
 
+[[gnu::noinline]] bool AreDistinct(std::span<const Actor> actors) {
+  absl::InlinedVector<Actor, 8> sorted(actors.begin(), actors.end());
+  std::ranges::sort(sorted);
+  return std::ranges::adjacent_find(sorted) == sorted.end();
+}
+
+[[gnu::noinline]] ElementFacts FactsOfDecoded(ElementKind kind, const ElementKey& key,
+                                              std::string_view data, const ActorIndex& actors) {
+  Element element;
+  CHECK(DecodeElement(data, actors, &element));
+  return FactsOf(kind, key, element, data);
+}
+
 }  // namespace
 
 uint64_t Entry::base() const { return counter ? counter->base : DotHash(dot); }
@@ -194,12 +210,15 @@ size_t ActorIndex::Note(const Actor& actor) {
   return actors_.size() - 1;
 }
 
-void ActorIndex::Encode(std::string* out) const {
-  Writer writer(out);
-  writer.Varint(actors_.size());
+size_t ActorIndex::Allocated() const {
+  return size() > 1 ? AllocatedFor(size() * sizeof(Actor)) : 0;
+}
+
+void ActorIndex::Encode(Writer* out) const {
+  out->Varint(actors_.size());
   for (const Actor& actor : actors_) {
-    writer.Fixed64(actor.node);
-    writer.Fixed64(actor.birth);
+    out->Fixed64(actor.node);
+    out->Fixed64(actor.birth);
   }
 }
 
@@ -211,10 +230,7 @@ bool ActorIndex::Decode(Reader* reader) {
     const uint64_t node = reader->Fixed64();
     actors_.push_back({node, reader->Fixed64()});
   }
-  if (*count < 2) return true;
-  std::vector<Actor> sorted = actors_;
-  std::sort(sorted.begin(), sorted.end());
-  return std::adjacent_find(sorted.begin(), sorted.end()) == sorted.end();
+  return *count < 2 || AreDistinct(actors_);
 }
 
 ElementKey KeyOf(ElementKind kind, std::string_view name) {
@@ -376,6 +392,50 @@ uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& ele
   }
   if (count % 2 == 0) return reader.done();
   return DecodeRuns(&reader, actors, &element->cover) && reader.done() && !element->cover.empty();
+}
+
+std::string_view WithActor(std::string_view bytes, size_t number, std::string* room) {
+  constexpr size_t kActorAt = 2;  // behind the count and the flags
+  Reader rest(bytes.substr(kActorAt));
+  if (rest.Varint() == number) return bytes;
+  PutVarint(&room->assign(bytes.substr(0, kActorAt)), number);
+  return room->append(rest.rest());
+}
+
+[[gnu::flatten, gnu::noinline]] ElementFacts FactsOf(ElementKind kind, const ElementKey& key,
+                                                     const Element& element,
+                                                     std::string_view data) {
+  ElementFacts facts{.data = data,
+                     .hash = ElementHash(kind, key, element),
+                     .deadline_ms = DeadlineOf(element),
+                     .is_bare = element.IsBare(),
+                     .has_cover = !element.cover.empty()};
+  for (const Entry& entry : element.entries) {
+    facts.earliest = std::min(facts.earliest, entry.time);
+    facts.latest = std::max(facts.latest, entry.time);
+    facts.expires = facts.expires || entry.expires_at_ms != 0;
+  }
+  return facts;
+}
+
+[[gnu::flatten, gnu::noinline]] ElementFacts FactsOf(ElementKind kind, const ElementKey& key,
+                                                     std::string_view data,
+                                                     const ActorIndex& actors) {
+  if (data.empty()) return {};
+  const bool is_lone = data.size() > kLeastEntryBytes && data[0] == 2;
+  if (!is_lone || (data[1] & (kHasDeadline | kIsTombstone)) != 0 || kind == ElementKind::kChunk)
+    return FactsOfDecoded(kind, key, data, actors);
+  LoneReader reader(data, 2);
+  const uint64_t actor = reader.SmallVarint();
+  CHECK(actor < actors.size());
+  const Dot dot{actors[actor], reader.Varint()};
+  const uint64_t time = reader.Fixed64();
+  return {.data = data,
+          .hash = DotHash(dot),
+          .earliest = time,
+          .latest = time,
+          .is_bare = false,
+          .expires = (data[1] & kExpires) != 0};
 }
 
 bool MayHaveCounter(std::string_view bytes) {

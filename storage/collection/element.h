@@ -118,13 +118,14 @@ class ActorIndex {
   size_t Note(const Actor& actor);
   // Forgets the actors from that number on.
   void Shorten(size_t size) { actors_.resize(size); }
+  size_t Allocated() const;
 
-  void Encode(std::string* out) const;
+  void Encode(Writer* out) const;
   bool Decode(Reader* reader);
   bool operator==(const ActorIndex&) const = default;
 
  private:
-  std::vector<Actor> actors_;
+  absl::InlinedVector<Actor, 1> actors_;
 };
 
 // Sorts by the name's hash, or by an identifier of 8 bytes or more. The key is a view of the name.
@@ -168,6 +169,32 @@ uint64_t ContextHash(const CausalContext& context, uint64_t seed);
 void EncodeElement(const Element& element, ActorIndex* actors, std::string* out);
 // Accepts only EncodeElement's form. The values are views of the bytes.
 bool DecodeElement(std::string_view bytes, const ActorIndex& actors, Element* element);
+
+// The bytes of an element with one entry, whose actor gets another number. Returns `bytes` if it
+// has that number already, or else a view of `room`.
+std::string_view WithActor(std::string_view bytes, size_t number, std::string* room);
+
+// An element's bytes, and all that its collection keeps account of. So a change of a collection
+// needs no decoded element.
+struct ElementFacts {
+  std::string_view data = {};      // empty: no element
+  uint64_t hash = 0;               // ElementHash
+  uint64_t earliest = UINT64_MAX;  // of the entries' times
+  uint64_t latest = 0;
+  int64_t deadline_ms = 0;  // as DeadlineOf
+  bool is_bare = true;
+  bool has_cover = false;
+  bool expires = false;  // an entry has noted an expiry
+
+  bool exists() const { return !data.empty(); }
+  bool operator==(const ElementFacts&) const = default;
+};
+// `data` is the encoded element.
+ElementFacts FactsOf(ElementKind kind, const ElementKey& key, const Element& element,
+                     std::string_view data);
+// The same from intact bytes, which may be empty. It decodes only unusual elements.
+ElementFacts FactsOf(ElementKind kind, const ElementKey& key, std::string_view data,
+                     const ActorIndex& actors);
 
 // The usual element, read where it lies. It has one entry, and no cover.
 struct LoneEntry {

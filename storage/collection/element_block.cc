@@ -69,7 +69,10 @@ size_t ElementBlock::LowerBound(const ElementKey& key) const {
   size_t from = FirstOfOrder(key.order);
   if (from == to || OrderAt(from) != key.order || key.rest <= At(from).key.rest) return from;
   // Queues change at their ends, where many elements have one order.
-  if (OrderAt(to - 1) == key.order && At(to - 1).key.rest < key.rest) return to;
+  if (OrderAt(to - 1) == key.order) {
+    const auto to_last = key.rest <=> At(to - 1).key.rest;
+    if (to_last >= 0) return to_last == 0 ? to - 1 : to;
+  }
   while (from < to) {
     const size_t middle = (from + to) / 2;
     const bool before = OrderAt(middle) == key.order && At(middle).key.rest < key.rest;

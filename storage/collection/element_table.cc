@@ -132,6 +132,7 @@ ElementTable::Place ElementTable::LowerBoundIn(BlockList::Spot spot, const Eleme
 
 [[gnu::flatten, gnu::noinline]] ElementTable::Place ElementTable::Find(
     const ElementKey& key) const {
+  if (!blocks_.has_shelves()) return empty() ? Place() : LowerBoundIn({}, key);
   const BlockNode* node = nullptr;
   const auto spot = blocks_.Search(key, &node);
   if (!spot) return {};
@@ -307,30 +308,36 @@ bool ElementTable::IsAt(Place place, const ElementKey& key) const {
   });
 }
 
-[[gnu::flatten, gnu::noinline]] void ElementTable::Encode(std::string* out) const {
+void ElementTable::Encode(Writer* out) const {
   if (!empty() && !blocks_.has_shelves()) {
-    PutVarint(out, 1);
-    return PutBytes(out, blocks_[{}].bytes());
+    out->Varint(1);
+    return out->Bytes(blocks_[{}].bytes());
   }
-  PutVarint(out, blocks_.CountBlocks());
+  out->Varint(blocks_.CountBlocks());
   for (BlockList::Spot spot; spot != blocks_.end(); spot = blocks_.After(spot)) {
-    PutBytes(out, blocks_[spot].bytes());
+    out->Bytes(blocks_[spot].bytes());
   }
 }
 
-bool ElementTable::Read(Reader* reader, bool checks) {
+bool ElementTable::DecodeIntact(Reader* reader) {
   const uint64_t count = reader->Varint();
+  if (count != 1) return ReadBlocks(reader, count, false);
+  const ElementBlock block(reader->Bytes());
+  if (!reader->ok()) return false;
+  // A program decodes a small collection, and often adds an element. That should copy nothing.
+  constexpr size_t kRoomBytes = 128;
+  blocks_.Assign(block.bytes(), block.bytes().size() + (block.count() > 1 ? kRoomBytes : 0));
+  return true;
+}
+
+[[gnu::noinline]] bool ElementTable::ReadBlocks(Reader* reader, uint64_t count, bool checks) {
   if (count > reader->rest().size()) return false;
+  blocks_ = BlockList(blocks_.shape());
   for (uint64_t i = 0; i < count; ++i) {
     const ElementBlock block(reader->Bytes());
     if (!reader->ok() || (checks && !block.IsSound())) return false;
     if (checks && i > 0 && At(Before(end())).key >= block.At(0).key) return false;
-    // A program decodes a small collection, and often adds an element. That should copy nothing.
-    constexpr size_t kRoomBytes = 128;
-    const bool gets_room = !checks && count == 1 && block.count() > 1;
-    std::string bytes;
-    bytes.reserve(block.bytes().size() + (gets_room ? kRoomBytes : 0));
-    blocks_.Append(std::move(bytes.append(block.bytes())));
+    blocks_.Append(std::string(block.bytes()));
   }
   return reader->ok();
 }

@@ -84,12 +84,12 @@ class ElementTable {
   bool Erase(const ElementKey& key, PageFile* file = nullptr);
   void EraseAt(Place place, PageFile* file = nullptr);
 
-  void Encode(std::string* out) const;
+  void Encode(Writer* out) const;
   // Decodes into an empty table. Accepts only Encode's form, and checks all but `data`.
-  bool Decode(Reader* reader) { return Read(reader, true); }
+  bool Decode(Reader* reader) { return ReadBlocks(reader, reader->Varint(), true); }
   // For bytes that this node has written and that are intact. It costs the same for any number of
-  // elements in a block.
-  bool DecodeIntact(Reader* reader) { return Read(reader, false); }
+  // elements in a block. The table is empty, or its blocks are reusable.
+  bool DecodeIntact(Reader* reader);
 
   // Appends the changes that turn `old` into this table. It skips the blocks that the two share.
   // Gives up and returns false once `out` has more than `most` bytes.
@@ -107,7 +107,7 @@ class ElementTable {
  private:
   size_t most_block_bytes() const { return blocks_.shape().block_bytes; }
   Place LowerBoundIn(BlockList::Spot spot, const ElementKey& key) const;
-  bool Read(Reader* reader, bool checks);
+  bool ReadBlocks(Reader* reader, uint64_t count, bool checks);
   void Exchange(BlockList::Spot spot, std::string fresh) { blocks_.Replace(spot, {&fresh, 1}); }
   // Calls change(), which may add and remove nodes.
   void Restructure(PageFile* file, absl::FunctionRef<void()> change);

@@ -6,7 +6,6 @@
 #include "base/allocated.h"
 #include "base/check.h"
 #include "storage/collection/deadlines.h"
-#include "storage/collection/derived_places.h"
 #include "storage/collection/element_number.h"
 #include "storage/collection/journal.h"
 #include "storage/collection/page_cache.h"
@@ -21,7 +20,16 @@ constexpr uint64_t kSiblingCoverSeed = 0xe4;
 constexpr uint8_t kMayHaveStrays = 1;
 constexpr uint8_t kMayExpire = 2;
 constexpr uint8_t kHasDeadlines = 4;
-constexpr size_t kUsualElementBytes = 127;
+constexpr std::string_view kNoCovers{"\0\0", 2};  // two empty lists of runs
+
+// The covers may have actors that the entries lack.
+[[gnu::noinline]] void EncodeActorsWithCovers(const Elements& elements, Writer* out,
+                                              std::string* covers) {
+  ActorIndex actors = elements.actors();
+  EncodeRuns(elements.cover, &actors, covers);
+  EncodeRuns(elements.sibling_cover, &actors, covers);
+  actors.Encode(out);
+}
 
 }  // namespace
 
@@ -116,26 +124,6 @@ Element Elements::At(ElementKind kind, ElementTable::Place place) const {
   return located;
 }
 
-void Elements::Note(Group* group, const ElementKey& key, const Element& element) {
-  sum_ += ElementHash(group->kind, key, element);
-  group->bare += element.IsBare() ? 1 : 0;
-  if (!element.cover.empty()) {
-    ++covered_;
-    covers_.Join(element.cover);
-  }
-  for (const Entry& entry : element.entries) {
-    earliest_ = std::min(earliest_, entry.time);
-    latest_ = std::max(latest_, entry.time);
-    expires_ = expires_ || entry.expires_at_ms != 0;
-  }
-}
-
-void Elements::Forget(Group* group, const ElementKey& key, const Element& element) {
-  sum_ -= ElementHash(group->kind, key, element);
-  group->bare -= element.IsBare() ? 1 : 0;
-  if (!element.cover.empty() && --covered_ == 0) covers_.Clear();
-}
-
 void Elements::VisitBlock(ElementKind kind, ElementBlock block, Visitor visit) const {
   Element element;
   for (size_t index = 0; index < block.count(); ++index) {
@@ -172,68 +160,6 @@ void Elements::AddGroup(Group&& group) {
   groups_.push_back(std::move(group));
 }
 
-[[gnu::flatten, gnu::noinline]] void Elements::Set(const Located& old, const Element& element,
-                                                   Journal* journal) {
-  if (element.empty() && old.element.empty()) return;
-  std::string own;
-  std::string* const data = journal != nullptr ? journal->room() : &own;
-  data->clear();
-  if (!element.empty()) {
-    if (journal == nullptr) own.reserve(kUsualElementBytes);
-    EncodeElement(element, &actors_, data);
-  }
-  if (journal == nullptr) return Store(old, element, *data, nullptr);
-  if (file_ != nullptr && file_->MayBeCold()) ReadDerivedPlaces(*this, old, element);
-  journal->Note(old.kind, old.key, old.data, *data);
-  Store(old, element, *data, journal->file());
-}
-
-[[gnu::noinline]] void Elements::Restore(ElementKind kind, const ElementKey& key,
-                                         std::string_view data, PageFile* file) {
-  Element element;
-  if (!data.empty()) Read(data, &element);
-  const Located now = Locate(kind, key);
-  // An interruption may have left the element without its place in a derived order.
-  if (now.data == data && kind == ElementKind::kSortedSet) MoveScore(key.rest, {}, element, file);
-  if (now.data == data && kind == ElementKind::kHash) MoveDeadline(key.rest, {}, element, file);
-  Store(now, element, data, file);
-}
-
-void Elements::Restore(const Summary& summary) {
-  sum_ = summary.sum;
-  earliest_ = summary.earliest;
-  latest_ = summary.latest;
-  actors_.Shorten(summary.actors);
-  expires_ = summary.expires;
-}
-
-void Elements::Store(const Located& old, const Element& element, std::string_view data,
-                     PageFile* file) {
-  const auto& [kind, key, found_at, before, old_data] = old;
-  Group* group = FindGroup(kind);
-  if (group == nullptr) {
-    if (element.empty()) return;
-    const auto behind = std::find_if(groups_.begin(), groups_.end(),
-                                     [&old](const Group& other) { return other.kind > old.kind; });
-    group = &*groups_.insert(behind, {.kind = kind, .table = ElementTable({}, shape_)});
-  }
-  const bool exists = !before.empty();
-  // No page may interrupt the change of the table once a derived order has changed.
-  const bool must_read = found_at.index == ElementTable::kUnread && !element.empty();
-  const auto place = must_read ? group->table.ReadyFor(found_at, {key, data}) : found_at;
-  if (exists) Forget(group, key, before);
-  if (kind == ElementKind::kSortedSet) MoveScore(key.rest, before, element, file);
-  if (kind == ElementKind::kHash && (deadlines_ || DeadlineOf(element) != 0))
-    MoveDeadline(key.rest, before, element, file);
-  if (element.empty()) {
-    if (exists) group->table.EraseAt(place, file);
-    if (group->table.empty()) groups_.erase(groups_.begin() + (group - groups_.data()));
-    return;
-  }
-  Note(group, key, element);
-  group->table.PutAt(place, key, data, file);
-}
-
 uint64_t Elements::Hash() const {
   if (cover.empty() && sibling_cover.empty()) return sum_;
   return sum_ + ContextHash(cover, kCoverSeed) + ContextHash(sibling_cover, kSiblingCoverSeed);
@@ -246,14 +172,15 @@ size_t Elements::size() const {
 }
 
 size_t Elements::ByteSize() const {
-  size_t bytes = sizeof(Elements) + actors_.size() * sizeof(Actor) +
+  constexpr size_t kElementsBytes = 296;  // fixed, because offers carry this size
+  size_t bytes = kElementsBytes + actors_.size() * sizeof(Actor) +
                  (cover.size() + sibling_cover.size()) * sizeof(DotRun);
   for (const Group& group : groups_) bytes += sizeof(Group) + group.table.byte_size();
   return bytes;
 }
 
 size_t Elements::Allocated() const {
-  size_t bytes = AllocatedFor(sizeof(Elements)) + AllocatedFor(actors_.size() * sizeof(Actor)) +
+  size_t bytes = AllocatedFor(sizeof(Elements)) + actors_.Allocated() +
                  (cover.size() + sibling_cover.size() + covers_.size()) * sizeof(DotRun) +
                  AllocatedBy(groups_);
   for (const Group& group : groups_) bytes += group.table.allocated();
@@ -263,40 +190,36 @@ size_t Elements::Allocated() const {
   return bytes;
 }
 
-[[gnu::flatten, gnu::noinline]] void Elements::EncodeHead(std::string* out) const {
-  std::string covers(2, '\0');
-  if (cover.empty() && sibling_cover.empty()) {
-    actors_.Encode(out);
-  } else {
-    // The covers may have actors that the entries lack.
-    ActorIndex actors = actors_;
-    covers.clear();
-    EncodeRuns(cover, &actors, &covers);
-    EncodeRuns(sibling_cover, &actors, &covers);
-    actors.Encode(out);
-  }
-  Writer writer(out);
-  writer.Fixed64(sum_);
-  writer.Fixed64(latest_);
-  writer.Varint(latest_ - std::min(earliest_, latest_));
-  writer.Byte((strays_ ? kMayHaveStrays : 0) | (expires_ ? kMayExpire : 0) |
-              (deadlines_ ? kHasDeadlines : 0));
-  if (deadlines_) writer.Varint(static_cast<uint64_t>(FirstDeadline()));
-  writer.Varint(covered_);
-  writer.Raw(covers);
+[[gnu::flatten, gnu::noinline]] void Elements::EncodeHead(Writer* out) const {
+  const bool has_covers = !cover.empty() || !sibling_cover.empty();
+  std::string covers;
+  has_covers ? EncodeActorsWithCovers(*this, out, &covers) : actors_.Encode(out);
+  out->Fixed64(sum_);
+  out->Fixed64(latest_);
+  out->Varint(latest_ - std::min(earliest_, latest_));
+  out->Byte((strays_ ? kMayHaveStrays : 0) | (expires_ ? kMayExpire : 0) |
+            (deadlines_ ? kHasDeadlines : 0));
+  if (deadlines_) out->Varint(static_cast<uint64_t>(FirstDeadline()));
+  out->Varint(covered_);
+  has_covers ? out->Raw(covers) : out->Raw(kNoCovers);
 }
 
-[[gnu::noinline]] void Elements::Encode(std::string* out) const {
-  EncodeHead(out);
-  for (const Group& group : groups_) {
-    out->push_back(static_cast<char>(group.kind));
-    PutVarint(out, group.bare);
-    if (!RunInterruptible([&] { group.table.Encode(out); })) return;
-  }
+[[gnu::flatten, gnu::noinline]] void Elements::Encode(std::string* out) const {
+  Writer writer(out);
+  EncodeHead(&writer);
+  (void)RunInterruptible([&] {
+    for (const Group& group : groups_) {
+      writer.Byte(static_cast<uint8_t>(group.kind));
+      writer.Varint(group.bare);
+      group.table.Encode(&writer);
+    }
+  });
 }
 
 bool Elements::EncodeChanges(const Elements& old, size_t most, std::string* out) const {
-  EncodeHead(out);
+  Writer writer(out);
+  EncodeHead(&writer);
+  writer.Flush();
   const ElementTable nothing;
   for (const Group& group : groups_) {
     out->push_back(static_cast<char>(group.kind));
@@ -311,8 +234,8 @@ bool Elements::EncodeChanges(const Elements& old, size_t most, std::string* out)
 }
 
 void Elements::EncodeChanges(const Journal& journal, std::string* out) const {
-  EncodeHead(out);
   Writer writer(out);
+  EncodeHead(&writer);
   for (const Group& group : groups_) {
     writer.Byte(static_cast<uint8_t>(group.kind));
     writer.Varint(group.bare);
@@ -342,8 +265,8 @@ bool Elements::DecodeChanges(Reader* reader, const Elements& old) {
       if (!was.empty()) old.Read(was, &before);
       if (!is.empty()) Read(is, &after);
       if (covered_ > 0) covers_.Join(after.cover);
-      if (has_scores) MoveScore(key.rest, before, after);
-      if (kind == ElementKind::kHash) MoveDeadline(key.rest, before, after);
+      if (has_scores) MoveScore(key.rest, old, was, is);
+      if (kind == ElementKind::kHash) MoveDeadline(key.rest, DeadlineOf(before), DeadlineOf(after));
     };
     if (!table.ApplyChanges(reader, observe) || table.empty()) return false;
   }
@@ -351,10 +274,10 @@ bool Elements::DecodeChanges(Reader* reader, const Elements& old) {
 }
 
 void Elements::EncodeWholeHead(std::string* out) const {
-  EncodeHead(out);
-  std::string covers;
-  EncodeContext(covers_, &covers);
-  PutBytes(out, covers);
+  Writer writer(out);
+  EncodeHead(&writer);
+  writer.Flush();
+  PutBytesBy(out, [this](std::string* covers) { EncodeContext(covers_, covers); });
 }
 
 bool Elements::DecodeWholeHead(Reader* reader, int64_t* first_deadline_ms) {
@@ -364,7 +287,8 @@ bool Elements::DecodeWholeHead(Reader* reader, int64_t* first_deadline_ms) {
   return covers.has_value();
 }
 
-[[gnu::noinline]] bool Elements::DecodeHead(Reader* reader, int64_t* first_deadline_ms) {
+[[gnu::flatten, gnu::noinline]] bool Elements::DecodeHead(Reader* reader,
+                                                          int64_t* first_deadline_ms) {
   if (!actors_.Decode(reader)) return false;
   sum_ = reader->Fixed64();
   latest_ = reader->Fixed64();
@@ -379,9 +303,11 @@ bool Elements::DecodeWholeHead(Reader* reader, int64_t* first_deadline_ms) {
     if (first_deadline_ms != nullptr) *first_deadline_ms = first_ms;
   }
   covered_ = reader->Varint();
-  return latest_ <= kLatestTime && age <= latest_ &&
-         flags <= (kMayHaveStrays | kMayExpire | kHasDeadlines) &&
-         DecodeRuns(reader, actors_, &cover) && DecodeRuns(reader, actors_, &sibling_cover);
+  if (latest_ > kLatestTime || age > latest_ ||
+      flags > (kMayHaveStrays | kMayExpire | kHasDeadlines))
+    return false;
+  if (reader->rest().starts_with(kNoCovers)) return !reader->Raw(kNoCovers.size()).empty();
+  return DecodeRuns(reader, actors_, &cover) && DecodeRuns(reader, actors_, &sibling_cover);
 }
 
 Elements::Ends Elements::EndsOf(std::string_view encoded) {
@@ -407,14 +333,48 @@ std::string_view Elements::ExpiryIn(const Ends& ends) {
   return block.IsSound() ? block.At(0).data : std::string_view();
 }
 
+bool Elements::Recycle() {
+  const auto is_reusable = [](const Group& group) { return group.table.blocks().IsReusable(); };
+  if (file_ != nullptr || deadlines_ || !CoversNothing() || shape_ != BlockShape() ||
+      groups_.size() > 2 || !std::ranges::all_of(groups_, is_reusable))
+    return false;
+  actors_.Shorten(0);
+  covers_.Clear();
+  lone_expiry_ = {};
+  scores_.use_count() == 1 ? scores_->reset() : scores_.reset();
+  return true;
+}
+
+// The small block of an expiry and the larger one of a value never change places.
+Elements::Group* Elements::ReuseGroup(size_t index, ElementKind kind) {
+  const bool is_expiry = kind == ElementKind::kExpiry;
+  if (index < groups_.size() && !is_expiry && groups_[index].kind == ElementKind::kExpiry)
+    EraseGroup(&groups_[index]);
+  if (index == groups_.size()) {
+    AddGroup({.kind = kind});
+  } else if (is_expiry && groups_[index].kind != kind) {
+    InsertGroup(kind);
+  }
+  groups_[index].kind = kind;
+  return &groups_[index];
+}
+
 bool Elements::DecodeIntact(Reader* reader) {
   int64_t first_deadline_ms = 0;
   if (!DecodeHead(reader, &first_deadline_ms)) return false;
+  size_t count = 0;
   while (!reader->done()) {
-    Group group{.kind = static_cast<ElementKind>(reader->Byte())};
-    group.bare = reader->Varint();
-    if (!group.table.DecodeIntact(reader)) return false;
-    AddGroup(std::move(group));
+    Group* const group = ReuseGroup(count++, static_cast<ElementKind>(reader->Byte()));
+    group->bare = reader->Varint();
+    if (!group->table.DecodeIntact(reader)) return false;
+    if (group->kind == ElementKind::kExpiry && !group->table.empty())
+      NoteExpiry(group->table.At({}).data);
+  }
+  while (groups_.size() > count) groups_.pop_back();
+  if (FindGroup(ElementKind::kSortedSet) == nullptr) {
+    scores_.reset();
+  } else if (scores_ == nullptr) {
+    scores_ = std::make_shared<Scores>();
   }
   if (first_deadline_ms != 0) OrderByDeadline();
   if (covered_ == 0) return true;
@@ -451,7 +411,8 @@ bool Elements::IsSound(const CausalContext& context, bool has_deadlines,
     for (auto place = table.AtRank(0); place != table.end(); place = table.After(place)) {
       const ElementTable::Element at = table.At(place);
       if (!DecodeElement(at.data, actors_, &element)) return false;
-      counted.Note(&counts, at.key, element);
+      counted.Note(&counts, FactsOf(group.kind, at.key, element, at.data));
+      if (!element.cover.empty()) covers->Join(element.cover);
       if (group.kind == ElementKind::kChunk) {
         if (IsChunk(at.key, element)) continue;
         return false;
@@ -465,7 +426,6 @@ bool Elements::IsSound(const CausalContext& context, bool has_deadlines,
     }
     if (counts.bare != group.bare) return false;
   }
-  *covers = std::move(counted.covers_);
   return counted.sum_ == sum_ && counted.covered_ == covered_ && counted.latest_ <= latest_ &&
          counted.earliest_ >= earliest_ && (expires_ || !counted.expires_);
 }

@@ -104,6 +104,11 @@ class Elements {
   void Read(std::string_view data, Element* element) const;
   // An open journal notes the change.
   void Set(const Located& old, const Element& element, Journal* journal = nullptr);
+  // The same for an element without a cover, whose bytes use the numbers of these actors.
+  void Set(ElementKind kind, const ElementKey& key, const Sought& old, const ElementFacts& next,
+           Journal* journal);
+  // Adds the actor if it is new.
+  size_t NumberOf(const Actor& actor) { return actors_.Note(actor); }
 
   // --- for a Journal's rollback
   // What the elements do not show by themselves.
@@ -176,6 +181,12 @@ class Elements {
   void NoteTime(uint64_t time) { latest_ = std::max(latest_, time); }
   // Whether an entry may have noted an expiry.
   bool MayExpire() const { return expires_; }
+  // The one entry of the key's own expiry, which nearly every command asks for.
+  struct LoneExpiry {
+    uint64_t time = 0;  // 0: only the element itself can tell
+    int64_t expires_at_ms = 0;
+  };
+  const LoneExpiry& lone_expiry() const { return lone_expiry_; }
   // MayExpire, FirstDeadline and latest, from the head alone of encoded or saved elements.
   struct Ends {
     bool may_expire = false;
@@ -206,8 +217,11 @@ class Elements {
   // Decodes into empty elements. Accepts only Encode's form. `context` is the object's.
   bool Decode(Reader* reader, const CausalContext& context);
   // For bytes that this node has written and that are intact. It looks at single elements only
-  // if some have covers or deadlines.
+  // if some have covers or deadlines. These elements are empty, or recycled.
   bool DecodeIntact(Reader* reader);
+  // Keeps the memory for a DecodeIntact, which must be the next use of these elements. Returns
+  // false, and changes nothing, unless they are small and share no block.
+  bool Recycle();
   // Like Encode, with the changes since `old` in place of each table. Gives up and returns false
   // once `out` has more than `most` bytes.
   bool EncodeChanges(const Elements& old, size_t most, std::string* out) const;
@@ -252,7 +266,7 @@ class Elements {
   // The head with `covers_`, which Encode leaves to be found again.
   void EncodeWholeHead(std::string* out) const;
   bool DecodeWholeHead(Reader* reader, int64_t* first_deadline_ms = nullptr);
-  void EncodeHead(std::string* out) const;
+  void EncodeHead(Writer* out) const;
   bool DecodeHead(Reader* reader, int64_t* first_deadline_ms = nullptr);
   // Whether the head matches the elements, and every element has EncodeElement's form.
   bool IsSound(const CausalContext& context, bool has_deadlines, CausalContext* covers) const;
@@ -267,14 +281,34 @@ class Elements {
   Group* FindGroup(ElementKind kind);
   const Group* FindGroup(ElementKind kind) const;
   void VisitBlock(ElementKind kind, ElementBlock block, Visitor visit) const;
-  void Note(Group* group, const ElementKey& key, const Element& element);
-  void Forget(Group* group, const ElementKey& key, const Element& element);
   void AddGroup(Group&& group);
-  // `data` is the encoded element. With a `file`, these keep its accounts.
-  void Store(const Located& old, const Element& element, std::string_view data, PageFile* file);
-  void MoveScore(std::string_view name, const Element& old, const Element& next,
-                 PageFile* file = nullptr);
-  void MoveDeadline(std::string_view name, const Element& old, const Element& next,
+  // The group at that index of recycled elements, or else a new last one.
+  Group* ReuseGroup(size_t index, ElementKind kind);
+
+  // --- changes (elements_changes.cc)
+  struct Change {
+    ElementKind kind;
+    const ElementKey& key;
+    ElementTable::Place place;  // from ElementTable::Find
+    const ElementFacts& old;
+    const ElementFacts& next;
+  };
+  void Make(const Change& change, Journal* journal);
+  // The caller joins a cover into `covers_`. With a `file`, these keep its accounts.
+  void Store(const Change& change, PageFile* file);
+  Group* InsertGroup(ElementKind kind);
+  void EraseGroup(const Group* group);
+  void Note(Group* group, const ElementFacts& element);
+  void Forget(Group* group, const ElementFacts& element);
+  void NoteExpiry(std::string_view data);
+  // Reads the pages of a derived order that the change needs.
+  void ReadDerivedPlaces(const Change& change) const;
+  // A member's place in the order by score. Nothing if it is missing or bare.
+  std::optional<uint64_t> ScoreOrderOf(std::string_view data) const;
+  // For a member whose bytes in `before` were `old`.
+  void MoveScore(std::string_view name, const Elements& before, std::string_view old,
+                 std::string_view next, PageFile* file = nullptr);
+  void MoveDeadline(std::string_view name, int64_t old_ms, int64_t next_ms,
                     PageFile* file = nullptr);
   void OrderByDeadline();
 
@@ -293,6 +327,7 @@ class Elements {
   std::shared_ptr<PageFile> file_;
   uint64_t earliest_ = UINT64_MAX;
   uint64_t latest_ = 0;
+  LoneExpiry lone_expiry_;
 };
 
 }  // namespace cartwheel

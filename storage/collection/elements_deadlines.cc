@@ -16,10 +16,10 @@ int64_t Elements::FirstDeadline() const {
   return deadlines_->RankOf(deadlines_->LowerBound({static_cast<uint64_t>(wall_ms) + 1, {}}));
 }
 
-[[gnu::noinline]] void Elements::MoveDeadline(std::string_view name, const Element& old,
-                                              const Element& next, PageFile* file) {
-  const auto from = static_cast<uint64_t>(DeadlineOf(old));
-  const auto to = static_cast<uint64_t>(DeadlineOf(next));
+[[gnu::noinline]] void Elements::MoveDeadline(std::string_view name, int64_t old_ms,
+                                              int64_t next_ms, PageFile* file) {
+  const auto from = static_cast<uint64_t>(old_ms);
+  const auto to = static_cast<uint64_t>(next_ms);
   if (from == to) return;
   if (!deadlines_) deadlines_ = ElementTable({}, shape_);
   if (from != 0) deadlines_->Erase({from, name}, file);

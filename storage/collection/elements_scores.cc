@@ -47,16 +47,23 @@ void Elements::OrderEarly() const {
   return **scores_;
 }
 
-[[gnu::noinline]] void Elements::MoveScore(std::string_view name, const Element& old,
-                                           const Element& next, PageFile* file) {
+std::optional<uint64_t> Elements::ScoreOrderOf(std::string_view data) const {
+  if (data.empty()) return std::nullopt;
+  if (const auto score = LoneScoreOf(data)) [[likely]]
+    return OrderOfScore(*score);
+  Element element;
+  Read(data, &element);
+  return element.IsBare() ? std::nullopt : std::optional(OrderOfScore(ShownScore(element)));
+}
+
+[[gnu::noinline]] void Elements::MoveScore(std::string_view name, const Elements& before,
+                                           std::string_view old, std::string_view next,
+                                           PageFile* file) {
   if (scores_.use_count() != 1) scores_ = std::make_shared<Scores>(scores_ ? *scores_ : Scores());
   Scores& scores = *scores_;
   if (!scores) return;
-  const auto order_of = [](const Element& element) {
-    return element.IsBare() ? std::nullopt : std::optional(OrderOfScore(ShownScore(element)));
-  };
-  const std::optional<uint64_t> from = order_of(old);
-  const std::optional<uint64_t> to = order_of(next);
+  const std::optional<uint64_t> from = before.ScoreOrderOf(old);
+  const std::optional<uint64_t> to = ScoreOrderOf(next);
   if (from == to) return;
   if (from) scores->Erase({*from, name}, file);
   if (to) scores->Put({*to, name}, {}, file);

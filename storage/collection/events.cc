@@ -14,8 +14,7 @@ namespace cartwheel {
 namespace {
 
 Elements* ElementsOf(Object* object) {
-  if (!object->elements) object->elements = Elements();
-  return &*object->elements;
+  return object->elements ? &*object->elements : &object->elements.emplace();
 }
 
 void DropIfEmpty(Object* object) {
@@ -117,7 +116,8 @@ void ChangeElement(const Elements::Located& located, std::optional<Entry> entry,
       entry->inserted = old.Inserted();
     changed.entries.push_back(*std::move(entry));
   }
-  if (events->Journals() && events->journal->Takes(*object, located, changed)) {
+  if (events->Journals() &&
+      events->journal->Takes(*elements, kind, !old.empty(), !changed.empty())) {
     elements->Set(located, changed, events->journal);
     elements->NoteTime(events->time);
     object->context.Add(events->Mint());

@@ -44,14 +44,11 @@ bool Journal::Begin(const Object& object, const Dot& first) {
   return true;
 }
 
-bool Journal::Takes(const Object& object, const Elements::Located& old, const Element& next) const {
-  const Elements& elements = *object.elements;
-  if (old.element.empty()) {
-    // The pages of a sorted set need its order by score from the start.
-    return !is_lent_ || old.kind == ElementKind::kExpiry || elements.Find(old.kind) != nullptr;
-  }
+bool Journal::Takes(const Elements& elements, ElementKind kind, bool has_old, bool has_next) const {
+  // The pages of a sorted set need its order by score from the start.
+  if (!has_old) return !is_lent_ || kind == ElementKind::kExpiry || elements.Find(kind) != nullptr;
   // The last element of a kind takes its table with it.
-  return !next.empty() || elements.Find(old.kind)->size() > 1;
+  return has_next || elements.Find(kind)->size() > 1;
 }
 
 void Journal::End(const Object& object) {

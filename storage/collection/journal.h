@@ -50,7 +50,7 @@ class Journal {
   }
 
   // Whether the journal can note this change. If not, the caller must end it.
-  bool Takes(const Object& object, const Elements::Located& old, const Element& next) const;
+  bool Takes(const Elements& elements, ElementKind kind, bool has_old, bool has_next) const;
   // Keeps the object as it is now, for Rollback. Its later changes are not noted.
   void End(const Object& object);
 

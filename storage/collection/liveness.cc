@@ -13,10 +13,12 @@ namespace {
 
 // Concurrent EXPIREs act like one with their latest time and their latest expiry. Those of a value
 // that another side has replaced do not count.
-[[gnu::noinline]] LoneEntry JoinedExpiry(const Elements& elements) {
+[[gnu::noinline]] Elements::LoneExpiry ReadExpiry(const Elements& elements) {
+  if (LoneEntry lone; ReadLoneEntry(elements.Find(ElementKind::kExpiry)->At({}).data, &lone))
+    return {lone.time, lone.expires_at_ms};
   const Element element = elements.Get(ElementKind::kExpiry, {});
   const uint64_t previous_end = ValueStart::Of(element).previous_end;
-  LoneEntry joined;
+  Elements::LoneExpiry joined;
   for (const Entry& entry : element.entries) {
     if (ValueStart::Of(entry.value).began < previous_end) continue;
     joined.time = std::max(joined.time, entry.time);
@@ -29,15 +31,12 @@ namespace {
 // the deadline. It spares later ones: the other side of a network partition may have begun the key
 // anew.
 struct OwnExpiry {
-  [[gnu::flatten, gnu::noinline]] explicit OwnExpiry(const Elements& elements)
-      : exists(elements.Count(ElementKind::kExpiry) != 0) {
-    if (!exists) return;
-    LoneEntry entry;
-    if (!ReadLoneEntry(elements.Find(ElementKind::kExpiry)->At({}).data, &entry))
-      entry = JoinedExpiry(elements);
-    *this = OwnExpiry(entry, elements.latest());
+  explicit OwnExpiry(const Elements& elements) {
+    if (elements.Count(ElementKind::kExpiry) == 0) return;
+    const Elements::LoneExpiry& lone = elements.lone_expiry();
+    *this = OwnExpiry(lone.time != 0 ? lone : ReadExpiry(elements), elements.latest());
   }
-  OwnExpiry(const LoneEntry& entry, uint64_t latest)
+  OwnExpiry(const Elements::LoneExpiry& entry, uint64_t latest)
       : exists(true), at_ms(std::max<int64_t>(entry.expires_at_ms, 0)) {
     if (at_ms == 0) return;
     const uint64_t deadline = std::min(static_cast<uint64_t>(at_ms), kLatestTime >> 16) << 16;
@@ -45,7 +44,7 @@ struct OwnExpiry {
     may_be_outlived = latest > ends_up_to;
   }
 
-  bool exists;
+  bool exists = false;
   bool may_be_outlived = false;
   int64_t at_ms = 0;        // 0: never
   uint64_t ends_up_to = 0;  // hybrid time
@@ -59,7 +58,8 @@ struct OwnExpiry {
 };
 
 // 0: never.
-int64_t EndOfLastEntry(const Elements& elements, const OwnExpiry& own, bool counts_hanging) {
+[[gnu::noinline]] int64_t EndOfLastEntry(const Elements& elements, const OwnExpiry& own,
+                                         bool counts_hanging) {
   int64_t latest_ms = own.at_ms;
   bool ends = true;
   elements.ForEachWhileReadable(
@@ -112,11 +112,11 @@ std::string_view NameOf(KeyType type) {
 std::optional<int64_t> OwnExpiryOf(const Elements::Ends& ends) {
   LoneEntry entry;
   if (!ReadLoneEntry(Elements::ExpiryIn(ends), &entry)) return std::nullopt;
-  const OwnExpiry own(entry, ends.latest);
+  const OwnExpiry own({entry.time, entry.expires_at_ms}, ends.latest);
   return own.LeavesItToEntries() ? std::nullopt : std::optional(own.at_ms);
 }
 
-[[gnu::noinline]] int64_t KeyExpiryOf(const Elements& elements) {
+[[gnu::flatten, gnu::noinline]] int64_t KeyExpiryOf(const Elements& elements) {
   if (!elements.MayExpire()) return 0;
   const OwnExpiry own(elements);
   if (!own.LeavesItToEntries()) return own.at_ms;
@@ -130,7 +130,7 @@ int64_t RootExpiryOf(const Elements& elements) {
   return own.LeavesItToEntries() ? EndOfLastEntry(elements, own, false) : own.at_ms;
 }
 
-bool SurelyAllLive(const View& view, const Elements& elements) {
+[[gnu::flatten]] bool SurelyAllLive(const View& view, const Elements& elements) {
   if (std::min(elements.earliest(), elements.latest()) < view.flushed_before) return false;
   if (!elements.MayExpire()) return true;
   const OwnExpiry own(elements);

@@ -34,7 +34,7 @@ bool EncodeChange(const OpenRecord& old, const OpenRecord& next, size_t most, st
   PutFixed64(out, old.version_hash);
   PutFixed64(out, next.version_hash);
   PutFixed64(out, next.mark);
-  PutBytes(out, EncodeWithoutElements(next.object));
+  PutWithoutElements(next.object, out);
   return next.object.elements->EncodeChanges(*old.object.elements, most, out);
 }
 
@@ -43,8 +43,8 @@ bool EncodeChange(const OpenRecord& old, const OpenRecord& next, size_t most, st
   writer.Fixed64(edited.before);
   writer.Fixed64(edited.version_hash);
   writer.Fixed64(edited.mark);
-  writer.Bytes(EncodeWithoutElements(object));
   writer.Flush();
+  PutWithoutElements(object, out);
   object.elements->EncodeChanges(*edited.journal, out);
 }
 

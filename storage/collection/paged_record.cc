@@ -65,7 +65,7 @@ std::string SavePaged(OpenRecord* record, uint64_t* next_page, PageChanges* chan
   PutVarint(&image, file.first());
   PutVarint(&image, file.end());
   PutVarint(&image, static_cast<uint64_t>(DueOf(object)[DueKind::kExpiry]));
-  PutBytes(&image, EncodeWithoutElements(object));
+  PutWithoutElements(object, &image);
   image += paged;
   EndRecord(0, image.size(), record->version_hash, &image);
   return image;

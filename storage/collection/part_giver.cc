@@ -31,7 +31,7 @@ std::string PartGiver::EncodeOffer(uint64_t hash, const Object& object) {
   std::string offer(kOfferMagic);
   PutFixed64(&offer, hash);
   PutVarint(&offer, ByteSize(object));
-  PutBytes(&offer, EncodeWithoutElements(object));
+  PutWithoutElements(object, &offer);
   std::string head;
   object.elements->EncodeWholeHead(&head);
   PutBytes(&offer, head);

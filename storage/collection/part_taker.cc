@@ -209,6 +209,7 @@ bool PartTaker::Finish() {
   if (built_.sum_ != head.sum_ || built_.covered_ != head.covered_) return false;
   head.actors_ = std::move(built_.actors_);
   head.groups_ = std::move(built_.groups_);
+  head.lone_expiry_ = built_.lone_expiry_;
   head.scores_ = std::move(built_.scores_);
   head.deadlines_ = std::move(built_.deadlines_);
   head.shape_ = built_.shape_;

@@ -69,15 +69,17 @@ void Runner::ReplyWithCell(const Cell* live, ReplyWriter reply) {
   FillCall(run, command, &call_);
   Workspace::Entry& entry = workspace_.Add({command.db, run.KeyOf(command)}, view);
   workspace_.Expect(&entry, {command.db, run.KeyOf(command)});
+  SpareElements* const spares = context_->replica.spare_elements();
   bool has_run = true;
   if (is_cell) {
     entry.cell = &cell;
   } else if (!object.empty()) {
-    has_run = DecodeIntactObject(object, &entry.object) && IsUnited(entry.object);
+    has_run = DecodeIntactObject(object, &entry.object, {}, spares) && IsUnited(entry.object);
   }
   has_run = has_run && !(context_->expired_events.AreWanted() && ExpiredAtOf(&entry) != 0);
   workspace_.Seed(context_->random.Next());
   has_run = has_run && RunCall(call_, context_->options.programs.inline_work, now.wall_ms);
+  spares->Keep(&entry.object.elements);
   workspace_.Clear();
   return has_run && !outcome_.changed && outcome_.events.empty() ? &outcome_ : nullptr;
 }

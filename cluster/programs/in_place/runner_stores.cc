@@ -52,6 +52,7 @@ Events Runner::FirstEvents(const Workspace::Entry& entry) {
       write_host_->OnWrite(key, time_);
     for (; taken.later_uses > 0; --taken.later_uses) context_->replica.Touch(key);
     taken.journal.Reset(false, false);
+    context_->replica.spare_elements()->Keep(&entry.object.elements);
   }
   workspace_.Clear();
   if (taken_.size() > kMostGroupKeys) taken_.resize(kMostGroupKeys);

@@ -32,6 +32,17 @@ TEST(Coding, VarintsAreShort) {
   EXPECT_EQ(encoded(UINT64_MAX), "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01");
 }
 
+TEST(Coding, BytesThatAreWrittenInPlaceGetTheirLength) {
+  for (const size_t size : {0, 1, 127, 128, 20'000}) {
+    const std::string bytes(size, 'b');
+    std::string expected = "head";
+    std::string out = expected;
+    PutBytes(&expected, bytes);
+    PutBytesBy(&out, [&](std::string* to) { to->append(bytes); });
+    EXPECT_EQ(out, expected);
+  }
+}
+
 TEST(Coding, EverythingRoundTrips) {
   std::vector<uint64_t> values{0, UINT64_MAX};
   for (int bit = 0; bit < 64; ++bit) {

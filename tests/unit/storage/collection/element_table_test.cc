@@ -34,6 +34,14 @@ void ExpectSame(const ElementTable& table, const SortedModel& model) {
   ASSERT_EQ(table.Skip(table.AtRank(table.size() / 3), SIZE_MAX), place);
 }
 
+std::string BytesOfTable(const ElementTable& table) {
+  std::string bytes;
+  Writer out(&bytes);
+  table.Encode(&out);
+  out.Flush();
+  return bytes;
+}
+
 ElementTable Decoded(const std::string& bytes) {
   ElementTable table;
   Reader reader(bytes);
@@ -75,8 +83,7 @@ TEST(ElementTable, IsAMapWhateverIsPutAndErased) {
       }
     }
     ExpectSame(table, model);
-    std::string bytes;
-    table.Encode(&bytes);
+    const std::string bytes = BytesOfTable(table);
     const ElementTable decoded = Decoded(bytes);
     ASSERT_EQ(decoded.byte_size(), table.byte_size());
     ExpectSame(decoded, model);
@@ -135,8 +142,7 @@ TEST(ElementTable, ElementsThatComeInOrderFillTheirBlocks) {
     ElementTable table;
     for (uint64_t i = 0; i < 10'000; ++i) table.Put({backwards ? 10'000 - i : i, "name"}, data);
     EXPECT_LT(table.byte_size(), 10'000 * (50 + 5 + 10) * 102 / 100);
-    std::string bytes;
-    table.Encode(&bytes);
+    const std::string bytes = BytesOfTable(table);
     EXPECT_LT(bytes.size(), table.byte_size() * 102 / 100);
   }
 }
@@ -161,8 +167,7 @@ TEST(ElementTable, SparseBlocksJoin) {
     if (i % 20 != 0) table.Erase({i, ""});
   }
   EXPECT_EQ(table.size(), 500U);
-  std::string bytes;
-  table.Encode(&bytes);
+  const std::string bytes = BytesOfTable(table);
   EXPECT_LE(static_cast<int>(bytes[0]), 40) << "blocks";
 }
 
@@ -198,16 +203,14 @@ TEST(ElementTable, RefusesWhatItWouldNotWrite) {
 TEST(ElementTable, RefusesTruncatedAndUnsortedBlocks) {
   ElementTable table;
   for (uint64_t i = 0; i < 200; ++i) table.Put({i, "name"}, std::string(50, 'v'));
-  std::string bytes;
-  table.Encode(&bytes);
+  const std::string bytes = BytesOfTable(table);
   for (size_t length = 0; length < bytes.size(); length += 7) {
     Reader reader(std::string_view(bytes).substr(0, length));
     EXPECT_FALSE(ElementTable().Decode(&reader));
   }
   ElementTable one;
   one.Put({7, "name"}, "v");
-  std::string block;
-  one.Encode(&block);
+  const std::string block = BytesOfTable(one);
   const std::string twice = '\2' + block.substr(1) + block.substr(1);
   Reader reader(twice);
   EXPECT_FALSE(ElementTable().Decode(&reader));

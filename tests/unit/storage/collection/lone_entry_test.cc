@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
 #include "storage/collection/element.h"
 
@@ -41,6 +42,44 @@ TEST(LoneEntry, IsReadFromEachFormAndFromNoPartOfIt) {
       bytes.pop_back();
       EXPECT_FALSE(ReadLoneEntry(bytes, &lone));
     }
+  }
+}
+
+TEST(ElementFacts, OfBytesAreThoseOfTheDecodedElement) {
+  Element covered{{EntryOfForm(1)}, {}};
+  covered.cover.AddRun({{3, 4}, 1, 2});
+  Element two{{EntryOfForm(0), EntryOfForm(1)}, {}};
+  ++two.entries[0].time;
+  Element removed{{EntryOfForm(32 + 64)}, {}};
+  removed.entries[0].deadline_ms = Entry::kRemoved;
+  std::vector<Element> elements = {covered, two, removed, {{}, covered.cover}};
+  for (unsigned form = 0; form < 128; ++form) elements.push_back({{EntryOfForm(form)}, {}});
+  for (const uint64_t earlier_actors : {0, 1, 200}) {
+    ActorIndex actors;
+    for (uint64_t node = 0; node < earlier_actors; ++node) actors.Note({node, 9});
+    for (const Element& element : elements) {
+      std::string bytes;
+      EncodeElement(element, &actors, &bytes);
+      for (const ElementKind kind : {ElementKind::kHash, ElementKind::kChunk}) {
+        const ElementKey key{7, "name"};
+        EXPECT_TRUE(FactsOf(kind, key, bytes, actors) == FactsOf(kind, key, element, bytes))
+            << &element - elements.data();
+      }
+    }
+  }
+}
+
+TEST(LoneEntry, TakesAnotherNumberForItsActor) {
+  const Element element{{EntryOfForm(127)}, {}};
+  const std::string first = BytesOfElement(element);
+  for (const size_t number : {0, 1, 127, 128, 300}) {
+    ActorIndex actors;
+    for (uint64_t node = 0; node < number; ++node) actors.Note({node, 9});
+    std::string bytes;
+    EncodeElement(element, &actors, &bytes);
+    std::string room;
+    EXPECT_EQ(WithActor(first, number, &room), bytes);
+    EXPECT_EQ(WithActor(bytes, 0, &room), first);
   }
 }
 
