@@ -47,6 +47,7 @@ class Cell {
   }
 
   // --- as those of a Sibling
+  const Dot& dot() const { return sibling_.dot; }
   uint64_t hybrid_time() const { return sibling_.time; }
   uint64_t operation() const { return sibling_.operation; }
   int64_t expires_at_ms() const { return sibling_.expires_at_ms; }

@@ -116,7 +116,10 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
     }
     return again;
   }
-  if (current.object.Replaces(version.operation)) {
+  // A large copy may have been loaded without its bytes.
+  const bool is_replaced = version.attempt != 0 && current.record_bytes < kLargeObjectBytes &&
+                           merged_sets_.IsReplacedIn(current.object, version.operation);
+  if (is_replaced || current.object.Replaces(version.operation)) {
     return Minted{.delta = std::move(current.object), .sequence = current.sequence};
   }
   if (!version.plain && version.kind == Kind::kValue && current.object.elements &&

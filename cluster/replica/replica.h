@@ -29,6 +29,7 @@
 #include "cluster/replica/floors.h"
 #include "cluster/replica/hint_index.h"
 #include "cluster/replica/key_notes.h"
+#include "cluster/replica/merged_sets.h"
 #include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
 #include "cluster/replica/record_watcher.h"
@@ -467,6 +468,7 @@ class Replica {
   Births births_;
   ReplicaLimits limits_;
   ReapedVersions reaped_;
+  MergedSets merged_sets_;
   Erasing erasing_;
   bool knows_time_ = true;
   std::map<uint32_t, int64_t> standing_ms_;

@@ -216,6 +216,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, const Cell& incoming, cons
       TakeCell(key) && (!is_cache() || is_latest()) && incoming.Supersedes(taken_.cell) &&
       (taken_.mark == 0 || knows_own({self_, taken_.mark}))) {
     Observe(incoming.hybrid_time(), view);
+    merged_sets_.Note({incoming.operation(), incoming.dot(), incoming.hybrid_time()});
     Touch(key);
     const uint64_t hash = incoming.VersionHash(key.position);
     BeginCell(key, incoming, hash, taken_.mark);

@@ -78,7 +78,10 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
     if (!current.object.context.empty() && !AllFlushed(current.object, view.flushed_before))
       check->unreplaced = FindUnreplaced(*this, current.object, incoming, check->is_plain);
   }
-  for (const Sibling& sibling : incoming.siblings) Observe(sibling.time, view);
+  for (const Sibling& sibling : incoming.siblings) {
+    Observe(sibling.time, view);
+    merged_sets_.Note({sibling.operation, sibling.dot, sibling.time});
+  }
   if (incoming.elements) Observe(incoming.elements->latest(), view);
   if (!reaped_.empty() && WasReaped(key, incoming, current.object, view)) {
     return VersionHead{current.hash, current.sequence, current.record_bytes};

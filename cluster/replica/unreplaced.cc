@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
+#include "cluster/replica/merged_sets.h"
 #include "storage/collection/roots.h"
 
 namespace cartwheel {
@@ -42,7 +43,9 @@ void Unreplaced::AddTo(NewVersion* version) const {
 bool HasUnseenWrite(const Object& copy, const Object& delta) {
   if (delta.context.Covers(copy.context)) return false;
   if (delta.siblings.size() != 1) return true;
-  const Actor& minter = delta.siblings.front().dot.actor;
+  const Sibling& put = delta.siblings.front();
+  if (MintedSet{put.operation, put.dot, put.time}.IsReplacedIn(copy)) return false;
+  const Actor& minter = put.dot.actor;
   CausalContext seen = delta.context;
   seen.AddRun({minter, 1, std::max<uint64_t>(1, copy.context.HighestCounter(minter))});
   return !seen.Covers(copy.context);

@@ -49,7 +49,7 @@ struct PutCheck {
 };
 
 // Whether the copy has a write that the delta's minter had not seen. The minter's own later writes
-// do not count: they have replaced the delta.
+// do not count: they have replaced the delta. Nor does a lone version that follows it.
 bool HasUnseenWrite(const Object& copy, const Object& delta);
 // The retried writes that the delta replaces in this copy without naming them.
 std::vector<Replaced> UnnamedRetries(const Object& copy, const Object& delta);

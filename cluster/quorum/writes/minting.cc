@@ -11,6 +11,7 @@
 #include "cluster/quorum/writes/holder_waits.h"
 #include "cluster/quorum/writes/put_checks.h"
 #include "storage/given_context.h"
+#include "storage/late_sets.h"
 
 namespace cartwheel {
 namespace {
@@ -22,6 +23,11 @@ bool HasOtherWrite(const Object& delta, uint64_t operation) {
   return delta.siblings.size() > 1 && std::ranges::any_of(delta.siblings, [=](const Sibling& s) {
            return s.operation != operation;
          });
+}
+
+// A minter may know that its first attempt was replaced (cluster/replica/merged_sets.h).
+bool IsRetriedSet(const Operation& op) {
+  return op.version.attempt != 0 && NeedsMajority(op.version.operation);
 }
 
 }  // namespace
@@ -80,6 +86,8 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
     ++context_->counters.mints_passed_on;
     node = other;
   }
+  // If the first minter's link to this node is cut, only another replica may have seen its version.
+  if (may_pass && node == context_->self() && IsRetriedSet(*op)) node = other;
   // A vote without an end must not stop writes.
   if (node == context_->self() && context_->holds.Delays(op->position) &&
       step.now.mono_us - op->started_us > 2 * context_->timeouts.HedgeUs()) {
@@ -293,7 +301,8 @@ void Minting::TakeDelta(const NodeStep& step, Operation* op, NodeId from,
   const uint64_t operation = op->version.operation;
   const bool understood =
       minter != nullptr && DecodeObject(response.object, &minted.delta) &&
-      (minted.delta.Find(operation) != nullptr || minted.delta.Replaces(operation));
+      (minted.delta.Find(operation) != nullptr || minted.delta.Replaces(operation) ||
+       (IsRetriedSet(*op) && minted.delta.siblings.size() == 1));
   if (!understood) {
     ++context_->counters.messages_bad;
     return;
