@@ -148,7 +148,7 @@ void RoundDriver::Run(const NodeStep& step, Operation* op) {
   const bool has_run = round.is_batched() || !round.entries.empty();
   if (round.transaction() != 0 ||
       (round.is_voted && has_run && !round.ballot.unstored.places().empty() &&
-       !(is_long && round.writes.empty())))
+       !(is_long && round.writes.empty() && round.ballot.is_confirmed)))
     return AfterVote(step, op, votes_->Begin(step, op));
   LogScripts(step, &round.ballot.said);
   round.ran = true;

@@ -105,7 +105,7 @@ void Slices::BeginRun(const NodeStep& step, Operation* op, const Copies& loaded)
   }
   round.time = 0;
   const uint64_t time = round.Time(&context_->replica, now);
-  sliced.confirmed = loaded.sources.size();
+  sliced.confirmed = round.ballot.is_confirmed ? loaded.sources.size() : 0;
   sliced.inputs = std::make_shared<Copies>(loaded);
   sliced.inputs->time_of = [time](const Workspace::Entry&) { return time; };
   const uint64_t fresh_seed = context_->random.Next();

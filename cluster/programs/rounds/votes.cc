@@ -13,9 +13,21 @@
 #include "cluster/programs/votes/renewed_writes.h"
 #include "cluster/quorum/operations/candidates.h"
 #include "cluster/quorum/operations/partners.h"
+#include "cluster/quorum/ranges/script_keys.h"
 #include "cluster/quorum/writes/holder_waits.h"
+#include "commands/sliced_call.h"
 
 namespace cartwheel {
+namespace {
+
+// The vote then checks all on which the run rests. It would not check a listing of keys.
+bool HasWrittenInSlices(const Round& round) {
+  const Round::Sliced& sliced = round.sliced;
+  return sliced.call && sliced.call->done() && sliced.call->outcome()->changed &&
+         !sliced.keys->has_asked() && round.transaction() == 0;
+}
+
+}  // namespace
 
 bool Votes::IsOpen(const Operation& op, NodeId peer) {
   const RoundBallot& ballot = RoundOf(op).ballot;
@@ -34,7 +46,8 @@ bool Votes::Apply(const Operation& op) const {
 bool Votes::NeedConfirmation(const Operation& op, const Now& now) const {
   const Round& round = RoundOf(op);
   const uint16_t slot = op.slot();
-  if (round.ballot.losses != 0 || round.IsLong() || op.r > context_->MajorityOf(slot)) return true;
+  if (round.ballot.losses != 0 || op.r > context_->MajorityOf(slot)) return true;
+  if (round.IsLong() && !HasWrittenInSlices(round)) return true;
   if (!context_->MintsPlain(slot) || context_->IsBehind(slot)) return true;
   if (!round.OnlyReads() && Electorate(*context_, slot).IsWide()) return false;  // claims reach all
   if (context_->homes.MayOverlap(now.mono_us)) return true;

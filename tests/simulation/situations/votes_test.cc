@@ -61,6 +61,24 @@ TEST_F(VotedRounds, AnIncrSendsOneRequestToEachPeer) {
   EXPECT_EQ(sent[ConfirmRequest::kType] + sent[WritesRequest::kType], 0);
 }
 
+class LongVotedRounds : public HomeAndWitnesses {
+ protected:
+  LongVotedRounds() : HomeAndWitnesses({.nodes = 3, .settings = {}, .programs = kSmallSlices}) {
+    ring_.Run(5000);
+  }
+};
+
+TEST_F(LongVotedRounds, ConfirmTheirKeysOnlyOnce) {
+  std::map<uint8_t, int> sent;
+  ring_.world.set_tamper([&](Delivery* delivery) { ++sent[delivery->frame[delivery->TypeAt()]]; });
+  Words push = {"rpush", "key"};
+  push.resize(502, "element");
+  EXPECT_EQ(Ask(push), "500");
+  ring_.world.set_tamper({});
+  EXPECT_EQ(sent[ConfirmRequest::kType], 2);  // one to each peer
+  EXPECT_EQ(sent[VoteRequest::kType], 2);
+}
+
 TEST_F(VotedRounds, AHomeThatDiesBeforeAnyVoteLeavesNothing) {
   Lose(VoteRequest::kType);
   Begin({"incr", "key"});
