@@ -22,6 +22,8 @@ constexpr uint64_t MarkedOperation(uint64_t operation, bool needs_majority) {
   if (needs_majority) return (operation & ~kMajorityBits) | kMajorityMark;
   return NeedsMajority(operation) ? operation ^ kMajorityBits : operation;
 }
+// Whether MarkedOperation may have taken the mark away.
+constexpr bool HasLostMark(uint64_t operation) { return NeedsMajority(operation ^ kMajorityBits); }
 
 // For UniteSiblings, once each version has one sibling. Cuts the increments that a late SET
 // follows. A late SET that they follow becomes a tombstone that stands apart.

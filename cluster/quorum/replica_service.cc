@@ -11,6 +11,7 @@
 #include "cluster/pubsub/expired_events.h"
 #include "cluster/quorum/replica_service_waits.h"
 #include "storage/bucket.h"
+#include "storage/late_sets.h"
 
 namespace cartwheel {
 namespace {
@@ -171,7 +172,10 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
   const bool understood =
       given && request.operation != 0 && DecodeReplaces(request.replaces, &replaces, &cuts);
   if (!understood) ++context_->counters.messages_bad;
-  if (late || !understood) {
+  // The coordinator has only been cut off. A replica can replace what was counted meanwhile.
+  const bool is_misled = request.hint_for != 0 && request.plain && HasLostMark(request.operation) &&
+                         context_->HasLiveMajority(key.position.slot);
+  if (late || !understood || is_misled) {
     step.Respond(from, response);
     return;
   }

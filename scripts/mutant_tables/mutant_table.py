@@ -128,7 +128,7 @@ MUTANTS = [
     ("expired values stay", "cluster/replica/expiry_sweep.cc",
      "if (any_over) {", "if (false) {", CLUSTER),
     ("a late request is minted all the same", "cluster/quorum/replica_service.cc",
-     "  if (late || !understood) {", "  if (!understood) {", LATE_MINT),
+     "  if (late || !understood ||", "  if (!understood ||", LATE_MINT),
     ("the opening of a connection sets no baseline", "cluster/node/node_dispatch.cc",
      "if constexpr (std::is_same_v<Message, Ping>) {", "if constexpr (false) {", STRANGER),
     ("a node counts as caught up before a sync", "cluster/repair/anti_entropy.cc",

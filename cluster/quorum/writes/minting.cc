@@ -63,7 +63,10 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
     op->hedge_us = kNoDeadline;
     operations_->Schedule(*op);
   }
-  NodeId node = NextCandidate(*context_, *op, !op->version.plain);
+  // A SET loses its mark only if another node misses most replicas, too (storage/late_sets.h).
+  const bool loses_mark = op->is_second && op->version.plain && HasLostMark(op->version.operation);
+  NodeId node =
+      NextCandidate(*context_, *op, !op->version.plain, loses_mark ? context_->self() : 0);
   // A replica that has passed the write on is still better than one that stalls.
   const auto passer = std::ranges::find_if(op->asked, [&](const Asked& asked) {
     return asked.passed && IsPromptReplica(*op, asked.node);

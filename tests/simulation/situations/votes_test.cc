@@ -425,6 +425,25 @@ class VotesInARingOfFive : public VotedRounds {
   VotesInARingOfFive() : VotedRounds(5) {}
 };
 
+// Its coordinator has the minter's copy and its own hint, and takes all other nodes for down.
+TEST_F(VotesInARingOfFive, ASetOfANodeThatIsCutOffIsNotAddedToLaterIncrements) {
+  const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
+  const int far = ring_.world.IndexOf(ring_.world.node(0).cluster().ring().PreferenceList(slot)[3]);
+  ring_.world.set_tamper([&](Delivery* delivery) {
+    for (int node = 0; node < 5 && delivery->Is(MintResponse::kType); ++node) {
+      if (node != far) Clog(far, node, 800);
+    }
+  });
+  ring_.Begin(far, {0, PutOperation{.key = key_, .context = {}, .bytes = "100"}});
+  ring_.Run(20);
+  ring_.world.set_tamper({});
+  ASSERT_EQ(AskAt(home_, {"set", "key", "5"}), "OK");
+  ASSERT_EQ(AskAt(home_, {"incrby", "key", "2"}), "7");
+  ring_.Run(30'000);
+  const std::string value = AskAt(home_, {"get", "key"});
+  EXPECT_TRUE(value == "7" || value == "100") << value;
+}
+
 TEST_F(VotesInARingOfFive, BothSidesOfASplitTakeWritesAndOnlyOneDecides) {
   const auto list = ring_.world.node(0).cluster().ring().PreferenceList(
       PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot);
