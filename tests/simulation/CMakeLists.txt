@@ -118,13 +118,13 @@ pinned_seed(stuck_copy programs/returned-home-finds-write-with-r1
             --upgrade --seed 4000915 --seconds 20)
 # The same with a higher R, while the replica that answers first lacks the write, too.
 pinned_seed(stuck_write programs/returned-home-finds-write-beyond-r
-            --no-runs --cold --seed 1096 --seconds 5)
+            --no-runs --cold --seed 1096 --seconds 5 --ops-per-second 49)
 # A home finds its copy damaged during a round. Its own answer must not count then.
 pinned_seed(damage_in_a_round quorum/own-answer-lost-in-round
             --upgrade --seed 66012 --seconds 20 --ops-per-second 48)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch links/read-beside-needless-patch
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 642
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 662
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
@@ -140,16 +140,16 @@ pinned_seed(partial_site strict/partial-copy-wins-by-force
             --sites --seed 10220212 --seconds 20 --ops-per-second 97)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint quorum/mint-already-replaced
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 594
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 603
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
             --strict --seed 11828 --seconds 20 --ops-per-second 24)
 pinned_seed(dropped_slices strict/sliced-call-dropped
-            --strict --seed 11828 --seconds 20 --ops-per-second 23)
+            --strict --seed 11828 --seconds 20 --ops-per-second 33)
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 24)
 pinned_seed(paged_remnants repair/paged-key-lacks-root
-            --documents --seed 88000219 --seconds 20 --ops-per-second 12)
+            --documents --seed 88000219 --seconds 20 --ops-per-second 8)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
