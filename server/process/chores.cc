@@ -31,6 +31,7 @@ void Chores::Run() {
   TellCrossSlots(server_);
   TellTotals(server_);
   master_watch_.Look(server_);
+  for (const uint64_t client : cut_off_watch_.Look(*server_)) clients_->CloseNow(client);
   NoteUsage(server_);
   const int64_t now_us = server_->now.mono_us;
   if (now_us - swept_at_us_ < kSweepClientsUs) return;

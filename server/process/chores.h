@@ -10,6 +10,7 @@
 #include "server/execution/server.h"
 #include "server/process/crowding_watch.h"
 #include "server/process/frame_sender.h"
+#include "server/sentinel/cut_off_watch.h"
 #include "server/sentinel/sentinel_master.h"
 #include "server/statistics/fault_log.h"
 
@@ -45,6 +46,7 @@ class Chores {
   CrowdingWatch crowding_watch_;
   FaultLog fault_log_;
   MasterWatch master_watch_;
+  CutOffWatch cut_off_watch_;
 };
 
 }  // namespace cartwheel

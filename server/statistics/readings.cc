@@ -13,6 +13,8 @@ bool LeavesCluster(const Server& server) {
          self->status == MemberStatus::kLeaving;
 }
 
+}  // namespace
+
 // One database must not take all nodes out of a load balancer while others serve.
 bool ServesNoDatabase(const Options& options, const Health& health) {
   const int64_t databases = options.mode == RedisMode::kCluster ? 1 : options.databases;
@@ -20,8 +22,6 @@ bool ServesNoDatabase(const Options& options, const Health& health) {
            return outage.affects_readiness && outage.db < databases;
          });
 }
-
-}  // namespace
 
 Health HealthOf(const Server& server) {
   Health health = server.node->status().JudgeHealth();

@@ -13,6 +13,7 @@
 
 namespace cartwheel {
 
+bool ServesNoDatabase(const Options& options, const Health& health);
 // The core's judgement, with what only the process knows.
 Health HealthOf(const Server& server);
 // The keys of which this node stores a value.

@@ -1,0 +1,77 @@
+#include "server/sentinel/cut_off_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "io/log/log.h"
+#include "server/statistics/readings.h"
+
+namespace cartwheel {
+namespace {
+
+// The pause between two closings, in multiples of `node-timeout`. A link may flap.
+constexpr int64_t kTimeoutsBetweenClosings = 20;
+// After so long without a look, this node has stood still. Its peers only seem silent then.
+constexpr int64_t kStandstillUs = 1'000'000;
+
+// What this node can still do for its clients.
+class LeftToServe {
+ public:
+  explicit LeftToServe(const Server& server) : ring_(server.node->cluster().ring()) {
+    const auto& members = server.node->cluster().state().members;
+    members_ = std::ssize(members);
+    alive_ = std::ranges::count_if(
+        members, [&](const Member& member) { return server.node->cluster().IsAlive(member.id); });
+    has_no_database_ =
+        IsMinority() && ServesNoDatabase(server.options, server.node->status().JudgeHealth());
+  }
+
+  // A quorum of 0 is the ring's.
+  bool Serves(uint8_t r, uint8_t w) const {
+    const int least = std::min(r != 0 ? r : ring_.r(), w != 0 ? w : ring_.w());
+    return !IsMinority() || (alive_ >= least && !has_no_database_);
+  }
+  ptrdiff_t alive() const { return alive_; }
+  ptrdiff_t members() const { return members_; }
+
+ private:
+  // Otherwise no other node is better off.
+  bool IsMinority() const { return 2 * alive_ <= members_; }
+
+  const Ring& ring_;
+  ptrdiff_t members_;
+  ptrdiff_t alive_;
+  bool has_no_database_;
+};
+
+}  // namespace
+
+std::vector<uint64_t> CutOffWatch::Look(const Server& server) {
+  const int64_t now_us = server.now.mono_us;
+  if (now_us - std::exchange(looked_us_, now_us) > kStandstillUs) cut_off_us_.reset();
+  if (!server.node->cluster().serves() || server.stops) return {};
+  const LeftToServe left(server);
+  if (left.Serves(0, 0)) {
+    has_served_ = true;
+    cut_off_us_.reset();
+    return {};
+  }
+  if (!cut_off_us_) cut_off_us_ = now_us;
+  const int64_t timeout_us = server.options.node_timeout_ms * 1000;
+  if (!has_served_ || now_us < std::max(*cut_off_us_ + timeout_us, next_closing_us_)) return {};
+  has_served_ = false;
+  next_closing_us_ = now_us + kTimeoutsBetweenClosings * timeout_us;
+  std::vector<uint64_t> closed;
+  for (const auto& [id, session] : server.sessions) {
+    if (!session->is_console && !left.Serves(session->r, session->w)) closed.push_back(id);
+  }
+  if (!closed.empty()) {
+    LogEvent(LogLevel::kWarning,
+             "this node reaches {} of {} members, and can serve nothing: it closes {} clients, so "
+             "that they look for another node",
+             left.alive(), left.members(), closed.size());
+  }
+  return closed;
+}
+
+}  // namespace cartwheel

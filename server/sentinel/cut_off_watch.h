@@ -1,0 +1,26 @@
+// CutOffWatch closes the clients of a node that is cut off and can serve nothing, as Sentinel does
+// at a deposed master. They then look for another node (docs/internals/health.md). Later
+// connections stay, so an operator can ask what is wrong. The loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "server/execution/server.h"
+
+namespace cartwheel {
+
+class CutOffWatch {
+ public:
+  // Call this a few times a second. Returns the ids of the clients that must close now.
+  std::vector<uint64_t> Look(const Server& server);
+
+ private:
+  bool has_served_ = false;  // since the start, or since it last closed clients
+  std::optional<int64_t> cut_off_us_;
+  int64_t looked_us_ = 0;
+  int64_t next_closing_us_ = 0;  // none is earlier
+};
+
+}  // namespace cartwheel
