@@ -68,7 +68,7 @@ foreach(name
     readme five_nodes merge_examples demo_failures  # README and the tutorial
     commands string_commands hashes_and_sets sorted_set_commands stream_commands later_commands
     transactions across scripts pubsub queues json search  # Redis's commands
-    smoke redis_py modes sentinel_clients  # clients
+    smoke redis_py modes sentinel_clients failover  # clients
     dynamo careful_writes counters collections ring_ctl  # the ring, and its faults
     strict_surface strict_operations sites_page eviction  # strict databases, sites, the cache
     import restore released_directories levels  # moving, backups, upgrades

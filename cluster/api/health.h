@@ -56,6 +56,7 @@ struct Notices {
   ConflictTotals conflicts = {};
   uint64_t crowding_db = 0;  // 1 + the unsharded database that fills it beside idle nodes, or 0
   ConsolePort console = {};
+  uint64_t named_master = 0;  // server/sentinel/named_master.h; 0: there has been none
 
   bool operator==(const Notices&) const = default;
 };

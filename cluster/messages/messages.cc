@@ -166,7 +166,8 @@ bool Layout(auto& frame, Is<Ping> auto& m) {
 bool Layout(auto& frame, Is<Pong> auto& m) {
   frame.Number(m.request).Number(m.wall_ms).Sent(m.stamp).Flags(m.off_duty).Runs(m.release);
   auto& vitals = m.vitals;
-  const bool has_guards = m.forgotten_ms != 0 || m.repaired_w != 0;
+  const bool has_master = vitals.notices.named_master != 0;
+  const bool has_guards = m.forgotten_ms != 0 || m.repaired_w != 0 || has_master;
   const bool has_time = m.time.is_known || has_guards;
   if (!frame.GoesOn(vitals.is_known || has_time)) return frame.End();
   auto& usage = vitals.usage;
@@ -203,7 +204,9 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
   frame.Number(notices.crowding_db, kSelectableDatabases);
   if (!frame.GoesOn(has_console)) return frame.End();
   frame.Number(notices.console.port).Flags(notices.console.has_tls);
-  if (frame.GoesOn(has_guards)) frame.Number(m.forgotten_ms, INT64_MAX).Number(m.repaired_w);
+  if (!frame.GoesOn(has_guards)) return frame.End();
+  frame.Number(m.forgotten_ms, INT64_MAX).Number(m.repaired_w);
+  if (frame.GoesOn(has_master)) frame.Number(notices.named_master, Vitals::kMost);
   return frame.End();
 }
 

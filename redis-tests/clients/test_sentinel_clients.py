@@ -19,6 +19,10 @@ def fields(info):
     return dict(line.split(":", 1) for line in info.decode().splitlines() if ":" in line)
 
 
+def replicas_of(sentinel):
+    return {int(pairs(one)["port"]) for one in sentinel.call("SENTINEL", "REPLICAS", "mymaster")}
+
+
 def master_of(sentinel):
     address = sentinel.call("SENTINEL", "get-master-addr-by-name", "mymaster")
     return address and int(address[1])
@@ -62,7 +66,7 @@ class Failover(WithSentinels):
             connection.call("CLIENT", "SETINFO", "lib-name", "Lettuce")
         master = pairs(finder.call("SENTINEL", "MASTER", "mymaster"))
         self.assertEqual((master["ip"], int(master["port"])), (b"127.0.0.1", self.nodes[0].port))
-        self.assertEqual(finder.call("SENTINEL", "REPLICAS", "mymaster"), [])
+        self.assertEqual(replicas_of(finder), {node.port for node in self.nodes[1:]})
         self.assertEqual(listener.call("PSUBSCRIBE", "*"), [b"psubscribe", b"*", 1])
         return listener
 
@@ -88,7 +92,7 @@ class Failover(WithSentinels):
         self.assertEqual((replication, pong), (b"", "PONG"))
         self.assertEqual(fields(server)["redis_mode"], "sentinel")
         self.assertEqual(others_of(finder), set(self.sentinel_ports) - {port})
-        self.assertEqual(finder.call("SENTINEL", "REPLICAS", "mymaster"), [])
+        self.assertEqual(replicas_of(finder), {node.port for node in self.nodes[1:]})
         master = self.connect(master_of(finder))
         master.call("AUTH", "p")
         self.assertEqual(master.call("ROLE")[0], b"master")

@@ -17,6 +17,7 @@
 #include "server/execution/flush_log.h"
 #include "server/execution/replies.h"
 #include "server/execution/saves.h"
+#include "server/sentinel/sentinel_master.h"
 #include "server/sentinel/sentinel_port.h"
 #include "server/statistics/info.h"
 #include "server/statistics/readings.h"
@@ -217,10 +218,7 @@ void ShutdownCommand(Call& call) {
 void RoleCommand(Call& call) {
   ReplyWriter reply = call.Reply();
   if (call.session().sentinel) return WriteSentinelRole(call.server().options, &reply);
-  reply.Array(3);
-  reply.Bulk("master");
-  reply.Integer(0);
-  reply.Array(0);
+  WriteDataRole(call.server(), call.session(), &reply);
 }
 
 // LOLWUT [VERSION n] [...]
@@ -297,8 +295,8 @@ constexpr CommandRow kServerCommands[] = {
      "Shows the commands of all clients of this node.", "",
      "shows the commands of this node's clients, but not the work of other nodes"},
     {"role", 1, kFast | kNoScript | kAnytime | kDangerous, kNoKeys, RoleCommand, "2.8.12",
-     "This node's role for tools: a master without replicas.", "",
-     "every node is a master without replicas"},
+     "This node's role, as the Sentinel commands show it.", "",
+     "a node that says `slave` takes writes, too"},
     {"shutdown", -1, kAdmin | kNoScript | kAnytime | kNoMulti | kAllowBusy, kNoKeys,
      ShutdownCommand, "1.0.0", "Ends this node cleanly.",
      "save-selector:[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",

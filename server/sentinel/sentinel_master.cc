@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/glob.h"
+#include "server/sentinel/named_master.h"
 #include "server/statistics/readings.h"
 
 namespace cartwheel {
@@ -65,12 +66,56 @@ void TellOfSentinel(const Server& server, std::string_view channel, const Member
 
 }  // namespace
 
-NodeId MasterOfRing(const Node& node) {
+NodeId LeaderOfFirstDatabase(const Node& node) {
   return node.keys().HomeInReach(node.cluster().state().settings.keys.SlotOf(0, ""));
+}
+
+NodeId MasterOfRing(const Node& node) {
+  const NodeId named = node.cluster().state().IsStrict(0) ? 0 : NamedMaster(node);
+  return named != 0 ? named : LeaderOfFirstDatabase(node);
 }
 
 const Member* SentinelMaster(const Server& server) {
   return HealthOf(server).why_not_serving.empty() ? HomeOfFirstDatabase(*server.node) : nullptr;
+}
+
+std::vector<const Member*> ReplicasBeside(const Server& server, NodeId master) {
+  std::vector<const Member*> replicas;
+  if (!server.options.ActsAsOneRedis()) return replicas;
+  for (const Member& member : server.node->cluster().state().members) {
+    if (member.id != master) replicas.push_back(&member);
+  }
+  return replicas;
+}
+
+std::vector<const Member*> LiveReplicas(const Server& server) {
+  std::vector<const Member*> replicas = ReplicasBeside(server, server.node->id());
+  std::erase_if(replicas,
+                [&](const Member* member) { return !server.node->cluster().IsAlive(member->id); });
+  return replicas;
+}
+
+void WriteDataRole(const Server& server, const Session& session, ReplyWriter* reply) {
+  const Member* const master = server.options.ActsAsOneRedis() ? SentinelMaster(server) : nullptr;
+  if (master != nullptr && master->id != server.node->id()) {
+    reply->Array(5);
+    reply->Bulk("slave");
+    reply->Bulk(master->host);
+    reply->Integer(server.PortFor(session, *master));
+    reply->Bulk("connected");
+    return reply->Integer(0);
+  }
+  const std::vector<const Member*> replicas = LiveReplicas(server);
+  reply->Array(3);
+  reply->Bulk("master");
+  reply->Integer(0);
+  reply->Array(replicas.size());
+  for (const Member* const replica : replicas) {
+    reply->Array(3);
+    reply->Bulk(replica->host);
+    reply->Bulk(std::to_string(server.PortFor(session, *replica)));
+    reply->Bulk("0");
+  }
 }
 
 std::vector<OtherSentinel> OtherSentinels(const Server& server, const Session& session) {
@@ -93,6 +138,8 @@ bool IsForSentinel(const Command& command, std::span<const std::string_view> wor
 }
 
 void MasterWatch::Look(Server* server) {
+  if (server->node->cluster().ready())
+    FollowNamedMaster(&*server->node, SentinelMaster(*server) != nullptr);
   LookAtMaster(server);
   if (server->options.sentinel_port != 0) LookAtSentinels(server);
 }

@@ -1,6 +1,7 @@
 // The node that the SENTINEL commands name as the master, and the other Sentinels. The master is
 // the home of database 0, so all nodes name the same, and its clients' programs need no further
-// hop. With `redis-mode both`, it is also the master of all slots. The loop's thread only.
+// hop. SENTINEL FAILOVER may name another (named_master.h). With `redis-mode both`, it is also the
+// master of all slots. The loop's thread only.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +15,17 @@
 
 namespace cartwheel {
 
-// The node must know its ring.
+// For these two, the node must know its ring.
+NodeId LeaderOfFirstDatabase(const Node& node);
 NodeId MasterOfRing(const Node& node);
 // nullptr while this node cannot serve. Its opinion is then worth little, so clients ask the next.
 const Member* SentinelMaster(const Server& server);
+// The members other than that master. There are none in `cluster` mode, where all are masters.
+std::vector<const Member*> ReplicasBeside(const Server& server, NodeId master);
+// The live ones beside this node, which INFO shows as its replicas.
+std::vector<const Member*> LiveReplicas(const Server& server);
+// The reply of ROLE at a data port. Clients of Sentinel check it against the listed role.
+void WriteDataRole(const Server& server, const Session& session, ReplyWriter* reply);
 
 struct OtherSentinel {
   const Member* member;

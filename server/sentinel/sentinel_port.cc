@@ -47,10 +47,11 @@ std::string MasterOfSentinel(const Server& server, const Session& session) {
   return fmt::format(
       "# Sentinel\r\nsentinel_masters:1\r\nsentinel_tilt:0\r\nsentinel_running_scripts:0\r\n"
       "sentinel_scripts_queue_length:0\r\nsentinel_simulate_failure_flags:0\r\n"
-      "master0:name={},status={},address={}:{},slaves=0,sentinels={}\r\n",
+      "master0:name={},status={},address={}:{},slaves={},sentinels={}\r\n",
       options.sentinel_name, master != nullptr ? "ok" : "sdown",
       master != nullptr ? master->host : options.announce_host,
       master != nullptr ? server.PortFor(session, *master) : own_port,
+      ReplicasBeside(server, master != nullptr ? master->id : server.node->id()).size(),
       OtherSentinels(server, session).size() + 1);
 }
 

@@ -14,6 +14,7 @@
 #include "commands/redis_version.h"
 #include "io/process/machine_memory.h"
 #include "server/memory/process_memory.h"
+#include "server/sentinel/sentinel_master.h"
 #include "server/statistics/metric_table.h"
 #include "server/table/modules.h"
 
@@ -148,10 +149,16 @@ void StatsSection(const Server& server, std::string* out) {
   }
 }
 
-// All nodes are equal. So each one tells tools that it is a master.
+// Some clients send no write to a replica. So each node is a master, and the others its replicas.
 void ReplicationSection(const Server& server, std::string* out) {
   Field(out, "role", "master");
-  Field(out, "connected_slaves", 0);
+  const std::vector<const Member*> replicas = LiveReplicas(server);
+  Field(out, "connected_slaves", replicas.size());
+  for (size_t i = 0; i < replicas.size(); ++i) {
+    Field(out, fmt::format("slave{}", i),
+          fmt::format("ip={},port={},state=online,offset=0,lag=0", replicas[i]->host,
+                      replicas[i]->port));
+  }
   Field(out, "master_failover_state", "no-failover");
   Field(out, "master_replid", server.run_id);
   Field(out, "master_replid2", std::string(40, '0'));

@@ -80,5 +80,12 @@ TEST(FormatOfConsolePort, StaysAsFrozen) {
   CheckBoundedMessage(&samples, "Pong", pong);
 }
 
+TEST(FormatOfNamedMaster, StaysAsFrozen) {
+  Samples samples(5, "named_master");
+  Pong pong{.stamp = {}, .release = {5, VersionNumber(0, 6, 0)}, .time = {.is_known = true}};
+  pong.vitals.notices.named_master = 70'000'000;
+  CheckBoundedMessage(&samples, "Pong", pong);
+}
+
 }  // namespace
 }  // namespace cartwheel::frozen

@@ -319,7 +319,10 @@ void AddEndOfLevel5(DataMessage* message) {
   if (auto* const vote = std::get_if<VoteRequest>(message)) vote->transaction.id = UINT64_MAX;
   if (auto* const backup = std::get_if<BackupRequest>(message)) backup->step = BackupStep::kCut;
   if (auto* const ping = std::get_if<Ping>(message)) ping->ring = 1;
-  if (auto* const pong = std::get_if<Pong>(message)) pong->forgotten_ms = 2;
+  if (auto* const pong = std::get_if<Pong>(message)) {
+    pong->forgotten_ms = 2;
+    pong->vitals.notices.named_master = 1;
+  }
   if (auto* const request = std::get_if<ReapRequest>(message)) request->latest_ms = 3;
   if (auto* const commit = std::get_if<ReapCommit>(message)) commit->latest_ms = 4;
   if (auto* const scripts = std::get_if<ScriptsRequest>(message)) scripts->libraries_changed = true;
