@@ -17,7 +17,7 @@ groups:
 
       - alert: CartwheelMemberUnreachable
         expr: >-
-          count without (instance, id) (cartwheel_member_up == 0)
+          count without (instance, pod, id) (cartwheel_member_up == 0)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -74,7 +74,7 @@ groups:
 
       - alert: CartwheelStrictReplicaBehind
         expr: >-
-          count without (db) (max without (instance) (cartwheel_strict_replica_behind) == 1)
+          count without (db) (max without (instance, pod) (cartwheel_strict_replica_behind) == 1)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -85,7 +85,7 @@ groups:
 
       - alert: CartwheelSiteSilent
         expr: >-
-          count without (instance, state, own) (cartwheel_site_info{state="silent"})
+          count without (instance, pod, state, own) (cartwheel_site_info{state="silent"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -97,7 +97,7 @@ groups:
 
       - alert: CartwheelSiteLags
         expr: >-
-          max without (instance) (cartwheel_site_lag_seconds > 60 and ignoring (state, own)
+          max without (instance, pod) (cartwheel_site_lag_seconds > 60 and ignoring (state, own)
           cartwheel_site_info{state="normal"})
         for: 10m
         labels: {severity: warning}
@@ -110,7 +110,7 @@ groups:
 
       - alert: CartwheelSiteBehind
         expr: >-
-          max without (instance) (cartwheel_site_behind_seconds > 60 and ignoring (state, own)
+          max without (instance, pod) (cartwheel_site_behind_seconds > 60 and ignoring (state, own)
           cartwheel_site_info{state="normal"})
         for: 10m
         labels: {severity: warning}
@@ -122,7 +122,7 @@ groups:
 
       - alert: CartwheelSiteEmptied
         expr: >-
-          count without (instance, state, own) (cartwheel_site_info{state="emptied", own="1"})
+          count without (instance, pod, state, own) (cartwheel_site_info{state="emptied", own="1"})
         for: 2m
         labels: {severity: critical}
         annotations:

@@ -1,6 +1,7 @@
 """What the Helm chart renders, and which values it refuses. redis-tests/machines/ runs its pods."""
 
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -96,16 +97,52 @@ class Chart(unittest.TestCase):
         self.assertEqual(image(render({})), plain)
         self.assertIn(f"BASE={plain}\n", (CHART.parent / "backup.Containerfile").read_text())
 
-    def test_prometheus_takes_the_rules_and_they_name_the_job_of_the_pods(self):
+
+class Alerts(unittest.TestCase):
+    def setUp(self):
         objects = render(EVERYTHING)
         endpoint, = of_kind(objects, "PodMonitor")[0]["spec"]["podMetricsEndpoints"]
-        rules = yaml.safe_dump(of_kind(objects, "PrometheusRule")[0]["spec"], width=1000)
-        self.assertIn('up{job="%s"}' % endpoint["relabelings"][0]["replacement"], rules)
-        self.assertNotIn('job="cartwheel"', rules)
-        with tempfile.NamedTemporaryFile("w") as file:
-            file.write(rules)
-            file.flush()
-            subprocess.run([program("promtool"), "check", "rules", file.name], check=True)
+        self.job = endpoint["relabelings"][0]["replacement"]
+        self.rules = of_kind(objects, "PrometheusRule")[0]["spec"]
+
+    def test_each_metric_of_each_rule_names_the_job_of_the_pods(self):
+        for rule in (rule for group in self.rules["groups"] for rule in group["rules"]):
+            rest = re.sub(r'\w+\{job="%s"[^}]*\}' % self.job, "", rule["expr"])
+            self.assertNotEqual(rest, rule["expr"])
+            # Of the other words, only functions have an underscore.
+            self.assertNotRegex(rest, r"\{|\bup\b|_\w+\b(?!\()")
+
+    @staticmethod
+    def series(job, lost, is_target):
+        """Three pods are well for five minutes. Then those of `lost` fail."""
+        for own in range(3):
+            labels = f'job="{job}",instance="pod-{own}",pod="pod-{own}"'
+            well = "1x4 stale" if own in lost else "1x30"
+            yield f"up{{{labels}}}", "1x4 0x25" if own in lost and is_target else well
+            for other in range(3):
+                yield (f'cartwheel_member_up{{{labels},id="{other}",member="pod-{other}"}}',
+                       "1x4 0x25" if other in lost and own not in lost else well)
+
+    def test_lost_pods_fire_once_and_only_for_their_own_ring(self):
+        def case(lost, is_target, *names):
+            series = [*self.series(self.job, lost, is_target), *self.series("other", {0}, True)]
+            return {"interval": "1m",
+                    "input_series": [{"series": name, "values": values} for name, values in series],
+                    "promql_expr_test": [{
+                        "expr": 'count by (alertname, job) (ALERTS{alertstate="firing"})',
+                        "eval_time": "15m",
+                        "exp_samples": [
+                            {"labels": f'{{alertname="Cartwheel{name}",job="{self.job}"}}',
+                             "value": 1} for name in names]}]}
+        tests = [case(set(), False), case({2}, True, "NodeDown", "MemberUnreachable"),
+                 case({2}, False, "PodsMissing", "MemberUnreachable"),
+                 case({0, 1, 2}, False, "PodsMissing")]
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "rules.yml").write_text(yaml.safe_dump(self.rules))
+        (folder / "tests.yml").write_text(yaml.safe_dump({"rule_files": ["rules.yml"],
+                                                          "tests": tests}))
+        for words in ("check", "rules", "rules.yml"), ("test", "rules", "tests.yml"):
+            subprocess.run([program("promtool"), *words], cwd=folder, check=True)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ groups:
             node.
       - alert: CartwheelMemberUnreachable
         expr: >-
-          count without (instance, id) (cartwheel_member_up == 0)
+          count without (instance, pod, id) (cartwheel_member_up == 0)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -67,7 +67,7 @@ groups:
             Run `cartwheelctl status` at that node. It names the cause and the way out.
       - alert: CartwheelStrictReplicaBehind
         expr: >-
-          count without (db) (max without (instance) (cartwheel_strict_replica_behind) == 1)
+          count without (db) (max without (instance, pod) (cartwheel_strict_replica_behind) == 1)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -77,7 +77,7 @@ groups:
             Stop no other node. Start the nodes that are down, and check that one's disk and links.
       - alert: CartwheelSiteSilent
         expr: >-
-          count without (instance, state, own) (cartwheel_site_info{state="silent"})
+          count without (instance, pod, state, own) (cartwheel_site_info{state="silent"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -88,7 +88,7 @@ groups:
             on without it.
       - alert: CartwheelSiteLags
         expr: >-
-          max without (instance) (cartwheel_site_lag_seconds > 60 and ignoring (state, own)
+          max without (instance, pod) (cartwheel_site_lag_seconds > 60 and ignoring (state, own)
           cartwheel_site_info{state="normal"})
         for: 10m
         labels: {severity: warning}
@@ -100,7 +100,7 @@ groups:
             in bursts, raise site-buffer.
       - alert: CartwheelSiteBehind
         expr: >-
-          max without (instance) (cartwheel_site_behind_seconds > 60 and ignoring (state, own)
+          max without (instance, pod) (cartwheel_site_behind_seconds > 60 and ignoring (state, own)
           cartwheel_site_info{state="normal"})
         for: 10m
         labels: {severity: warning}
@@ -111,7 +111,7 @@ groups:
             Run `cartwheelctl status` in both sites, and check the link. Move no clients away from that site meanwhile.
       - alert: CartwheelSiteEmptied
         expr: >-
-          count without (instance, state, own) (cartwheel_site_info{state="emptied", own="1"})
+          count without (instance, pod, state, own) (cartwheel_site_info{state="emptied", own="1"})
         for: 2m
         labels: {severity: critical}
         annotations:

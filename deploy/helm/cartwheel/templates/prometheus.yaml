@@ -27,7 +27,15 @@ spec:
 {{- end }}
 {{- if .Values.prometheus.rules }}
 {{- $selector := printf "job=%q" $job }}
-{{- $groups := (.Files.Get "shared/alerts.yml" | replace "job=\"cartwheel\"" $selector | fromYaml).groups }}
+{{- $groups := (.Files.Get "shared/alerts.yml" | fromYaml).groups }}
+{{- /* Each metric gets this ring's job, or the rules would also fire for other rings. */}}
+{{- range $groups }}
+  {{- range .rules }}
+    {{- $bare := regexReplaceAll `\{job="cartwheel"\}|job="cartwheel",\s*` .expr "" }}
+    {{- $scoped := regexReplaceAll `\b(up|cartwheel_\w+|redis_\w+)\b` $bare (printf "${1}{%s}" $selector) }}
+    {{- $_ := replace "}{" ", " $scoped | set . "expr" }}
+  {{- end }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -36,6 +44,16 @@ metadata:
   labels: {{ toJson $labels }}
 spec:
   groups: {{- toYaml $groups | nindent 4 }}
+    # A pod without an address is no target, so CartwheelNodeDown does not see it.
+    - name: cartwheel-pods
+      rules:
+        - alert: CartwheelPodsMissing
+          expr: {{ int .Values.nodes }} - (count(up{ {{- $selector -}} }) or vector(0)) > 0
+          for: 5m
+          labels: {severity: critical, job: {{ quote $job }}, namespace: {{ quote .Release.Namespace }}}
+          annotations:
+            summary: Prometheus misses {{ "{{ $value }}" }} of the {{ int .Values.nodes }} pods of {{ $job }}.
+            action: Ask `kubectl describe` why they do not run. If they do, check prometheus.labels.
     {{- if .Values.backup.command }}
     # CartwheelBackupOld begins with the first backup, but here one is due from the start.
     - name: cartwheel-backup
