@@ -137,11 +137,26 @@ class Release(unittest.TestCase):
         self.names.records[SERVICE] = [self.pods[0].machine.address]
         self.await_well()
 
+    def restart(self):
+        """As `kubectl delete pod` for each in turn."""
+        for place, pod in enumerate(self.pods):
+            self.assertEqual(pod.begin_hook().wait(PATIENT_SECONDS), 0)
+            pod.process.terminate()
+            self.assertEqual(pod.process.wait(PATIENT_SECONDS), 0)
+            self.pods[place] = self.start_pod(pod.name)
+            wait_until(self.pods[place].passes_probes, self.pods[place].log)
+        self.names.records[SERVICE] = [self.pods[0].machine.address]
+
     def ctl(self, *words):
         return self.pods[0].run("cartwheelctl", "-h", self.pods[0].host, *self.tls_flags, *words)
 
     def cli(self, *words):
         return self.pods[0].run("redis-cli", "-h", SERVICE, *self.tls_flags, *words)[1].strip()
+
+    def logs_in(self, user, password):
+        """Returns the set of the pods' answers."""
+        return {pod.run("redis-cli", "AUTH", user, password)[1].strip() == "OK"
+                for pod in self.pods}
 
     def await_well(self):
         def logs():

@@ -15,8 +15,10 @@ escaped() { od -An -v -tx1 "$secrets/$1" | tr -d '\n' | sed 's/ /\\x/g'; }
 for key in cluster-secret password $(sed 's/ .*//; s/^/user-/' /run/config/users); do
   [ -s "$secrets/$key" ] || { echo "The Secret has no value for the key $key."; exit 1; }
 done
-printf 'cluster-secret "%s"\nrequirepass "%s"\n' "$(escaped cluster-secret)" "$(escaped password)" \
-  > /run/pod/secrets.conf
+accepted=
+if [ -s "$secrets/accepted-secret" ]; then accepted=" \"$(escaped accepted-secret)\""; fi
+printf 'cluster-secret "%s"%s\nrequirepass "%s"\n' "$(escaped cluster-secret)" "$accepted" \
+  "$(escaped password)" > /run/pod/secrets.conf
 while read -r name rules; do
   printf 'user %s on #%s %s\n' "$name" "$(sha256sum < "$secrets/user-$name" | cut -c 1-64)" "$rules"
 done < /run/config/users > /run/pod/users.acl

@@ -14,9 +14,8 @@ cartwheel.conf: |
   {{- range slice $pods 0 (max 3 (len .Values.zones) | min (len $pods)) }}
   seeds {{ . }}.{{ include "cartwheel.domain" $ }}:16379
   {{- end }}
-  {{- if .Values.users }}
+  {{- /* Also without users, so that ACL LOAD can delete the last one. */}}
   aclfile /run/pod/users.acl
-  {{- end }}
   {{- if .Values.tls.secret }}
   port 0
   tls-port 6379
