@@ -19,6 +19,38 @@ ZONES = ["east", "north", "west"]
 EVERYTHING = {"tls": {"secret": "certificate"}, "users": {"app": "~app:* +@all -@dangerous"},
               "prometheus": {"podMonitor": True, "rules": True},
               "backup": {"command": "cat > /dev/null", "image": "cartwheel-backup"}}
+PEER = {"namespaceSelector": {"matchLabels": {"team": "watch"}}}
+# Each value with which a platform adapts the chart, other than the names.
+PLATFORM = {
+    "commonLabels": {"team": "shop", "app.kubernetes.io/instance": "not taken"},
+    "podLabels": {"tier": "data", "cartwheel/zone": "not taken"},
+    "podAnnotations": {"mesh": "false"},
+    "podSecurityContext": {"runAsUser": "", "runAsGroup": "", "fsGroup": ""},
+    "securityContext": {"runAsUser": 1234},
+    "serviceAccount": {"create": True, "annotations": {"role": "backups"}},
+    "service": {"type": "LoadBalancer", "annotations": {"internal": "true"},
+                "loadBalancerSourceRanges": ["192.0.2.0/24"]},
+    "affinity": {
+        "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
+            {"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}},
+        "podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [
+            {"topologyKey": "rack", "labelSelector": {"matchLabels": {"tier": "noisy"}}}]}},
+    "extraVolumes": [{"name": "more", "emptyDir": {}}],
+    "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
+    "extraContainers": [{"name": "beside", "image": "any", "securityContext": {
+        "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}],
+    "networkPolicy": {"enabled": True, "monitoring": [PEER],
+                      "sites": [{"ipBlock": {"cidr": "198.51.100.0/24"}}]}}
+
+
+def make_parent(folder, *aliases):
+    """Writes an application's chart, which depends on ours once for each alias."""
+    shutil.copytree(CHART, folder / "charts/cartwheel")
+    (folder / "Chart.yaml").write_text(yaml.safe_dump({
+        "apiVersion": "v2", "name": "app", "version": "1.0.0", "dependencies": [
+            {"name": "cartwheel", "version": "*", "alias": alias, "condition": alias + ".enabled"}
+            for alias in aliases]}))
+    return folder
 
 
 def program(name):
@@ -33,11 +65,12 @@ class Refused(Exception):
     """Helm has refused the values."""
 
 
-def render(values, release="cartwheel"):
-    """Returns the objects. Helm gets no cluster of the caller's."""
+def render(values, release="cartwheel", chart=CHART):
+    """Returns the objects for values, or for their text. Helm gets no cluster of the caller's."""
     done = subprocess.run(
-        [program("helm"), "template", release, CHART, "--namespace", NAMESPACE, "--values", "-"],
-        input=json.dumps(values), capture_output=True, text=True, timeout=PATIENT_SECONDS,
+        [program("helm"), "template", release, chart, "--namespace", NAMESPACE, "--values", "-"],
+        input=values if isinstance(values, str) else json.dumps(values),
+        capture_output=True, text=True, timeout=PATIENT_SECONDS,
         env={"KUBECONFIG": os.devnull, "HOME": "/nonexistent"}, check=False)
     if done.returncode != 0:
         raise Refused(done.stderr)

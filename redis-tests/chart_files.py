@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Copies the recipes, the alert rules and the names of the options into the Helm chart.
+"""Copies the recipes and the alert rules into the Helm chart.
 
 Helm reads only the chart's folder, and the repository has no symbolic links. compatibility.py runs
 this, too, and its test fails if a copy differs."""
@@ -12,17 +12,15 @@ SHARED = ROOT / "deploy/helm/cartwheel/shared"
 PROFILES = ("cache", "queue", "store")
 
 
-def copy_of(source: str, pattern: str) -> str:
-    lines = re.findall(pattern, (ROOT / source).read_text(), re.M)
+def copy_of(source: str) -> str:
+    lines = re.findall(r"^ *[^#\s].*", (ROOT / source).read_text(), re.M)
     return f"# `make compatibility` writes this from {source}.\n" + "\n".join(lines) + "\n"
 
 
 def update(only_checks: bool = False) -> int:
     """Returns the exit status. The copies have no comments, so a new one restarts no pod."""
-    setting = r"^ *[^#\s].*"
-    copies = {f"{name}.conf": copy_of(f"deploy/profiles/{name}.conf", setting) for name in PROFILES}
-    copies["alerts.yml"] = copy_of("deploy/monitoring/alerts.yml", setting)
-    copies["options.txt"] = copy_of("docs/reference/options.md", r"^\| `([\w-]+)` \|")
+    copies = {f"{name}.conf": copy_of(f"deploy/profiles/{name}.conf") for name in PROFILES}
+    copies["alerts.yml"] = copy_of("deploy/monitoring/alerts.yml")
     status = 0
     for name, text in copies.items():
         if not only_checks:

@@ -23,7 +23,7 @@ DOMAIN = f"cartwheel-nodes.{NAMESPACE}.svc"
 class Pod:
     def __init__(self, release, name, spec, machine):
         self.name, self.machine = name, machine
-        self.host = f"{name}.{DOMAIN}"
+        self.host = release.hosts.get(name)
         self.container, = spec["containers"]
         self.own = pathlib.Path(tempfile.mkdtemp(dir=release.scratch))
         self.mounts = {mount["mountPath"]: self.own / mount["name"]
@@ -95,6 +95,7 @@ class Release(unittest.TestCase):
         self.names = self.enterContext(contextlib.closing(NameServer(self.network.machine(53))))
         self.path = os.path.dirname(os.path.abspath(BINARY)) + ":" + os.environ["PATH"]
         self.secrets = {}
+        self.hosts = {}
         self.pods = []
         self.tls_flags = []
 
@@ -116,24 +117,27 @@ class Release(unittest.TestCase):
         return next((found["data"] for found in of_kind(self.objects, "ConfigMap")
                      if {"name": found["metadata"]["name"]} == volume.get("configMap")), {})
 
-    def render(self, **values):
+    def render(self, release="cartwheel", **values):
         values["config"] = {"replica-timeout": REPLICA_TIMEOUT, **values.get("config", {})}
-        self.objects = render(values)
+        self.objects = render(values, release)
         for secret in of_kind(self.objects, "Secret"):
             self.secrets.setdefault(secret["metadata"]["name"], {
                 key: base64.b64decode(value).decode() for key, value in secret["data"].items()})
         self.specs = {f"{found['metadata']['name']}-{number}": found["spec"]["template"]["spec"]
                       for found in of_kind(self.objects, "StatefulSet")
                       for number in range(found["spec"]["replicas"])}
+        service = of_kind(self.objects, "StatefulSet")[0]["spec"]["serviceName"]
+        domain = values.get("domain", f"{service}.{NAMESPACE}.svc")
+        self.hosts |= {name: f"{name}.{domain}" for name in self.specs}
 
     def start_pod(self, name):
         machine = self.network.machine()
-        self.names.records[f"{name}.{DOMAIN}"] = [machine.address]
+        self.names.records[self.hosts[name]] = [machine.address]
         return Pod(self, name, self.specs[name], machine)
 
     def install(self, **values):
         self.render(**values)
-        self.pods = [self.start_pod(name) for name in self.specs]
+        self.pods += [self.start_pod(name) for name in self.specs]
         self.names.records[SERVICE] = [self.pods[0].machine.address]
         self.await_well()
 
@@ -163,7 +167,7 @@ class Release(unittest.TestCase):
             return "\n".join([*(pod.log() for pod in self.pods), self.ctl("status")[1]])
         for pod in self.pods:
             wait_until(pod.passes_probes, logs)
-        wait_until(lambda: f"well: {len(self.pods)} nodes" in self.ctl("status")[1], logs)
+        wait_until(lambda: f"well: {len(self.pods)} node" in self.ctl("status")[1], logs)
 
     def run_backup(self, machine):
         """Runs a job of the CronJob, and returns its exit status and its log."""

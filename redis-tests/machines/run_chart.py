@@ -3,6 +3,7 @@
 `make applications` runs this. Each peer listens on the loopback of a machine of the tests' own
 network, which has no way out."""
 
+import functools
 import json
 import os
 import re
@@ -12,7 +13,7 @@ import urllib.parse
 import yaml
 
 from certificates import Authority
-from chart import CHART, EVERYTHING, NAMESPACE, ZONES, of_kind, program
+from chart import CHART, EVERYTHING, NAMESPACE, PLATFORM, ZONES, make_parent, of_kind, program
 from chart_files import PROFILES
 from cluster import PATIENT_SECONDS, wait_until
 from kubelet import Release
@@ -86,16 +87,28 @@ class ApiServer(WithPeers):
                    "--authorization-mode=RBAC", "--service-cluster-ip-range=10.0.0.0/24")
         self.await_peer("kube-apiserver", "kubectl", "get", "--raw", "/readyz")
         self.start("kube-controller-manager", "--kubeconfig", config, "--secure-port=0",
-                   "--leader-elect=false", "--controllers=statefulset,job,serviceaccount",
+                   "--leader-elect=false",
+                   "--controllers=statefulset,job,serviceaccount,garbagecollector",
                    "--flex-volume-plugin-dir", self.scratch / "plugins")
         self.must("kubectl", "create", "namespace", NAMESPACE)
         self.must("kubectl", "label", "namespace", NAMESPACE,
                   "pod-security.kubernetes.io/enforce=restricted")
         self.await_peer("kube-controller-manager", "kubectl", "get", "serviceaccount", "default")
 
-    def helm(self, release, **values):
-        return self.tool("helm", "upgrade", "--install", release, CHART, "--values", "-",
-                         given=json.dumps(values))
+    def helm(self, release, chart=CHART, **values):
+        return self.tool("helm", "upgrade", "--install", release, chart, "--values", "-",
+                         "--reset-values", given=json.dumps(values))
+
+    def assert_helm(self, status, text, **values):
+        done = self.helm("cartwheel", **values)
+        self.assertEqual(done[0], status, done[1])
+        self.assertIn(text, done[1])
+        return done[1]
+
+    def define_kinds(self):
+        for kind in "PodMonitor", "PrometheusRule":
+            self.must("kubectl", "create", "-f", "-", given=json.dumps(definition_of(kind)))
+        self.must("kubectl", "wait", "--for=condition=Established", "crd", "--all")
 
     def await_pods(self, release, component, count):
         def pods():
@@ -107,9 +120,7 @@ class ApiServer(WithPeers):
         return pods()
 
     def test_it_accepts_each_recipe_and_admits_the_pods(self):
-        for kind in "PodMonitor", "PrometheusRule":
-            self.must("kubectl", "create", "-f", "-", given=json.dumps(definition_of(kind)))
-        self.must("kubectl", "wait", "--for=condition=Established", "crd", "--all")
+        self.define_kinds()
         for profile in PROFILES:
             for zones in ZONES[:1], ZONES:
                 release = f"{profile}{len(zones)}"
@@ -126,23 +137,66 @@ class ApiServer(WithPeers):
         def secrets():
             return json.loads(self.must("kubectl", "get", "secret", "cartwheel", "-ojson"))["data"]
 
-        def assert_helm(status, text, **values):
-            done = self.helm("cartwheel", **{"zones": ZONES, **values})
-            self.assertEqual(done[0], status, done[1])
-            self.assertIn(text, done[1])
+        assert_helm = functools.partial(self.assert_helm, zones=ZONES)
         assert_helm(1, "multiple of the 3 zones", nodes=4)
         assert_helm(0, "redis://cartwheel.shop.svc:6379")
         first = secrets()
-        assert_helm(0, "Clients reach", nodes=6, users={"app": "+get"})
+        assert_helm(0, "send ACL LOAD", nodes=6, users={"app": "+get"})
         self.await_pods("cartwheel", "node", 6)
         self.assertLess(first.items(), secrets().items())
         assert_helm(1, "profile is store, and cannot change", nodes=6, profile="cache")
         assert_helm(1, "drop the pod cartwheel-east-0", nodes=6, zones=[])
         assert_helm(1, "drop the pod cartwheel-north-1", left=["cartwheel-east-1"])
         assert_helm(0, "Restart them in turn", left=[f"cartwheel-{zone}-1" for zone in ZONES])
+        for name in "nameOverride", "fullnameOverride":
+            assert_helm(1, "nameOverride=cartwheel and fullnameOverride=cartwheel", **{name: "new"})
+        rotated = {"cluster-secret": "bmV3", "accepted-secret": first["cluster-secret"]}
+        self.must("kubectl", "patch", "secret", "cartwheel", "-p", json.dumps({"data": rotated}))
+        first |= rotated
+        self.assertNotIn("ACL LOAD", assert_helm(0, "Clients reach"))
         self.must("helm", "uninstall", "cartwheel")
         assert_helm(0, "Clients reach")
         self.assertEqual(secrets(), first)
+
+    def test_it_accepts_the_chart_twice_under_one_parent(self):
+        self.define_kinds()
+        parent = make_parent(self.scratch / "app", "cache", "jobs")
+        common = {**EVERYTHING, **PLATFORM, "enabled": True}
+        values = {"cache": {**common, "profile": "cache", "nodes": 1, "nameOverride": "hot"},
+                  "jobs": {**common, "zones": ["US_East.1", 2, "c"], "fullnameOverride": "redis",
+                           "config": {"site": "b", "strict": 1}, "existingSecret": "shared",
+                           "seeds": ["a.example:16379"], "domain": "b.example"}}
+        for _ in "install", "upgrade":
+            status, said = self.helm("app", parent, **values)
+            self.assertEqual(status, 0, said)
+        self.assertEqual({pod["metadata"]["name"] for pod in self.await_pods("app", "node", 4)},
+                         {"app-hot-0", "redis-us-east-1-0", "redis-2-0", "redis-c-0"})
+        self.must("kubectl", "create", "job", "now", "--from=cronjob/redis-backup")
+        self.await_pods("app", "backup", 1)
+
+    def test_a_volume_grows_by_the_steps_of_the_refusal(self):
+        def ids():
+            return {pod["metadata"]["uid"] for pod in self.await_pods("cartwheel", "node", 3)}
+
+        def config():
+            return self.must("kubectl", "get", "configmap", "cartwheel", "-oyaml")
+        self.assert_helm(0, "Clients reach", storage={"size": "1024Mi"})
+        pods, before = ids(), config()
+        self.assert_helm(1, "cannot change", storage={"size": "1Gi", "className": "fast"})
+        said = self.assert_helm(1, "has the size 1Gi", storage={"size": "1.5Ti"}, nodes=4)
+        self.assertEqual(config(), before)
+        # Kubernetes refuses this one, after the ConfigMap has changed. Its fourth pod never ran.
+        self.assert_helm(1, "No Name", storage={"size": 2 ** 30}, nodes=4,
+                         extraContainers=[{"name": "No Name", "image": "any"}])
+        self.assert_helm(0, "Clients reach", storage={"size": "1024Mi"})
+        claims, delete = re.findall("`(kubectl .*?)`", said)
+        self.assertEqual(self.must(*claims.split(), "-oname").count("/data-cartwheel-"), 3)
+        self.must(*delete.split())
+        self.assert_helm(0, "Clients reach", storage={"size": "1.5Ti"})
+        self.assertEqual(ids(), pods)
+        self.assert_helm(0, "Clients reach", storage={"size": "1536Gi"}, nodes=4)
+        self.await_pods("cartwheel", "node", 4)
+        self.assertIn("1536Gi", self.must("kubectl", "get", "pvc", "data-cartwheel-3", "-oyaml"))
 
 
 class S3(WithPeers):

@@ -2,6 +2,7 @@
 
 import binascii
 import collections
+import json
 import time
 
 from chart import ZONES
@@ -53,6 +54,49 @@ class Recipes(Release):
     def test_a_cache_with_three_replicas_has_each_slot_in_each_zone(self):
         self.install(profile="cache", zones=ZONES, config={"n": 3, "maxmemory": 100_000_000})
         self.assert_ring(3, engine="memory", maxmemory="100000000")
+
+
+class Layouts(Release):
+    def test_one_node_serves_a_queue_and_takes_new_users(self):
+        secret = self.secrets["own"] = {"cluster-secret": "the secret of this pod", "password": "1",
+                                        "user-app": "leaked"}
+        values = {"profile": "queue", "nodes": 1, "existingSecret": "own"}
+        self.install(**values, users={"app": "+get sanitize-payload"})
+        self.assertEqual(self.cli("INCR", "jobs"), "1")
+        secret["user-app"] = "fresh"
+        self.restart()
+        self.assertEqual(self.cli("ACL", "LOAD"), "OK")
+        self.assertEqual((self.logs_in("app", "leaked"), self.logs_in("app", "fresh")),
+                         ({False}, {True}))
+        self.render(**values)
+        self.restart()
+        self.assertEqual((self.cli("ACL", "LOAD"), self.logs_in("app", "fresh")), ("OK", {False}))
+        self.assertEqual(self.cli("INCR", "jobs"), "2")
+
+    def test_two_releases_form_two_sites_with_a_strict_database_beside_a_sharded_one(self):
+        # Each site accepts the secret that the other offers, as in the middle of a rotation.
+        first, second = "the secret of the east", "the secret of the west"
+        self.secrets["east"] = {"cluster-secret": first, "accepted-secret": second, "password": "1"}
+        self.secrets["west"] = {"cluster-secret": second, "accepted-secret": first, "password": "1"}
+        self.install(release="east", existingSecret="east", config={"site": "east", "strict": 1})
+        self.assertEqual(self.cli("SET", "old", "of the east"), "OK")
+        self.install(release="west", existingSecret="west", config={"site": "west", "strict": 1},
+                     domain="west.example", seeds=[pod.host + ":16379" for pod in self.pods])
+
+        def in_west(*words):
+            return self.pods[-1].run("redis-cli", *words)[1].strip()
+
+        def listed(command, key, *fields):
+            return [tuple(map(row.get, fields))
+                    for row in json.loads(self.ctl("--json", command)[1])[key]]
+        self.assertEqual(listed("sites", "sites", "name", "nodes"), [("east", 3), ("west", 3)])
+        self.assertEqual(listed("strict", "strict", "db", "state"), [(1, "on")])
+        self.assertIn((0, "spread"), listed("layout", "databases", "db", "layout"))
+        self.assertEqual((in_west("GET", "old"), in_west("SET", "new", "of the west")),
+                         ("of the east", "OK"))
+        wait_until(lambda: self.cli("GET", "new") == "of the west")
+        self.assertEqual((self.cli("-n", 1, "SET", "lock", "east", "NX"),
+                          in_west("-n", 1, "SET", "lock", "west", "NX")), ("OK", ""))
 
 
 class Secure(Release):

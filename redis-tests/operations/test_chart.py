@@ -8,13 +8,14 @@ import unittest
 
 import yaml
 
-from chart import CHART, EVERYTHING, ZONES, Refused, of_kind, program, render
-from cluster import ROOT
+from chart import (CHART, EVERYTHING, PEER, PLATFORM, ZONES, Refused, make_parent, of_kind, program,
+                   render)
+from cluster import BINARY, ROOT
 
 WRONG = (
     ({"profile": "cash"}, "profile.*cache.*queue.*store"),
     ({"replicas": 5}, "replicas"),
-    ({"nodes": 2}, "a ring needs 3"),
+    ({"nodes": 0}, "nodes.*minimum"),
     ({"nodes": "many"}, "nodes.*integer"),
     ({"nodes": 4, "zones": ZONES}, "multiple of the 3 zones"),
     ({"left": ["cartwheel-2"]}, "these values run that pod"),
@@ -23,25 +24,19 @@ WRONG = (
     ({"zones": ["East 1"]}, "zones.*match"),
     ({"zones": ["z" * 43]}, "more than 52 characters"),
     ({"zones": ZONES, "nodeSelector": {"topology.kubernetes.io/zone": "a"}}, "which zones sets"),
-    ({"resources": {"limits": None}}, "needs a limit"),
-    ({"resources": {"limits": {"memory": "512m"}}}, "128Mi or more"),
-    ({"resources": {"limits": {"memory": "1gb"}}}, "memory.*match"),
-    ({"storage": {"size": "20GB"}}, "size.*match"),
-    ({"config": {"maxmemroy": "1gb"}}, "maxmemroy.*is no option"),
+    ({"zones": ["a_1", "A.1", "b"]}, "two zones give the name"),
+    ({"profile": "cache", "resources": {"limits": None}}, "a cache needs"),
+    ({"seeds": ["elsewhere:16379"]}, "seeds needs existingSecret"),
+    ({"config": {"strict": [1, 2]}}, "strict.*array"),
     ({"config": {"port": 7000}}, "port belongs to the chart"),
-    ({"config": {"engine": "memory"}}, "engine belongs to the recipe"),
     ({"config": {"timeout": "0\nport 1"}}, "one line"),
-    ({"config": {"n": 5}}, "n at most nodes"),
-    ({"config": {"w": 4}}, "from 1 to n"),
     ({"users": {"default": "+@all"}}, "default cannot change"),
     ({"users": {"a b": "+@all"}}, "a name may have only"),
     ({"users": {"app": "+get\nroot +@all"}}, "one line"),
     ({"users": {"app": ">secret +@all"}}, "the Secret's key user-app"),
-    ({"users": {"app": "get set"}}, '"get", which is no ACL rule'),
     ({"tls": {"clientCertificates": True}}, "needs tls.secret"),
     ({"backup": {"command": "cat"}}, "needs backup.image"),
     ({"backup": {"image": "rclone"}}, "there would be no backups"),
-    ({"backup": {"schedule": "daily"}}, "five fields"),
     ({"prometheus": {"rules": True}}, "needs prometheus.podMonitor"),
 )
 
@@ -50,14 +45,114 @@ def selects(selector, template):
     return selector.items() <= template["metadata"]["labels"].items()
 
 
-class Chart(unittest.TestCase):
+class WithFolder(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name, text):
+        (self.folder / name).write_text(text)
+        return self.folder / name
+
+
+class Chart(WithFolder):
     def test_wrong_values_fail_with_the_reason(self):
         program("helm")
         for values, reason in WRONG:
             with self.subTest(values), self.assertRaisesRegex(Refused, reason):
                 render(values)
-        with self.assertRaisesRegex(Refused, "begin the release's name with a letter"):
-            render({}, "1st")
+
+    def test_it_passes_on_what_kubernetes_and_the_node_accept(self):
+        objects = render("""
+            zones: [US_East.1, 2]
+            nodes: 2
+            resources: {limits: {memory: 2147483648}, requests: {cpu: 1e0}}
+            storage: {size: 1.5Ti}
+            backup: {command: cat, image: any, schedule: "@every 6h"}
+            config: {n: 5, read-lease: off, tls-auth-clients-user: off, protected-mode: no,
+                     appendfsync: always, rename-command: [KEYS "", DEBUG ""]}""")
+        self.assertEqual(
+            {one["metadata"]["name"]: [*one["spec"]["template"]["spec"]["nodeSelector"].values()]
+             for one in of_kind(objects, "StatefulSet")},
+            {"cartwheel-us-east-1": ["US_East.1"], "cartwheel-2": ["2"]})
+        text = of_kind(objects, "ConfigMap")[0]["data"]["cartwheel.conf"]
+        options = text.partition("users.acl\n")[2]
+        self.assertEqual(options.splitlines(), [
+            "appendfsync always", "n 5", "protected-mode no", "read-lease off",
+            'rename-command KEYS ""', 'rename-command DEBUG ""', "tls-auth-clients-user off"])
+        subprocess.run([BINARY, self.write("node.conf", options), "--check-config", "--dir",
+                        self.folder], check=True)
+
+    def test_a_release_keeps_what_cannot_change(self):
+        found, = of_kind(render(PLATFORM, "shop"), "StatefulSet")
+        spec = found["spec"]
+        self.assertEqual((found["metadata"]["name"], spec["serviceName"]),
+                         ("shop-cartwheel", "shop-cartwheel-nodes"))
+        self.assertEqual(spec["selector"], {"matchLabels": {
+            "app.kubernetes.io/name": "cartwheel", "app.kubernetes.io/instance": "shop",
+            "app.kubernetes.io/component": "node", "cartwheel/zone": "default"}})
+        self.assertTrue(selects(spec["selector"]["matchLabels"], spec["template"]))
+        self.assertEqual([claim["metadata"] for claim in spec["volumeClaimTemplates"]],
+                         [{"name": "data"}])
+
+    def test_each_dependency_of_a_parent_has_its_own_names_and_pods(self):
+        aliases = "cache", "job_Queue", "named", "full", "unused"
+        values = {alias: {**EVERYTHING, **PLATFORM, "enabled": alias != "unused"}
+                  for alias in aliases}
+        values["named"]["nameOverride"], values["full"]["fullnameOverride"] = "short", "redis"
+        self.write("values.yaml", yaml.safe_dump(values))
+        objects = render({}, "cache-job-queue", make_parent(self.folder, *aliases))
+        names = [(found["kind"], found["metadata"]["name"]) for found in objects]
+        self.assertEqual(len(set(names)), len(names))
+        self.assertEqual({name for kind, name in names if kind == "StatefulSet"}, {
+            "cache-job-queue-cache", "cache-job-queue-job-queue", "cache-job-queue-short", "redis"})
+        pods = [found["spec"]["template"] for found in of_kind(objects, "StatefulSet")]
+        for found in of_kind(objects, "Service"):
+            self.assertEqual(sum(selects(found["spec"]["selector"], pod) for pod in pods), 1)
+        for pod in pods:
+            self.assertFalse(pod["spec"]["securityContext"].keys() & PLATFORM["podSecurityContext"])
+
+    def test_the_values_of_a_platform_reach_their_objects(self):
+        objects = render({**EVERYTHING, **PLATFORM})
+        node = of_kind(objects, "StatefulSet")[0]["spec"]["template"]
+        backup = of_kind(objects, "CronJob")[0]["spec"]["jobTemplate"]["spec"]["template"]
+        for found in *objects, node, backup:
+            self.assertTrue(selects({"team": "shop", "app.kubernetes.io/instance": "cartwheel"},
+                                    found))
+        self.assertEqual((node["metadata"]["labels"]["tier"],
+                          node["metadata"]["annotations"]["mesh"]), ("data", "false"))
+        account, = of_kind(objects, "ServiceAccount")
+        self.assertEqual(account["metadata"]["annotations"], {"role": "backups"})
+        for spec in node["spec"], backup["spec"]:
+            self.assertEqual(spec["serviceAccountName"], account["metadata"]["name"])
+            self.assertEqual(spec["securityContext"].keys(),
+                             {"runAsNonRoot", "fsGroupChangePolicy", "seccompProfile"})
+            self.assertLess({"runAsUser": 1234, "readOnlyRootFilesystem": True}.items(),
+                            spec["containers"][0]["securityContext"].items())
+            self.assertEqual(spec["affinity"]["nodeAffinity"], PLATFORM["affinity"]["nodeAffinity"])
+        spec = node["spec"]
+        terms, = spec["affinity"]["podAntiAffinity"].values()
+        self.assertEqual([one["topologyKey"] for one in terms], ["rack", "kubernetes.io/hostname"])
+        self.assertEqual(spec["volumes"][-1:], PLATFORM["extraVolumes"])
+        self.assertEqual(spec["containers"][0]["volumeMounts"][-1:], PLATFORM["extraVolumeMounts"])
+        self.assertEqual(spec["containers"][1:], PLATFORM["extraContainers"])
+        self.assertEqual({found["metadata"]["name"]: (found["spec"].get("type"),
+                                                      found["metadata"].get("annotations"))
+                          for found in of_kind(objects, "Service")},
+                         {"cartwheel": ("LoadBalancer", {"internal": "true"}),
+                          "cartwheel-nodes": (None, None)})
+
+    def test_the_network_policy_opens_the_bus_only_to_the_ring(self):
+        def peers(**values):
+            objects = render({"networkPolicy": {"enabled": True, **values}})
+            rules = of_kind(objects, "NetworkPolicy")[0]["spec"]["ingress"]
+            self.assertTrue(all(rule["from"] for rule in rules))
+            return [[peer for rule in rules if {"port": port} in rule["ports"]
+                     for peer in rule["from"]] for port in (16379, 6379, 8001)]
+        own = {"podSelector": {"matchLabels": {"app.kubernetes.io/name": "cartwheel",
+                                               "app.kubernetes.io/instance": "cartwheel"}}}
+        near = {"podSelector": {}}
+        self.assertEqual(peers(monitoring=[PEER]), [[own], [own, near], [own, near, PEER]])
+        self.assertEqual(peers(clients=[], sites=[PEER]), [[own, PEER]] * 3)
 
     def test_each_zone_has_its_own_pods_and_none_has_rights(self):
         objects = render({**EVERYTHING, "zones": ZONES, "nodes": 6})
@@ -98,8 +193,9 @@ class Chart(unittest.TestCase):
         self.assertIn(f"BASE={plain}\n", (CHART.parent / "backup.Containerfile").read_text())
 
 
-class Alerts(unittest.TestCase):
+class Alerts(WithFolder):
     def setUp(self):
+        super().setUp()
         objects = render(EVERYTHING)
         endpoint, = of_kind(objects, "PodMonitor")[0]["spec"]["podMetricsEndpoints"]
         self.job = endpoint["relabelings"][0]["replacement"]
@@ -137,12 +233,10 @@ class Alerts(unittest.TestCase):
         tests = [case(set(), False), case({2}, True, "NodeDown", "MemberUnreachable"),
                  case({2}, False, "PodsMissing", "MemberUnreachable"),
                  case({0, 1, 2}, False, "PodsMissing")]
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (folder / "rules.yml").write_text(yaml.safe_dump(self.rules))
-        (folder / "tests.yml").write_text(yaml.safe_dump({"rule_files": ["rules.yml"],
-                                                          "tests": tests}))
+        self.write("rules.yml", yaml.safe_dump(self.rules))
+        self.write("tests.yml", yaml.safe_dump({"rule_files": ["rules.yml"], "tests": tests}))
         for words in ("check", "rules", "rules.yml"), ("test", "rules", "tests.yml"):
-            subprocess.run([program("promtool"), *words], cwd=folder, check=True)
+            subprocess.run([program("promtool"), *words], cwd=self.folder, check=True)
 
 
 if __name__ == "__main__":

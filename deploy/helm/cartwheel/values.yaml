@@ -3,7 +3,7 @@
 # The recipe: cache, queue or store. It cannot change after the first start.
 profile: store
 
-# The nodes of all zones together. Each zone gets the same number.
+# The nodes of all zones together. Each zone gets the same number. One is enough for a test.
 nodes: 3
 # Values of the machines' label zoneLabel, such as [eu-west-1a, eu-west-1b, eu-west-1c].
 # Without zones, a pod may run anywhere.
@@ -12,6 +12,11 @@ zoneLabel: topology.kubernetes.io/zone
 # Pods that have left the ring. An upgrade may drop only these.
 left: []
 
+# For a further site: bus addresses (HOST:16379) of the ring that these pods join. Set config.site too.
+seeds: []
+# What follows a pod's name in the host name that it announces. Empty: NAME-nodes.NAMESPACE.svc
+domain: ""
+
 # Build deploy/Containerfile, and push it. An empty tag is the chart's version.
 image:
   repository: cartwheel
@@ -19,7 +24,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Of each node. It needs a memory limit, because it derives its budgets from that.
+# Of each node. It derives its budgets from the memory limit.
 resources:
   requests: {cpu: 1}
   limits: {memory: 1Gi}
@@ -41,7 +46,7 @@ tls:
   # Whether clients must show a certificate of that authority.
   clientCertificates: false
 
-# Further options of the nodes: {maxmemory: 70%, io-threads: 4}
+# Options of the nodes, which overrule the recipe: {maxmemory: 70%, io-threads: 4, strict: 1}
 config: {}
 
 # These need the Prometheus Operator.
@@ -71,5 +76,54 @@ backup:
 oneNodePerMachine: true
 nodeSelector: {}
 tolerations: []
-podAnnotations: {}
+affinity: {}
 priorityClassName: ""
+
+# Neither can change after the first start.
+nameOverride: ""
+fullnameOverride: ""
+# Of all objects and pods.
+commonLabels: {}
+# Of the nodes' pods.
+podLabels: {}
+podAnnotations: {}
+extraVolumes: []
+extraVolumeMounts: []
+extraContainers: []
+
+# Of nodes and backups. "" removes a field: on OpenShift, do that with runAsUser, runAsGroup and fsGroup.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+# Of nodes and backups. Neither needs a right in the cluster.
+serviceAccount:
+  create: false
+  # Empty: the chart's name with `create`, and otherwise the namespace's default.
+  name: ""
+  annotations: {}
+  automount: false
+
+# The clients' service.
+service:
+  type: ClusterIP
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+# Who reaches the nodes, beside this ring's pods. Each list has the peers of a NetworkPolicy's `from`.
+networkPolicy:
+  enabled: false
+  # Ports 6379 and 8001. The default is all pods of the namespace.
+  clients: [{podSelector: {}}]
+  # Port 8001.
+  monitoring: []
+  # The nodes of other sites, which also reach the bus.
+  sites: []

@@ -1,11 +1,11 @@
-{{/* The checks that values.schema.json cannot make, or for which it gives no clear reason. */}}
+{{/*
+The checks of the chart's own rules that values.schema.json cannot make. Kubernetes checks its fields,
+and the node its options and the rules of users.
+*/}}
 
 {{- define "cartwheel.checkSize" }}
 {{- $nodes := int .Values.nodes }}
 {{- $zones := len .Values.zones }}
-{{- if lt $nodes 3 }}
-  {{- fail (printf "nodes is %d, but a ring needs 3 to serve while one restarts" $nodes) }}
-{{- end }}
 {{- if mod $nodes (max 1 $zones) }}
   {{- fail (printf "nodes is %d, but must be a multiple of the %d zones" $nodes $zones) }}
 {{- end }}
@@ -15,46 +15,36 @@
   {{- end }}
 {{- end }}
 {{- $name := include "cartwheel.name" . }}
-{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}
-  {{- fail (printf "%q is no name for a service: begin the release's name with a letter, and use no dot" $name) }}
-{{- end }}
-{{- range append .Values.zones "backup" }}
-  {{- if gt (len (printf "%s-%s" $name .)) 52 }}
-    {{- fail (printf "the name %s-%s has more than 52 characters: shorten the release's name" $name .) }}
+{{- /* Kubernetes takes a StatefulSet with a longer name, but then makes no pod. */}}
+{{- $sets := list }}
+{{- range .Values.zones | default (list "") }}
+  {{- $set := list $name (include "cartwheel.asName" .) | compact | join "-" }}
+  {{- if gt (len $set) 52 }}
+    {{- fail (printf "the name %s has more than 52 characters: set a shorter fullnameOverride" $set) }}
+  {{- else if has $set $sets }}
+    {{- fail (printf "two zones give the name %s" $set) }}
   {{- end }}
+  {{- $sets = append $sets $set }}
 {{- end }}
 {{- if hasKey .Values.nodeSelector .Values.zoneLabel | and $zones }}
   {{- fail (printf "nodeSelector has %s, which zones sets" .Values.zoneLabel) }}
 {{- end }}
-{{- $memory := dig "limits" "memory" "" .Values.resources | toString }}
-{{- $unit := get (dict "M" 0.95 "Mi" 1 "G" 953 "Gi" 1024 "T" 953674 "Ti" 1048576) (regexFind "[A-Za-z]*$" $memory) }}
-{{- if lt (mulf (regexFind "^[0-9.]*" $memory) $unit) 128.0 }}
-  {{- fail (printf "resources.limits.memory is %q, but a node needs a limit of 128Mi or more, such as 2Gi" $memory) }}
+{{- if not (or (ne .Values.profile "cache") (.Values.resources.limits).memory (hasKey .Values.config "maxmemory")) }}
+  {{- fail "a cache needs resources.limits.memory or config.maxmemory, or it fills half of its machine" }}
 {{- end }}
 {{- end }}
 
 {{- define "cartwheel.checkConfig" }}
-{{- $recipe := .Files.Get (printf "shared/%s.conf" .Values.profile) }}
-{{- $options := .Files.Get "shared/options.txt" | trim | splitList "\n" | rest }}
 {{- $own := list "port" "bind" "bus-port" "tls-port" "http-port" "http-tls" "dir" "seeds" "zone" "bootstrap" "replace" "daemonize" "cluster-secret" "requirepass" "user" "aclfile" "reset-users" "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "tls-auth-clients" }}
 {{- range $name, $value := .Values.config }}
-  {{- if or (has $name $own) (hasPrefix "announce-" $name) }}
-    {{- fail (printf "config.%s belongs to the chart: see the values zones, tls, users and existingSecret" $name) }}
-  {{- else if has $name (list "engine" "redis-mode" "together" "strict") }}
-    {{- fail (printf "config.%s belongs to the recipe: choose another profile" $name) }}
-  {{- else if not (has $name $options) }}
-    {{- fail (printf "config has %q, which is no option: see docs/reference/options.md" $name) }}
-  {{- else if regexMatch "[[:cntrl:]]" (toString $value) }}
+  {{- if or (has (lower $name) $own) (hasPrefix "announce-" (lower $name)) }}
+    {{- fail (printf "config.%s belongs to the chart: see the values zones, seeds, domain, tls, users and existingSecret" $name) }}
+  {{- else if regexMatch "[[:cntrl:]]" (print $name $value) }}
     {{- fail (printf "config.%s must be one line" $name) }}
   {{- end }}
 {{- end }}
-{{- $quorum := dict }}
-{{- range list "n" "r" "w" }}
-  {{- $_ := regexFind (printf "(?m)^%s \\d+" .) $recipe | splitList " " | last | set $quorum . }}
-  {{- if hasKey $.Values.config . }}{{ $_ = get $.Values.config . | set $quorum . }}{{ end }}
-{{- end }}
-{{- if or (gt (int $quorum.n) (int .Values.nodes)) (gt (max $quorum.r $quorum.w) (int64 $quorum.n)) (lt (min $quorum.r $quorum.w) 1) }}
-  {{- fail (printf "config gives n, r, w = %v, %v, %v, but r and w must be from 1 to n, and n at most nodes" $quorum.n $quorum.r $quorum.w) }}
+{{- if and .Values.seeds (not .Values.existingSecret) (not (lookup "v1" "Secret" .Release.Namespace (include "cartwheel.name" .))) }}
+  {{- fail "seeds needs existingSecret, with the cluster-secret of that ring" }}
 {{- end }}
 {{- end }}
 
@@ -70,8 +60,6 @@
   {{- range regexFindAll "[^ ]+" (trim $rules) -1 }}
     {{- if regexMatch "^([<>#!]|(?i:nopass|resetpass|reset)$)" . }}
       {{- fail (printf "users.%s has a rule for passwords, but its password is the Secret's key user-%s" $name $name) }}
-    {{- else if not (regexMatch "(?i)^\\(?([-+~%&].*|db=.*|(on|off|nocommands|(all|reset)(keys|channels|dbs)|allcommands|)\\)?)$" .) }}
-      {{- fail (printf "users.%s has %q, which is no ACL rule" $name .) }}
     {{- end }}
   {{- end }}
 {{- end }}
@@ -87,27 +75,61 @@
 {{- else if and (not (trim $backup.command)) (or $backup.command $backup.image $backup.env $backup.envSecret) }}
   {{- fail "backup.command is empty, so there would be no backups" }}
 {{- end }}
-{{- if not (regexMatch "^(@[a-z]+|[-\\w*?/,]+( +[-\\w*?/,]+){4})$" $backup.schedule) }}
-  {{- fail (printf "backup.schedule is %q, but needs the five fields of cron, such as \"17 3 * * *\"" $backup.schedule) }}
-{{- end }}
 {{- if and .Values.prometheus.rules (not .Values.prometheus.podMonitor) }}
   {{- fail "prometheus.rules needs prometheus.podMonitor, whose labels the rules use" }}
 {{- end }}
 {{- end }}
 
-{{/* Compares the values with the installed release. `helm template` sees none. */}}
-{{- define "cartwheel.checkUpgrade" }}
+{{/* The rest compares the values with the installed release. `helm template` sees none. */}}
+{{- define "cartwheel.checkProfile" }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "cartwheel.name" .) }}
-{{- $before := dig "metadata" "annotations" dict $installed }}
-{{- if hasKey $before "cartwheel/profile" }}
-  {{- if ne (get $before "cartwheel/profile") .Values.profile }}
-    {{- fail (printf "this ring's profile is %s, and cannot change: install another release, and move the data" (get $before "cartwheel/profile")) }}
+{{- $profile := dig "metadata" "annotations" "cartwheel/profile" .Values.profile $installed }}
+{{- if ne $profile .Values.profile }}
+  {{- fail (printf "this ring's profile is %s, and cannot change: install another release, and move the data" $profile) }}
+{{- end }}
+{{- end }}
+
+{{/* A quantity as a number, because the API server rewrites 1024Mi as 1Gi. */}}
+{{- define "cartwheel.bytes" }}
+{{- $unit := regexFind "[a-zA-Z]*$" . }}
+{{- $bytes := trimSuffix $unit . | float64 }}
+{{- range until (get (dict "k" 1 "K" 1 "M" 2 "G" 3 "T" 4 "P" 5 "E" 6) (trimSuffix "i" $unit) | int) }}
+  {{- $bytes = hasSuffix "i" $unit | ternary 1024 1000 | mulf $bytes }}
+{{- end }}
+{{- divf $bytes (eq $unit "m" | ternary 1000 1) | printf "%.0f" }}
+{{- end }}
+
+{{/*
+Helm applies one object after another. So what Kubernetes would refuse in a StatefulSet must fail
+here, before the others change. Only the StatefulSets tell which pods run, if an upgrade has failed.
+*/}}
+{{- define "cartwheel.checkInstalled" }}
+{{- $service := print (include "cartwheel.name" .) "-nodes" }}
+{{- $pods := include "cartwheel.pods" . | splitList " " }}
+{{- $size := include "cartwheel.storageSize" . }}
+{{- range $set := (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $labels := $set.spec.selector.matchLabels | default dict }}
+{{- /* The annotation tells the aliases of one parent apart. Without it, a release has one ring. */}}
+{{- $chart := dig "annotations" "cartwheel/chart" $.Chart.Name $set.metadata }}
+{{- $isOurs := hasKey $labels "cartwheel/zone" | and (or (eq ($set.spec.serviceName | default "") $service) (eq $chart $.Chart.Name)) }}
+{{- if and $isOurs (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
+  {{- $app := get $labels "app.kubernetes.io/name" }}
+  {{- if or (ne $set.spec.serviceName $service) (ne $app (include "cartwheel.appName" $)) }}
+    {{- fail (printf "this ring's names cannot change: set nameOverride=%s and fullnameOverride=%s" $app (trimSuffix "-nodes" $set.spec.serviceName)) }}
   {{- end }}
-  {{- $pods := include "cartwheel.pods" . | splitList " " }}
-  {{- range get $before "cartwheel/pods" | splitList " " }}
-    {{- if not (or (has . $pods) (has . $.Values.left)) }}
-      {{- fail (printf "these values drop the pod %s: first run `cartwheelctl leave %s.%s:6379`, then name the pod in the value `left`" . . (include "cartwheel.domain" $)) }}
+  {{- range until (int $set.spec.replicas) }}
+    {{- $pod := printf "%s-%d" $set.metadata.name . }}
+    {{- if not (or (has $pod $pods) (has $pod $.Values.left)) }}
+      {{- fail (printf "these values drop the pod %s: first run `cartwheelctl leave %s.%s:6379`, then name the pod in the value `left`" $pod $pod (include "cartwheel.domain" $)) }}
     {{- end }}
   {{- end }}
+  {{- $claim := (first $set.spec.volumeClaimTemplates).spec }}
+  {{- $class := $claim.storageClassName | default "" }}
+  {{- $has := $claim.resources.requests.storage }}
+  {{- if or (ne $class $.Values.storage.className) (ne (include "cartwheel.bytes" $has) (include "cartwheel.bytes" $size)) }}
+    {{- $these := printf "-n %s -l app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s" $.Release.Namespace $app $.Release.Name }}
+    {{- fail (printf "storage has the size %s and the className %q, which a StatefulSet cannot change. Enlarge the claims of `kubectl get pvc %s`, run `kubectl delete statefulset --cascade=orphan %s`, and upgrade again" $has $class $these $these) }}
+  {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -9,6 +9,10 @@ cartwheel.conf: |
   bind 0.0.0.0 -::
   http-port 8001
   dir /var/lib/cartwheel/data
+  {{- /* Only the first seed founds a ring. So after these, no pod of this release does. */}}
+  {{- range .Values.seeds }}
+  seeds {{ . }}
+  {{- end }}
   {{- /* With one name for all pods, each could find only itself at first, and found a ring.
          The seeds cover all zones, and stay the same while the zones grow. */}}
   {{- range slice $pods 0 (max 3 (len .Values.zones) | min (len $pods)) }}
@@ -26,7 +30,12 @@ cartwheel.conf: |
   tls-auth-clients {{ include "cartwheel.text" .Values.tls.clientCertificates }}
   {{- end }}
   {{- range $name, $value := .Values.config }}
-  {{ $name }} {{ include "cartwheel.text" $value | default "\"\"" }}
+  {{- /* Helm reads YAML 1.1, in which the key `n` and the value `off` are false, as `no` is. */}}
+  {{- if eq $name "false" }}{{ $name = "n" }}{{ end }}
+  {{- if and (has $name (list "read-lease" "tls-auth-clients-user")) (eq (toJson $value) "false") }}{{ $value = "off" }}{{ end }}
+  {{- range kindIs "slice" $value | ternary $value (list $value) }}
+  {{ $name }} {{ include "cartwheel.text" . | default "\"\"" }}
+  {{- end }}
   {{- end }}
 users: |
   {{- range $name, $rules := .Values.users }}

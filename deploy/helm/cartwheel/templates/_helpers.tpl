@@ -1,26 +1,50 @@
-{{/* The name of the clients' service. All other names begin with it. */}}
+{{/* Under a dependency's alias, that is the chart's name. */}}
+{{- define "cartwheel.appName" -}}
+{{ .Values.nameOverride | default .Chart.Name | include "cartwheel.asName" }}
+{{- end }}
+
+{{/* An alias or a zone as a part of an object's name. */}}
+{{- define "cartwheel.asName" -}}
+{{ regexReplaceAll "[_.]" (toString . | lower) "-" }}
+{{- end }}
+
+{{/*
+The name of the clients' service. All other names begin with it. An alias always counts, because a
+release's name may contain two of them.
+*/}}
 {{- define "cartwheel.name" -}}
-{{ .Release.Name }}{{ if not (contains "cartwheel" .Release.Name) }}-cartwheel{{ end }}
+{{- $app := include "cartwheel.appName" . }}
+{{- $repeats := and (contains $app .Release.Name) (or .Values.nameOverride (eq $app "cartwheel")) }}
+{{- .Values.fullnameOverride | default (empty $repeats | ternary (print .Release.Name "-" $app) .Release.Name) }}
 {{- end }}
 
 {{/* What follows a pod's name in its host name. */}}
 {{- define "cartwheel.domain" -}}
-{{ include "cartwheel.name" . }}-nodes.{{ .Release.Namespace }}.svc
+{{ .Values.domain | default (printf "%s-nodes.%s.svc" (include "cartwheel.name" .) .Release.Namespace) }}
 {{- end }}
 
 {{- define "cartwheel.secret" -}}
 {{ .Values.existingSecret | default (include "cartwheel.name" .) }}
 {{- end }}
 
-{{- define "cartwheel.labels" -}}
-app.kubernetes.io/name: cartwheel
+{{- define "cartwheel.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (ternary (include "cartwheel.name" .) "" .Values.serviceAccount.create) }}
+{{- end }}
+
+{{/* These select all pods of the ring. A StatefulSet's selector cannot change. */}}
+{{- define "cartwheel.ringLabels" -}}
+app.kubernetes.io/name: {{ include "cartwheel.appName" . | quote }}
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
 {{/* These select the nodes, and not the pods of backups. */}}
 {{- define "cartwheel.nodeLabels" -}}
-{{ include "cartwheel.labels" . }}
+{{ include "cartwheel.ringLabels" . }}
 app.kubernetes.io/component: node
+{{- end }}
+
+{{- define "cartwheel.labels" -}}
+{{ merge (include "cartwheel.ringLabels" . | fromYaml) .Values.commonLabels | toYaml }}
 {{- end }}
 
 {{- define "cartwheel.nodesPerZone" -}}
@@ -32,7 +56,7 @@ app.kubernetes.io/component: node
 {{- $pods := list }}
 {{- range $ordinal := until (include "cartwheel.nodesPerZone" . | int) }}
   {{- range $zone := $.Values.zones | default (list "") | sortAlpha }}
-    {{- $pods = append $pods (list (include "cartwheel.name" $) $zone (toString $ordinal) | compact | join "-") }}
+    {{- $pods = append $pods (list (include "cartwheel.name" $) (include "cartwheel.asName" $zone) (toString $ordinal) | compact | join "-") }}
   {{- end }}
 {{- end }}
 {{- join " " $pods }}
@@ -43,7 +67,7 @@ Not empty if each of several zones has one node. The StatefulSets would then rep
 same moment, and the preStop hook lets a whole ring stop.
 */}}
 {{- define "cartwheel.restartsByHand" -}}
-{{ if eq (len .Values.zones) (int .Values.nodes) }}yes{{ end }}
+{{ if eq (len .Values.zones) (int .Values.nodes) | and (gt (int .Values.nodes) 1) }}yes{{ end }}
 {{- end }}
 
 {{/* A value as text. YAML reads `yes` as true, and Helm prints 1000000 as 1e+06. */}}
@@ -56,27 +80,47 @@ same moment, and the preStop hook lets a whole ring stop.
 {{ replace "$" "$$" . | toJson }}
 {{- end }}
 
+{{- define "cartwheel.storageSize" -}}
+{{ .Values.storage.size | default (ternary "1Gi" "20Gi" (eq .Values.profile "cache")) | include "cartwheel.text" }}
+{{- end }}
+
+{{/* The user's affinity, and one node for each machine. */}}
+{{- define "cartwheel.affinity" -}}
+{{- $affinity := deepCopy .Values.affinity }}
+{{- if .Values.oneNodePerMachine }}
+  {{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+  {{- $nodes := dict "matchLabels" (include "cartwheel.nodeLabels" . | fromYaml) }}
+  {{- $apart := $affinity.podAntiAffinity | default dict }}
+  {{- $terms := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $nodes | append (get $apart $required | default list) }}
+  {{- $_ := set $apart $required $terms | set $affinity "podAntiAffinity" }}
+{{- end }}
+{{- toJson $affinity }}
+{{- end }}
+
+{{/* "" removes a field. Helm ignores a null for that in the values.yaml of a parent chart. */}}
+{{- define "cartwheel.givenFields" -}}
+{{- $given := dict }}
+{{- range $name, $value := . }}
+  {{- if not (has (toJson $value) (list `""` "null")) }}{{ $_ := set $given $name $value }}{{ end }}
+{{- end }}
+{{- toJson $given }}
+{{- end }}
+
 {{/* The part of a pod's spec that nodes and backups share. */}}
 {{- define "cartwheel.podBasics" -}}
-automountServiceAccountToken: false
+{{- with include "cartwheel.serviceAccount" . }}
+serviceAccountName: {{ quote . }}
+{{ end -}}
+automountServiceAccountToken: {{ .Values.serviceAccount.automount }}
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 999
-  runAsGroup: 999
-  fsGroup: 999
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+securityContext: {{ .Values.podSecurityContext | default dict | include "cartwheel.givenFields" }}
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 tolerations: {{ toJson .Values.tolerations }}
 {{- end }}
 
 {{- define "cartwheel.containerBasics" -}}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+securityContext: {{ .Values.securityContext | default dict | include "cartwheel.givenFields" }}
 {{- end }}
 
 {{/* The variable from which cartwheelctl takes the password. */}}

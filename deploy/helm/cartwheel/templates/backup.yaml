@@ -15,12 +15,12 @@ spec:
       activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
       template:
         metadata:
-          labels: {{- include "cartwheel.labels" . | nindent 12 }}
-            app.kubernetes.io/component: backup
+          labels: {{ set (include "cartwheel.labels" . | fromYaml) "app.kubernetes.io/component" "backup" | toJson }}
         spec:
           {{- include "cartwheel.podBasics" . | nindent 10 }}
           restartPolicy: Never
           nodeSelector: {{ toJson .Values.nodeSelector }}
+          affinity: {{ pick .Values.affinity "nodeAffinity" | toJson }}
           containers:
             - name: backup
               image: {{ quote .Values.backup.image }}

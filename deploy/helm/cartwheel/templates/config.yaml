@@ -1,4 +1,4 @@
-{{- range list "Size" "Config" "Users" "Jobs" "Upgrade" }}
+{{- range list "Size" "Config" "Users" "Jobs" "Profile" "Installed" }}
   {{- include (print "cartwheel.check" .) $ }}
 {{- end }}
 apiVersion: v1
@@ -8,5 +8,4 @@ metadata:
   labels: {{- include "cartwheel.labels" . | nindent 4 }}
   annotations:
     cartwheel/profile: {{ .Values.profile }}
-    cartwheel/pods: {{ include "cartwheel.pods" . }}
 data: {{- include "cartwheel.files" . | nindent 2 }}

@@ -9,14 +9,16 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "cartwheel.nodeLabels" . | nindent 6 }}
-{{- range $zone := .Values.zones | default (list "") }}
+{{- range $zone := .Values.zones | default (list "") | toStrings }}
 {{- with $ }}
+{{- $selector := set (include "cartwheel.nodeLabels" . | fromYaml) "cartwheel/zone" ($zone | default "default") }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ list $name $zone | compact | join "-" }}
+  name: {{ list $name (include "cartwheel.asName" $zone) | compact | join "-" }}
   labels: {{- include "cartwheel.labels" . | nindent 4 }}
+  annotations: {cartwheel/chart: {{ quote .Chart.Name }}}
 spec:
   replicas: {{ include "cartwheel.nodesPerZone" . }}
   serviceName: {{ $name }}-nodes
@@ -30,12 +32,10 @@ spec:
   {{- end }}
   minReadySeconds: 10
   selector:
-    matchLabels: {{- include "cartwheel.nodeLabels" . | nindent 6 }}
-      cartwheel/zone: {{ $zone | default "default" | quote }}
+    matchLabels: {{ toJson $selector }}
   template:
     metadata:
-      labels: {{- include "cartwheel.nodeLabels" . | nindent 8 }}
-        cartwheel/zone: {{ $zone | default "default" | quote }}
+      labels: {{ merge $selector .Values.podLabels .Values.commonLabels | toJson }}
       annotations: {{ merge (dict "cartwheel/files" (include "cartwheel.files" . | sha256sum)) .Values.podAnnotations | toJson }}
     spec:
       {{- include "cartwheel.podBasics" . | nindent 6 }}
@@ -45,14 +45,7 @@ spec:
       priorityClassName: {{ quote . }}
       {{- end }}
       nodeSelector: {{ merge (ternary dict (dict .Values.zoneLabel $zone) (empty $zone)) .Values.nodeSelector | toJson }}
-      {{- if .Values.oneNodePerMachine }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "cartwheel.nodeLabels" . | nindent 18 }}
-      {{- end }}
+      affinity: {{ include "cartwheel.affinity" . }}
       containers:
         - name: cartwheel
           image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
@@ -109,6 +102,12 @@ spec:
             {{- if .Values.tls.secret }}
             - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+        {{- range .Values.extraContainers }}
+        - {{ toJson . }}
+        {{- end }}
       volumes:
         # The start writes the secrets here, so it is no disk.
         - name: pod
@@ -126,6 +125,9 @@ spec:
         - name: tls
           secret: {secretName: {{ quote . }}, defaultMode: 288}
         {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -134,6 +136,6 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: {storage: {{ .Values.storage.size | default (ternary "1Gi" "20Gi" (eq .Values.profile "cache")) }}}
+          requests: {storage: {{ include "cartwheel.storageSize" . | quote }}}
 {{- end }}
 {{- end }}

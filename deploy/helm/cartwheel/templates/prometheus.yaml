@@ -1,6 +1,6 @@
 {{- $name := include "cartwheel.name" . }}
 {{- $job := printf "%s/%s" .Release.Namespace $name }}
-{{- $labels := merge (include "cartwheel.labels" . | fromYaml) .Values.prometheus.labels }}
+{{- $labels := merge (include "cartwheel.ringLabels" . | fromYaml) .Values.prometheus.labels .Values.commonLabels }}
 {{- if .Values.prometheus.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -18,7 +18,12 @@ kind: Service
 metadata:
   name: {{ include "cartwheel.name" . }}
   labels: {{- include "cartwheel.labels" . | nindent 4 }}
+  annotations: {{ toJson .Values.service.annotations }}
 spec:
+  type: {{ quote .Values.service.type }}
+  {{- with .Values.service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{- include "cartwheel.nodeLabels" . | nindent 4 }}
   ports:
     - {name: redis, port: 6379}
