@@ -42,7 +42,8 @@ services:
 configs:
   ring:
     content: |
-      redis-mode standalone
+      # A recipe has its own mode, so it turns the next line into a comment.
+      ${RECIPE:+#}redis-mode standalone
       ${RECIPE:+include /usr/share/cartwheel/profiles/$RECIPE.conf}
       # The three nodes share one machine's memory.
       ${RECIPE:+maxmemory 16%}

@@ -73,12 +73,12 @@ Result<std::vector<std::string>> FilesOfPattern(const Options& options,
 }  // namespace
 
 bool ConfigReader::ReadFile(const std::string& path) {
-  const Result<void> opened = Open(path);
+  const Result<void> opened = Open(path, false);
   if (!opened) Fail(fmt::format("config file '{}': {}", path, opened.error().message));
   return opened.has_value();
 }
 
-Result<void> ConfigReader::Open(const std::string& path) {
+Result<void> ConfigReader::Open(const std::string& path, bool is_included) {
   struct stat attributes {};
   const bool exists = stat(path.c_str(), &attributes) == 0;
   const FileId id(attributes.st_dev, attributes.st_ino);
@@ -98,7 +98,9 @@ Result<void> ConfigReader::Open(const std::string& path) {
   }
   if (Result<void> is_text = CheckIsText(*text); !is_text) return is_text;
   open_files_.push_back(id);
+  if (is_included) sources_.Enter(*text);
   ReadText(*text, path);
+  if (is_included) sources_.Leave();
   open_files_.pop_back();
   return {};
 }
@@ -193,9 +195,17 @@ std::string ConfigReader::Apply(std::string_view spelling, Words words) {
 
 std::string ConfigReader::ApplyOption(const OptionRow& row, std::string_view spelling,
                                       Words words) {
+  if (const auto own = sources_.Overruling(row)) {
+    notes_.push_back(fmt::format("{}{} overrules this recipe's `{}`", place_, *own, row.name));
+    return {};
+  }
   std::vector<Address> seeds = row.name == "seeds" ? options_.seeds : std::vector<Address>();
   const Result<void> set = SetOption(&options_, row, spelling, words);
   if (!set) return set.error().message;
+  if (const auto own = sources_.Set(row, place_)) {
+    notes_.push_back(
+        fmt::format("{}this included line replaces `{}` of {}", place_, row.name, *own));
+  }
   if (row.name == "seeds") AddSeeds(std::move(seeds));
   if (ListLines::TakesList(row.name))
     Warn(list_lines_.Replace(row.name, row.print(options_), place_));
@@ -250,7 +260,7 @@ std::string ConfigReader::Include(Words words) {
   }
   for (const std::string& path : *paths) {
     if (has_given_up_) break;
-    if (const Result<void> opened = Open(path); !opened) Fail(mistake(path, opened.error()));
+    if (const Result<void> opened = Open(path, true); !opened) Fail(mistake(path, opened.error()));
   }
   return {};
 }
@@ -268,6 +278,7 @@ std::string ConfigReader::AppendOnly(Words words) {
     return fmt::format("option 'appendonly': bad value '{}': {}", ShownValue("", words), obstacle);
   }
   options_.appendonly = appendonly_is_last_;
+  if (appendonly_is_last_) sources_.Set(*FindOption("engine"), place_);
   return {};
 }
 

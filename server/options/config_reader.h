@@ -13,6 +13,7 @@
 
 #include "base/status.h"
 #include "server/options/list_lines.h"
+#include "server/options/option_sources.h"
 #include "server/options/options.h"
 
 namespace cartwheel {
@@ -47,7 +48,7 @@ class ConfigReader {
   std::string AppendOnly(Words words);
   std::string Save(Words words);
 
-  Result<void> Open(const std::string& path);
+  Result<void> Open(const std::string& path, bool is_included);
   void Fail(std::string_view mistake);
   void GiveUp(std::string_view mistake);
   void AddSeeds(std::vector<Address> earlier);
@@ -67,6 +68,7 @@ class ConfigReader {
   std::vector<std::string> user_places_;  // for each of options_.users
   std::set<FileId> seen_files_;
   ListLines list_lines_;
+  OptionSources sources_;
   size_t includes_ = 0;
   size_t file_bytes_ = 0;
   bool has_met_cycle_ = false;
