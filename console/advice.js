@@ -1,5 +1,6 @@
 // Says what the ring needs, in the words of `cartwheelctl status`, and which figures are not well.
 import { withNames } from "./members.js";
+import { optionAdvice } from "./options.js";
 import { outageAdvice, outagesOf } from "./outages.js";
 import { sitesAdvice } from "./sites.js";
 import { strictAdvice } from "./strict.js";
@@ -122,6 +123,7 @@ export function showAdvice(members, health, status, sites) {
     ...outageAdvice(heard, health),
     ...strictAdvice(unexplained),
     ...sitesAdvice(sites),
+    ...optionAdvice(health),
     ...crowdingOf(heard).map(crowdingAdvice),
     ...crossSlotAdvice(heard),
   ];

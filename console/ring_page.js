@@ -4,6 +4,7 @@ import { updateCharts } from "./charts.js";
 import { call, GoneError, LoginError, plain } from "./client.js";
 import { changeInWords } from "./history.js";
 import { dotOf, inSite, setMembers } from "./members.js";
+import { optionVerdict } from "./options.js";
 import { showOtherConsoles } from "./other_consoles.js";
 import { outageVerdict } from "./outages.js";
 import { lacksRight, sentenceOf } from "./problems.js";
@@ -57,6 +58,8 @@ function verdictOf(members, health, status) {
   const [silent] = health["silent-imports"];
   if (silent) return [`The import from ${silent} is silent: expired keys take room`, "bad"];
   if (status["foreign-rings"]) return ["Another ring has this name: see the log", "bad"];
+  const option = optionVerdict(health);
+  if (option) return option;
   const toFetch = sum(inSite(members, ownSite(health)), "to-fetch");
   if (status["ring-phase"]) return [`Moving data: ${counted(toFetch, "partition")} to fetch`, "busy"];
   if (site) return site;

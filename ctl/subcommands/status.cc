@@ -14,6 +14,7 @@
 #include "ctl/frame/level.h"
 #include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
+#include "ctl/members/option_report.h"
 #include "ctl/members/outage_report.h"
 #include "ctl/members/ring_report.h"
 #include "ctl/members/site_report.h"
@@ -125,13 +126,15 @@ bool HasOwnOutage(const RingReport& ring, const MemberReport& member) {
   return member.is_alive() && member.Vital("has-outage") != 0 && OutagesOf(ring).empty();
 }
 
-// A member's report may be from before another's return, so its trouble must outlast a few pings.
-Result<AskedNode> LookTwiceIfCut(AskedNode node) {
+// A member's report may be from before another's return, and a new option may be under way. So
+// such trouble must outlast a few pings.
+Result<AskedNode> LookTwiceIfUnsure(AskedNode node) {
   constexpr int64_t kFewPingsMs = 2000;
   const auto is_cut = [&node](const MemberReport& member) {
     return HasCutLink(node.ring, member) || HasOwnOutage(node.ring, member);
   };
-  if (std::ranges::none_of(node.ring.members, is_cut)) return node;
+  if (std::ranges::none_of(node.ring.members, is_cut) && !HasDifferingOptions(node.ring))
+    return node;
   SleepMs(kFewPingsMs);
   return RingReport::Ask(node.connection.get()).transform([&node](RingReport ring) {
     return AskedNode{std::move(node.connection), std::move(ring)};
@@ -219,6 +222,7 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
         asked));
   }
   std::ranges::move(StrictProblemsOf(ring), std::back_inserter(problems));
+  std::ranges::move(OptionProblemsOf(ring), std::back_inserter(problems));
   return problems;
 }
 
@@ -301,7 +305,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   Endpoint asked = invocation.ring;
   asked.checks_level = false;
   const auto node =
-      AskedNode::OpenMember(asked).and_then(OutwaitElections).and_then(LookTwiceIfCut);
+      AskedNode::OpenMember(asked).and_then(OutwaitElections).and_then(LookTwiceIfUnsure);
   if (!node) return std::unexpected(node.error());
   const RingReport& ring = node->ring;
   std::vector<JsonObject> members;
@@ -327,6 +331,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
       .AddList("nodes", members)
       .AddList("sites", sites)
       .AddList("strict", StrictJsonOf(ring))
+      .AddList("options_differ", OptionJsonOf(ring))
       .Add("level", ValueOf(ring.status, "level").integer)
       .Add("partitions_short", ValueOf(ring.health, "partitions-short").integer)
       .Add("partitions_below_quorum", ValueOf(ring.health, "partitions-below-quorum").integer)

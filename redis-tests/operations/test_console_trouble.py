@@ -106,6 +106,15 @@ class Pages(BrowserTest):
         denied = [entry[1] for entry in self.clients[0].call("ACL", "LOG")]
         self.assertEqual(denied, [3, 1, 1], "each is asked once, and DYN.USAGE for each node")
 
+    def test_an_option_that_differs_is_named_without_its_secret(self):
+        self.clients[2].call("CONFIG", "SET", "requirepass", "unseen", "sentinel-name", "<b>`x")
+        self.enter("ring", DESKTOP, "default", "right")
+        odd = f"localhost:{self.ring.nodes[2].port}"
+        self.await_text("#advice", f"; another on {odd}. Make it equal")
+        self.await_text("#advice", f"; <b>\\x60x on {odd}.")
+        self.await_text("#verdict", "The option requirepass differs")
+        self.assert_forgotten("unseen")
+
     def test_nodes_die_while_a_key_is_edited(self):
         self.clients[0].call("SET", "key", "old")
         self.enter("keys", PHONE, "default", "right")

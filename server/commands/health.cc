@@ -95,11 +95,32 @@ void WriteOutages(ReplyWriter* reply, const Health& health) {
   }
 }
 
+void WriteOptionDifferences(ReplyWriter* reply, const Server& server) {
+  std::vector<OptionDifference> differences;
+  if (server.list_option_differences) differences = server.list_option_differences();
+  reply->Array(differences.size());
+  for (const auto& [name, groups] : differences) {
+    reply->Map(2);
+    reply->Bulk("name");
+    reply->Bulk(name);
+    reply->Bulk("values");
+    reply->Array(groups.size());
+    for (const auto& [value, members] : groups) {
+      reply->Map(2);
+      reply->Bulk("value");
+      reply->Bulk(value);
+      reply->Bulk("members");
+      reply->Array(members.size());
+      for (const NodeId member : members) reply->Bulk(FormatNodeId(member));
+    }
+  }
+}
+
 void DynHealthCommand(Call& call) {
   const Node& node = *call.server().node;
   const Health health = HealthOf(call.server());
   ReplyWriter reply = call.Reply();
-  reply.Map(12);
+  reply.Map(13);
   reply.Bulk("id");
   reply.Bulk(FormatNodeId(node.id()));
   reply.Bulk("not-ready");
@@ -121,6 +142,8 @@ void DynHealthCommand(Call& call) {
   WriteSiteRows(&reply, call.server());
   reply.Bulk("not-serving");
   WriteOutages(&reply, health);
+  reply.Bulk("options-differ");
+  WriteOptionDifferences(&reply, call.server());
 }
 
 // DYN.USAGE node-id [after]

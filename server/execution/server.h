@@ -30,6 +30,7 @@
 #include "server/execution/run_in_flight.h"
 #include "server/hotkeys/hot_keys.h"
 #include "server/memory/process_memory.h"
+#include "server/options/equal_options.h"
 #include "server/options/options.h"
 #include "server/pubsub/pubsub.h"
 #include "server/scripts/function_catalog.h"
@@ -225,6 +226,7 @@ struct Server {
   std::function<Result<void>(Options changed, std::string_view* name)> change_options;
   // Lists the connections on the bus. It is unset while there is no bus.
   std::function<std::vector<LinkInfo>()> list_links;
+  std::function<std::vector<OptionDifference>()> list_option_differences;
 };
 
 }  // namespace cartwheel

@@ -37,6 +37,7 @@
 #include "server/process/data_directory.h"
 #include "server/process/first_load.h"
 #include "server/process/frame_sender.h"
+#include "server/process/option_exchange.h"
 #include "server/process/seed_watch.h"
 #include "server/process/service.h"
 #include "server/process/stop_request.h"
@@ -144,6 +145,7 @@ class Driver {
   std::unique_ptr<Clients> clients_;
   std::optional<HttpClients> http_clients_;
   std::optional<TroubleRequests> trouble_requests_;
+  std::optional<OptionExchange> option_exchange_;
   Conversations conversations_{&loop_};
   std::optional<Saver> saver_;
   std::unique_ptr<FirstLoad> first_load_;

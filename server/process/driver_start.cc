@@ -250,7 +250,7 @@ void Driver::Listen() {
   events.opening = [this] { return node_->Opening(server_.now); };
   events.address_of = [this](NodeId id) { return node_->cluster().AddressOf(id); };
   events.frame = [this](const FrameReceived& frame) {
-    if (!trouble_requests_->Take(frame)) Step(frame);
+    if (!trouble_requests_->Take(frame) && !option_exchange_->Take(frame)) Step(frame);
   };
   events.coming = [this](std::span<const FrameFields> frames) { node_->LookAhead(frames); };
   events.link_up = [this](NodeId peer) { Step(LinkUp{peer}); };
@@ -277,6 +277,8 @@ void Driver::Listen() {
   server_.list_links = [this] { return bus_->Links(); };
   server_.sessions.set_closer([this](uint64_t id) { clients_->CloseNow(id); });
   trouble_requests_.emplace(&server_, bus_.get());
+  option_exchange_.emplace(&server_, bus_.get());
+  server_.list_option_differences = [this] { return option_exchange_->Differences(); };
   frame_sender_.emplace(bus_.get(), engine_.get(), &server_.bus);
   chores_.emplace(&server_, bus_.get(), clients_.get(), &*frame_sender_);
   ports_.Listen(&loop_, clients_.get(), bus_.get());
@@ -310,6 +312,7 @@ void Driver::StartHandles() {
     self->chores_->Run();
     (void)self->OpenOrCloseBus(self->server_.options);  // the ring may have shrunk to this node
     self->certificates_.Look();
+    self->option_exchange_->Look();
     self->stop_request_.DropIfLapsed();
     self->http_clients_->Sweep();
     if (self->server_.loads) self->service_.NoteProgress("Loading Redis's data");
@@ -458,6 +461,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
   certificates_.Use(*std::move(tls));
   node_->Reconfigure(server_.now, LiveOptionsOf(server_.options));
   SetLogLevel(server_.options.loglevel);
+  option_exchange_->OnChange();
   return {};
 }
 

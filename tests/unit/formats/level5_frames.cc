@@ -1,6 +1,7 @@
 // The frames and fields of level 5, for format_messages_test.cc.
 #include "cluster/membership/control_messages.h"
 #include "cluster/messages/messages.h"
+#include "cluster/messages/option_messages.h"
 #include "tests/unit/formats/frames.h"
 #include "tests/unit/formats/frozen_values.h"
 
@@ -18,6 +19,7 @@ void CheckFramesOfLevel5(Frames* frames) {
   frames->Check("SyncRequest.skips_sync", SyncRequest{kId, kOfState, "keys", "slots", true});
   frames->Check("Ping.voted", Ping{1, 2, kSent, false, false, {5, 6}, 0, "", kRingId, 300, 400});
   frames->Check("Pong.forgotten", Pong{1, kWallMs, kSent, false, {5, 6}, {}, {}, 300, 3});
+  frames->CheckOfDriver("OptionsTold", OptionsTold{kId, 2, kOfState, 3, "values"});
   frames->Check("ReapRequest.latest", ReapRequest{.entries = "entries", .latest_ms = 300});
   frames->Check("ReapCommit.latest", ReapCommit{.stamp = {}, .entries = "e", .latest_ms = 300});
   frames->Check("MissesRequest.wants_relay", MissesRequest{.stamp = kSent, .wants_relay = true});
