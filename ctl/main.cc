@@ -8,6 +8,7 @@
 #include <CLI/Formatter.hpp>
 #include <algorithm>
 #include <cstdlib>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -52,11 +53,29 @@ void Declare(std::span<const Argument> arguments, CLI::App* app) {
             ->type_name(std::string(argument.value_name))
             ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
             ->required(!name.starts_with('-') && argument.words != Argument::Words::kOptional);
-    if (argument.words == Argument::Words::kSeveral) {
+    if (argument.words == Argument::Words::kSeveral ||
+        argument.words == Argument::Words::kVerbatim) {
       option->expected(1, -1)->allow_extra_args()->multi_option_policy(
           CLI::MultiOptionPolicy::TakeAll);
     }
   }
+}
+
+// CLI11 takes `[a,b]` for two words, and `++` for the end of a command. So such a word gets a byte
+// that no argument can have, until it is collected. CLI11 wants the last word first.
+std::vector<std::string> GuardedArguments(std::span<char*> words) {
+  std::vector<std::string> guarded;
+  for (std::string word : words | std::views::drop(1) | std::views::reverse) {
+    if ((word.starts_with('[') && word.ends_with(']')) || word == "++") word += '\0';
+    guarded.push_back(std::move(word));
+  }
+  return guarded;
+}
+
+std::vector<std::string> WordsOf(const CLI::Option& option) {
+  std::vector<std::string> words = option.results();
+  for (std::string& word : words) std::erase(word, '\0');
+  return words;
 }
 
 void Collect(std::span<const Argument> arguments, const CLI::App& app, Invocation* invocation) {
@@ -65,10 +84,12 @@ void Collect(std::span<const Argument> arguments, const CLI::App& app, Invocatio
     const CLI::Option* const option = app.get_option(name);
     const bool is_flag = name.starts_with('-') && argument.value_name.empty();
     if (option->empty()) continue;
+    const std::vector<std::string> words = WordsOf(*option);
+    if (argument.words == Argument::Words::kVerbatim) invocation->words = words;
     invocation->arguments[name] = argument.words == Argument::Words::kSeveral
-                                      ? fmt::format("{}", fmt::join(option->results(), " "))
+                                      ? fmt::format("{}", fmt::join(words, " "))
                                   : is_flag ? ""
-                                            : option->results().back();
+                                            : words.back();
   }
 }
 
@@ -96,10 +117,33 @@ Result<Endpoint> RingOf(const Invocation& given) {
   return url->wants_tls || given.Has("--tls") ? WithTls(ring, given.tls_files) : ring;
 }
 
-int RunSubcommand(const Subcommand& row, const CLI::App& app) {
+// For the list of processes: a `*` stands for the password of -a, for the login in a URL, and for
+// each of `secrets`.
+std::vector<std::string> WithoutPasswordWords(std::span<char*> words,
+                                              std::span<const std::string> secrets) {
+  std::vector<std::string> shown;
+  bool is_password = false;
+  for (std::string word : words) {
+    const bool takes_password = !is_password && word == "-a";
+    const size_t scheme = word.find("://");
+    const size_t at = word.rfind('@');
+    if (std::exchange(is_password, takes_password) || std::ranges::contains(secrets, word)) {
+      word = word.empty() ? "" : "*";
+    } else if (word.starts_with("-a") && !takes_password) {
+      word = "-a*";
+    } else if (at != std::string::npos && scheme < at && scheme + 3 < at) {
+      word.replace(scheme + 3, at - scheme - 3, "*");
+    }
+    shown.push_back(std::move(word));
+  }
+  return shown;
+}
+
+int RunSubcommand(const Subcommand& row, const CLI::App& app, std::span<char*> words) {
   Invocation invocation;
   Collect(kCommonArguments, app, &invocation);
   Collect(row.arguments, *app.get_subcommand(std::string(row.name)), &invocation);
+  ShowArgumentsAs(words, WithoutPasswordWords(words, invocation.words));
   invocation.tls_files = {invocation.Text("--cacert"), invocation.Text("--cert"),
                           invocation.Text("--key")};
   Console console(invocation.Has("--json"), invocation.Has("--yes"));
@@ -117,26 +161,6 @@ int RefuseUsage(const std::string& why, std::span<char*> words) {
   return kUsageStatus;
 }
 
-// For the list of processes: a `*` stands for the password of -a, and for the login in a URL.
-std::vector<std::string> WithoutPasswordWords(std::span<char*> words) {
-  std::vector<std::string> shown;
-  bool is_password = false;
-  for (std::string word : words) {
-    const bool takes_password = !is_password && word == "-a";
-    const size_t scheme = word.find("://");
-    const size_t at = word.rfind('@');
-    if (std::exchange(is_password, takes_password)) {
-      word = word.empty() ? "" : "*";
-    } else if (word.starts_with("-a") && !takes_password) {
-      word = "-a*";
-    } else if (at != std::string::npos && scheme < at && scheme + 3 < at) {
-      word.replace(scheme + 3, at - scheme - 3, "*");
-    }
-    shown.push_back(std::move(word));
-  }
-  return shown;
-}
-
 int Main(std::span<char*> words) {
   CLI::App app("Works on a running ring of Cartwheel nodes.", "cartwheelctl");
   app.set_help_flag("--help", "print this text; after a command, print that command's");
@@ -150,7 +174,7 @@ int Main(std::span<char*> words) {
     names += (names.empty() ? "" : ", ") + std::string(row->name);
   }
   try {
-    app.parse(static_cast<int>(words.size()), words.data());
+    app.parse(GuardedArguments(words));
   } catch (const CLI::ParseError& error) {
     return error.get_exit_code() == 0 ? app.exit(error) : RefuseUsage(error.what(), words);
   }
@@ -163,8 +187,7 @@ int Main(std::span<char*> words) {
       if (!option.empty() && given.count(name) + given.count(option) == 0)
         return RefuseUsage(std::string(name).append(" is required, or ").append(option), words);
     }
-    ShowArgumentsAs(words, WithoutPasswordWords(words));
-    return RunSubcommand(*row, app);
+    return RunSubcommand(*row, app, words);
   }
   return RefuseUsage("name a command: " + names, words);
 }

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "ctl/frame/console.h"
@@ -20,7 +21,8 @@ namespace cartwheel::ctl {
 //   {"--replace", "", ...}       a flag
 //   {"--match", "PATTERN", ...}  an option with a value
 struct Argument {
-  enum class Words : uint8_t { kOne, kOptional, kSeveral };
+  // kVerbatim words go to Invocation::words. They may be secrets, so `ps` does not show them.
+  enum class Words : uint8_t { kOne, kOptional, kSeveral, kVerbatim };
 
   std::string_view name;
   std::string_view value_name;
@@ -35,6 +37,7 @@ struct Invocation {
   TlsFiles tls_files;
   // The given arguments, by the names in their rows. A flag's value is empty.
   std::map<std::string, std::string, std::less<>> arguments;
+  std::vector<std::string> words;
 
   bool Has(std::string_view name) const { return arguments.contains(name); }
   std::string Text(std::string_view name, std::string_view otherwise = "") const;

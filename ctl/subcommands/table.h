@@ -7,6 +7,7 @@
 namespace cartwheel::ctl {
 
 extern const Subcommand kBackup;
+extern const Subcommand kConfig;
 extern const Subcommand kConflicts;
 extern const Subcommand kDemo;
 extern const Subcommand kExplain;
@@ -27,8 +28,9 @@ extern const Subcommand kWait;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
-    &kDemo,   &kStatus,  &kTop,    &kWait,   &kExplain, &kConflicts, &kPlan,   &kJoin,   &kLeave,
-    &kRemove, &kReplace, &kRepair, &kLayout, &kStrict,  &kSites,     &kImport, &kBackup, &kRestore,
+    &kDemo,   &kStatus, &kTop,    &kWait,   &kExplain, &kConflicts, &kConfig,
+    &kPlan,   &kJoin,   &kLeave,  &kRemove, &kReplace, &kRepair,    &kLayout,
+    &kStrict, &kSites,  &kImport, &kBackup, &kRestore,
 };
 
 }  // namespace cartwheel::ctl

@@ -4,7 +4,7 @@ _cartwheel_options() { "$@" --help 2> /dev/null | sed -n 's/^  \(-[-a-z]*\).*/\1
 
 # The help lists an argument's words as "CHANGE   a (a remark), b or c".
 _cartwheel_choices() {
-  "$@" --help 2> /dev/null | sed -nE '/^  (CHANGE|LAYOUT|MODE) /{s/^  [A-Z]+|\([^)]*\)|,| or / /g;p}'
+  "$@" --help 2> /dev/null | sed -nE '/^  (ACTION|CHANGE|LAYOUT|MODE) /{s/^  [A-Z]+|REQUIRED|\([^)]*\)|,| or / /g;p}'
 }
 
 _cartwheel() {
@@ -15,7 +15,10 @@ _cartwheel() {
       [[ -z $command && $'\n'$words$'\n' == *$'\n'"$word"$'\n'* ]] && command=$word
     done
     [[ -z $command && $3 != @(--cacert|--cert|--key) ]] || words=''
-    [[ $3 != @(plan|sites) ]] || words=$(_cartwheel_choices "$program" "$3")
+    [[ $3 != @(config|plan|sites) ]] || words=$(_cartwheel_choices "$program" "$3")
+    if [[ $command == config && $3 == @(get|set) ]]; then
+      words=$(_cartwheel_options "${program%ctl}" | sed -E '/^--(check-config|help|version)$/d;s/^--//')
+    fi
     if [[ $command == @(layout|strict) && ${COMP_WORDS[COMP_CWORD-2]} == "$command" ]]; then
       words=$(_cartwheel_choices "$program" "$command")
     fi

@@ -98,6 +98,8 @@ class Installed(WithScratch):
                               ("cartwheelctl layout 1 ''", "sharded unsharded"),
                               ("cartwheelctl strict 1 ''", "leader off on"),
                               ("cartwheelctl top --s", "--seconds"),
+                              ("cartwheelctl config ''", "get set"),
+                              ("cartwheelctl config set requ", "requirepass"),
                               ("cartwheelctl plan l", "leave"),
                               ("cartwheelctl plan ''", "join leave remove"),
                               ("cartwheelctl sites ''", "away copies home remove rename")):
