@@ -36,6 +36,7 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
   // /tmp is often in memory.
   const char* const temporary = std::getenv("TMPDIR");
   ImportJob job{.source = source,
+                .master = invocation.Text("--master"),
                 .choice = {*only, *into},
                 .spool_directory =
                     invocation.Text("--spool-dir", temporary != nullptr ? temporary : "/var/tmp"),
@@ -55,6 +56,8 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
                                : fmt::format("cartwheelctl:{}@{}", getpid(), WallMs());
   Ring ring(invocation.ring, name, int64_t{1000} * seconds, console);
   UnknownKeys unknown(job.skips_unknown, console);
+  Sentinels sentinels(source, job.master);
+  job.sentinels = &sentinels;
   job.ring = &ring;
   job.unknown = &unknown;
   return ring.Open().and_then([&] { return work(job); }).transform([&] {
@@ -76,7 +79,9 @@ std::unexpected<Status> LacksYes(const std::string& risk) {
 }
 
 std::string FollowerName(const ImportJob& job) {
-  std::string name = std::string(kRecordPrefix) + job.source.Name();
+  std::string name = std::string(kRecordPrefix);
+  if (!job.master.empty()) name += job.master + "@";
+  name += job.source.Name();
   if (job.choice.only) name += fmt::format("/{}", *job.choice.only);
   if (job.choice.into) name += fmt::format(">{}", *job.choice.into);
   return name;

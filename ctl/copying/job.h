@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "ctl/copying/ring.h"
+#include "ctl/copying/sentinels.h"
 #include "ctl/copying/source.h"
 #include "ctl/copying/unknown_keys.h"
 #include "ctl/frame/console.h"
@@ -19,7 +20,8 @@ namespace cartwheel::ctl {
 inline constexpr std::string_view kRecordPrefix = "cartwheelctl:following:";
 
 struct ImportJob {
-  Endpoint source;
+  Endpoint source;     // as the user has named it; `sentinels` finds the servers behind it
+  std::string master;  // of --master
   DatabaseChoice choice;
   std::string spool_directory;
   bool replaces = false;
@@ -28,6 +30,7 @@ struct ImportJob {
   bool skips_unknown = false;
   bool verifies = false;
   bool has_yes = false;
+  Sentinels* sentinels = nullptr;
   Ring* ring = nullptr;
   UnknownKeys* unknown = nullptr;
   Console* console = nullptr;

@@ -103,6 +103,7 @@ Result<Source> DiscoverAt(const Endpoint& endpoint) {
     return Error(ErrorCode::kIo, endpoint.Name() + " is still loading its data");
   }
   Source source;
+  source.is_sentinel = IsSentinel(info->text);
   if (!HasShards(info->text, server->get())) {
     source.shards.push_back(
         {endpoint, KeysByDatabase(info->text), StandingInInfo(endpoint, info->text)});
@@ -121,6 +122,12 @@ Result<Source> DiscoverAt(const Endpoint& endpoint) {
 
 uint16_t ClusterSlotOf(std::string_view key) {
   return static_cast<uint16_t>(Crc16(HashTag(key)) % kClusterSlots);
+}
+
+bool IsSentinel(std::string_view info) {
+  // Valkey has the second name.
+  return InfoField(info, "redis_mode") == "sentinel" ||
+         InfoField(info, "server_mode") == "sentinel";
 }
 
 Result<std::map<uint32_t, uint64_t>> Source::Shard::FindDatabases() const {

@@ -26,6 +26,8 @@ struct DatabaseChoice {
 };
 
 uint16_t ClusterSlotOf(std::string_view key);
+// Whether this text of INFO is that of a Sentinel.
+bool IsSentinel(std::string_view info);
 
 struct Source {
   struct Shard {
@@ -51,6 +53,7 @@ struct Source {
   std::vector<uint16_t> shard_of_slot;
   // It changes whenever a slot gets another master. It is empty for a single server.
   std::string layout;
+  bool is_sentinel = false;  // it has no keys then: see ctl/copying/sentinels.h
 };
 
 }  // namespace cartwheel::ctl

@@ -181,9 +181,8 @@ class Verifying {
 }  // namespace
 
 Result<void> Verify(const ImportJob& job) {
-  return Source::Discover(job.source).and_then([&](const Source& source) {
-    return Verifying(job, source).Run();
-  });
+  return job.sentinels->Discover().and_then(
+      [&](const Source& source) { return Verifying(job, source).Run(); });
 }
 
 }  // namespace cartwheel::ctl

@@ -122,7 +122,7 @@ class Following {
   }
 
   Result<StreamEnd> FollowLinks() {
-    auto found = Source::Discover(job_.source, source_ ? &*source_ : nullptr);
+    auto found = job_.sentinels->Discover(source_ ? &*source_ : nullptr);
     if (!found) return std::unexpected(found.error());
     const Source& source = source_.emplace(*std::move(found));
     auto links = CheckRightsAtSource(job_, source)
@@ -135,9 +135,9 @@ class Following {
       if (auto may = record_->AskToGoOn(); !may) return std::unexpected(may.error());
     }
     is_away_ = false;
+    const Endpoint& server = job_.sentinels->are_used() ? source.shards[0].endpoint : job_.source;
     job_.console->Say(fmt::format("{} {}. Ctrl-C stops that.",
-                                  continues ? "Going on to follow" : "Following",
-                                  job_.source.Name()));
+                                  continues ? "Going on to follow" : "Following", server.Name()));
     return RunStream(job_, source, record_, *std::move(links), continues, &counts_);
   }
 

@@ -312,8 +312,19 @@ class Streaming {
     mender_.Tidy();
     if (auto saved = record_->Save(); !saved) return saved;
     chores_due_ms_ = SteadyMs() + kChorePeriodMs;
-    if (!source_.is_cluster() || (!is_last && SteadyMs() < layout_due_ms_)) return {};
+    if (!is_last && SteadyMs() < layout_due_ms_) return {};
+    auto checked = CheckMasters(is_last);
     layout_due_ms_ = SteadyMs() + kLayoutPeriodMs;
+    return checked;
+  }
+
+  // A deposed master may keep its link open, and look well.
+  Result<void> CheckMasters(bool is_last) {
+    if (job_.sentinels->are_used()) {
+      const Endpoint& master = source_.shards[0].endpoint;
+      return is_last ? job_.sentinels->Confirm(master) : job_.sentinels->CheckUnchanged(master);
+    }
+    if (!source_.is_cluster()) return {};
     return Source::Discover(job_.source, &source_)
         .and_then([this](const Source& now) -> Result<void> {
           if (now.layout == source_.layout) return {};

@@ -1,6 +1,7 @@
 // cartwheelctl import: brings the keys of an RDB file or of a running server into the ring.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "ctl/copying/copy.h"
@@ -17,6 +18,7 @@ constexpr Argument kImportArguments[] = {
     {"SOURCE", "",
      "an RDB file, - for standard input, or redis://[[user:]password@]host[:port], or rediss:// "
      "for TLS"},
+    {"--master", "NAME", "the server is a Sentinel: take this master (default: its only one)"},
     {"--replace", "", "overwrite the keys that the ring already has"},
     {"--db", "N", "take only this database"},
     {"--into-db", "N", "put it into this database of the ring"},
@@ -46,9 +48,15 @@ Result<void> CheckImportOptions(const Invocation& given, bool is_file) {
     return {};
   };
   if (is_file) {
-    return refuse("a file",
-                  {"--follow", "--mirror", "--verify", "--verify-only", "--scan", "--detach",
-                   "--source-user", "--source-cacert", "--source-cert", "--source-key"});
+    return refuse("a file", {"--follow", "--mirror", "--verify", "--verify-only", "--scan",
+                             "--detach", "--master", "--source-user", "--source-cacert",
+                             "--source-cert", "--source-key"});
+  }
+  const std::string master = given.Text("--master");
+  const auto is_visible = [](char letter) { return letter > ' ' && letter <= '~'; };
+  // It becomes a part of a connection's name.
+  if (given.Has("--master") && (master.empty() || !std::ranges::all_of(master, is_visible))) {
+    return Error(ErrorCode::kInvalid, "--master needs a name in ASCII, without spaces");
   }
   if (given.Has("--detach")) {
     return refuse("--detach", {"--follow", "--mirror", "--replace", "--scan", "--verify",
@@ -89,7 +97,7 @@ Result<Endpoint> SourceOf(const Invocation& given) {
 }
 
 Result<void> CopyServer(const ImportJob& job) {
-  const auto source = Source::Discover(job.source);
+  const auto source = job.sentinels->Discover();
   if (!source) return std::unexpected(source.error());
   RdbContents expected;
   for (const Source::Shard& shard : source->shards) {

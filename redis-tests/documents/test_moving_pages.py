@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import unittest
 
 from certificates import Authority
@@ -22,6 +23,8 @@ class Pages(PageTest):
         pathlib.Path(self.directory, "redis.conf").write_text(f"port {redis.port}\nsave 60 1\n")
         old.call("SET", "greeting", "hello")
         steps = self.checkout.read("docs/moving.md")
+        # migration/test_from_sentinel.py follows that section.
+        steps = re.sub(r"(?s)\n## From Sentinel\n.*?(?=\n## )", "", steps)
         before, _, rest = steps.partition("When the lag is small")
         self.follow(before, least=8)
         old.call("RPUSH", "late", "write")
