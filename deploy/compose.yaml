@@ -4,6 +4,7 @@
 #   docker compose up
 # Without a recipe, the ring is standalone and not strict.
 # Clients use 127.0.0.1:7001 to 7003, and the console is at http://127.0.0.1:8001/.
+# `docker compose --profile balancer up` adds one address for all nodes: 127.0.0.1:6379.
 name: cartwheel
 
 x-node: &node
@@ -38,8 +39,20 @@ services:
     <<: *node
     ports: ["127.0.0.1:7003:6379", "127.0.0.1:8003:8001"]
     volumes: ["node3:/var/lib/cartwheel"]
+  balancer:
+    profiles: [balancer]
+    image: haproxy:lts
+    restart: unless-stopped
+    configs: [{source: balancer, target: /usr/local/etc/haproxy/haproxy.cfg}]
+    ports: ["127.0.0.1:6379:6379"]
+    # The image's own signal would wait for all clients to leave.
+    stop_signal: SIGTERM
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
 
 configs:
+  balancer:
+    file: haproxy.cfg
   ring:
     content: |
       # A recipe has its own mode, so it turns the next line into a comment.

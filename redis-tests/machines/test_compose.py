@@ -1,15 +1,18 @@
 """Runs the command and the configuration of deploy/compose.yaml. The test plays Docker's engine.
 At each start, a container is a machine with a new address. Only a running one has a name."""
 
+import contextlib
 import os
 import pathlib
 import shutil
 import signal
+import unittest
 
 import yaml
 
-from cluster import BINARY, PATIENT_SECONDS, REPLICA_TIMEOUT, ROOT, wait_until
-from on_machines import MachineNode, MachinesTest, main
+from balancer import HAPROXY, node_behind, start_balancer
+from cluster import BINARY, PATIENT_SECONDS, REPLICA_TIMEOUT, ROOT, Connection, wait_until
+from on_machines import PORT, MachineNode, MachinesTest, main
 from recipe_pages import interpolated
 
 COMPOSE = yaml.safe_load(pathlib.Path(ROOT, "deploy/compose.yaml").read_text())
@@ -64,7 +67,8 @@ class Compose(MachinesTest):
     def setUp(self):
         super().setUp()
         self.names = self.name_server()
-        self.containers = [Container(self, name) for name in COMPOSE["services"]]
+        self.containers = [Container(self, name) for name in COMPOSE["services"]
+                           if name != "balancer"]
         for container in self.containers:
             container.start()
         self.await_ring(self.containers)
@@ -93,6 +97,25 @@ class Compose(MachinesTest):
     def test_all_nodes_return_after_a_reboot(self):
         self.reboot()
         self.assert_keeps_the_key(self.containers)
+
+    @unittest.skipUnless(HAPROXY, "needs haproxy")
+    def test_the_balancer_finds_the_nodes_at_their_new_addresses(self):
+        mounted, = COMPOSE["services"]["balancer"]["configs"]
+        machine = self.network.machine()
+        machine.use_name_servers(self.names.address)
+        start_balancer(machine, COMPOSE["configs"][mounted["source"]]["file"])
+
+        def reaches_all():
+            addresses = set()
+            with contextlib.suppress(OSError), contextlib.ExitStack() as stack, machine.inside():
+                for _ in self.containers:
+                    client = stack.enter_context(Connection(PORT))
+                    client.call("AUTH", FROM_ENV_FILE)
+                    addresses.add(node_behind(client))
+            return addresses == {one.machine.address for one in self.containers}
+        wait_until(reaches_all, "the balancer reaches all nodes")
+        self.reboot()
+        wait_until(reaches_all, "it reaches them again")
 
     def test_a_node_that_has_left_stays_out_until_its_volume_is_new(self):
         left, *others = self.containers

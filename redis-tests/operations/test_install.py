@@ -160,7 +160,7 @@ class Containers(WithScratch):
     def test_compose(self):
         compose = yaml.safe_load((DEPLOY / "compose.yaml").read_text())
         config = compose["configs"]["ring"]["content"]
-        for service in compose["services"]:
+        for service in compose["services"].keys() - {"balancer"}:
             self.assertIn(f"{service}:16379", config)
             self.assertNotIn("depends_on", compose["services"][service])  # none is ready alone
         checked = re.search(r":8001(/\w+)", (DEPLOY / "Containerfile").read_text())[1]
