@@ -115,7 +115,7 @@ if(TEST process_redis_suite)
 endif()
 # They install the same packages of npm.
 set_tests_properties(process_examples process_node process_secure_clients process_sentinel
-  process_sessions process_recipes PROPERTIES
+  process_sessions process_recipes process_client_failover PROPERTIES
   RESOURCE_LOCK node_packages)
 # These run dozens of nodes, or a browser.
 set_tests_properties(process_alerts process_console process_console_keys process_console_trouble
