@@ -79,22 +79,6 @@ const Member* SentinelMaster(const Server& server) {
   return HealthOf(server).why_not_serving.empty() ? HomeOfFirstDatabase(*server.node) : nullptr;
 }
 
-std::vector<const Member*> ReplicasBeside(const Server& server, NodeId master) {
-  std::vector<const Member*> replicas;
-  if (!server.options.ActsAsOneRedis()) return replicas;
-  for (const Member& member : server.node->cluster().state().members) {
-    if (member.id != master) replicas.push_back(&member);
-  }
-  return replicas;
-}
-
-std::vector<const Member*> LiveReplicas(const Server& server) {
-  std::vector<const Member*> replicas = ReplicasBeside(server, server.node->id());
-  std::erase_if(replicas,
-                [&](const Member* member) { return !server.node->cluster().IsAlive(member->id); });
-  return replicas;
-}
-
 void WriteDataRole(const Server& server, const Session& session, ReplyWriter* reply) {
   const Member* const master = server.options.ActsAsOneRedis() ? SentinelMaster(server) : nullptr;
   if (master != nullptr && master->id != server.node->id()) {

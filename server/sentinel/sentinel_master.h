@@ -20,10 +20,6 @@ NodeId LeaderOfFirstDatabase(const Node& node);
 NodeId MasterOfRing(const Node& node);
 // nullptr while this node cannot serve. Its opinion is then worth little, so clients ask the next.
 const Member* SentinelMaster(const Server& server);
-// The members other than that master. There are none in `cluster` mode, where all are masters.
-std::vector<const Member*> ReplicasBeside(const Server& server, NodeId master);
-// The live ones beside this node, which INFO shows as its replicas.
-std::vector<const Member*> LiveReplicas(const Server& server);
 // The reply of ROLE at a data port. Clients of Sentinel check it against the listed role.
 void WriteDataRole(const Server& server, const Session& session, ReplyWriter* reply);
 

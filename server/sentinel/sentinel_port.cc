@@ -8,6 +8,7 @@
 #include "cluster/api/release.h"
 #include "commands/redis_version.h"
 #include "server/sentinel/sentinel_master.h"
+#include "server/statistics/readings.h"
 
 namespace cartwheel {
 namespace {

@@ -14,8 +14,8 @@
 #include "commands/redis_version.h"
 #include "io/process/machine_memory.h"
 #include "server/memory/process_memory.h"
-#include "server/sentinel/sentinel_master.h"
 #include "server/statistics/metric_table.h"
+#include "server/statistics/readings.h"
 #include "server/table/modules.h"
 
 namespace cartwheel {

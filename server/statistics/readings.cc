@@ -79,6 +79,22 @@ IndexTotals IndexTotalsOf(const Server& server) {
   return totals;
 }
 
+std::vector<const Member*> ReplicasBeside(const Server& server, NodeId master) {
+  std::vector<const Member*> replicas;
+  if (!server.options.ActsAsOneRedis()) return replicas;
+  for (const Member& member : server.node->cluster().state().members) {
+    if (member.id != master) replicas.push_back(&member);
+  }
+  return replicas;
+}
+
+std::vector<const Member*> LiveReplicas(const Server& server) {
+  std::vector<const Member*> replicas = ReplicasBeside(server, server.node->id());
+  std::erase_if(replicas,
+                [&](const Member* member) { return !server.node->cluster().IsAlive(member->id); });
+  return replicas;
+}
+
 void TellTotals(Server* server) {
   Notices notices = server->node->status().notices();
   notices.indexes = IndexTotalsOf(*server);

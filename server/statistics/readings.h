@@ -16,6 +16,10 @@ namespace cartwheel {
 bool ServesNoDatabase(const Options& options, const Health& health);
 // The core's judgement, with what only the process knows.
 Health HealthOf(const Server& server);
+// The members other than that master. There are none in `cluster` mode, where all are masters.
+std::vector<const Member*> ReplicasBeside(const Server& server, NodeId master);
+// The live ones beside this node, which INFO shows as its replicas.
+std::vector<const Member*> LiveReplicas(const Server& server);
 // The keys of which this node stores a value.
 uint64_t StoredKeys(const Server& server);
 IndexTotals IndexTotalsOf(const Server& server);
