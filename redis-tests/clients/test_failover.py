@@ -145,6 +145,12 @@ class CutOffNodes(unittest.TestCase):
         self.outlast_the_wait()
         self.assertFalse(is_closed(second))
 
+    def test_a_cache_that_only_misses_closes_them_too(self):
+        self.start(engine="memory", maxmemory="64mb", maxmemory_policy="allkeys-lru", n=2, r=1, w=2)
+        client = self.connect()
+        self.signal_peers(signal.SIGSTOP)
+        wait_until(lambda: is_closed(client), "it closes a client")
+
     def test_a_node_that_still_takes_writes_closes_nobody(self):
         self.start(w=1)
         client = self.connect()

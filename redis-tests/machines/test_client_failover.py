@@ -202,11 +202,6 @@ class Cache(Queue):
     RECIPE = "cache"
     OPTIONS = {"maxmemory": "64mb"}
 
-    @unittest.expectedFailure
-    def test_cut_off_from_its_peers(self):
-        """The node answers with misses, so it closes nobody. redis-py and redis-rb stay there."""
-        super().test_cut_off_from_its_peers()
-
 
 if __name__ == "__main__":
     try:

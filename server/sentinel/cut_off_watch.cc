@@ -19,6 +19,7 @@ class LeftToServe {
  public:
   explicit LeftToServe(const Server& server) : ring_(server.node->cluster().ring()) {
     const auto& members = server.node->cluster().state().members;
+    is_cache_ = server.options.maxmemory_policy.evicts != Evicts::kNothing;
     members_ = std::ssize(members);
     alive_ = std::ranges::count_if(
         members, [&](const Member& member) { return server.node->cluster().IsAlive(member.id); });
@@ -28,7 +29,9 @@ class LeftToServe {
 
   // A quorum of 0 is the ring's.
   bool Serves(uint8_t r, uint8_t w) const {
-    const int least = std::min(r != 0 ? r : ring_.r(), w != 0 ? w : ring_.w());
+    const int writers = w != 0 ? w : ring_.w();
+    // A cache that is cut off answers each read with a miss.
+    const int least = is_cache_ ? writers : std::min<int>(r != 0 ? r : ring_.r(), writers);
     return !IsMinority() || (alive_ >= least && !has_no_database_);
   }
   ptrdiff_t alive() const { return alive_; }
@@ -41,6 +44,7 @@ class LeftToServe {
   const Ring& ring_;
   ptrdiff_t members_;
   ptrdiff_t alive_;
+  bool is_cache_;
   bool has_no_database_;
 };
 
