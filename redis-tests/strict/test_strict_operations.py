@@ -251,8 +251,11 @@ class LostData(OperationTest):
         clients = [self.connect(node) for node in nodes]
         for client in clients:
             client.send("GET", KEYS[0])
-        for client in clients:
-            reply = client.read()[1]
+        for node, client in zip(nodes, clients):
+            try:
+                reply = client.read()[1]
+            except ConnectionError:  # a node that has lost its peers closes its clients once
+                reply = self.connect(node).ask("GET", KEYS[0])
             if isinstance(reply, ReplyError):
                 self.assertTrue(str(reply).startswith(PASSING_ERRORS), reply)
             else:
