@@ -151,6 +151,14 @@ class CutOffNodes(unittest.TestCase):
         self.signal_peers(signal.SIGSTOP)
         wait_until(lambda: is_closed(client), "it closes a client")
 
+    def test_it_waits_longer_if_its_peers_have_ended(self):
+        self.start()
+        client = self.connect()
+        self.signal_peers(signal.SIGKILL)
+        self.outlast_the_wait()
+        self.assertFalse(is_closed(client))
+        wait_until(lambda: is_closed(client), "it closes a client")
+
     def test_a_node_that_still_takes_writes_closes_nobody(self):
         self.start(w=1)
         client = self.connect()

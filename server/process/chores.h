@@ -26,6 +26,7 @@ class Chores {
 
   // Call every kIntervalMs, with the server's time refreshed.
   void Run();
+  CutOffWatch* cut_off_watch() { return &cut_off_watch_; }
 
  private:
   void LogFullness();

@@ -257,6 +257,8 @@ void Driver::Listen() {
   events.link_lost = [this](NodeId peer) { Step(LinkLost{peer}); };
   events.activity = [this] { RefreshTime(); };
   events.dial_failed = [this](const Address& address, std::string_view reason) {
+    chores_->cut_off_watch()->NoteDial(address, reason == uv_strerror(UV_ECONNREFUSED),
+                                       server_.now.mono_us);
     if (auto error = seed_watch_->OnFailure(address, reason)) effects_.stop = std::move(error);
   };
   events.clone = [this](const Address& address) {

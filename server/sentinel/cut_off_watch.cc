@@ -11,6 +11,10 @@ namespace {
 
 // The pause between two closings, in multiples of `node-timeout`. A link may flap.
 constexpr int64_t kTimeoutsBetweenClosings = 20;
+// The same for the wait if the peers seem to have ended. Clients would then find no better node.
+// But a firewall may refuse in their place.
+constexpr int64_t kTimeoutsBesideEndedPeers = 10;
+constexpr int64_t kRefusalCountsUs = 5'000'000;
 // After so long without a look, this node has stood still. Its peers only seem silent then.
 constexpr int64_t kStandstillUs = 1'000'000;
 
@@ -50,8 +54,22 @@ class LeftToServe {
 
 }  // namespace
 
+void CutOffWatch::NoteDial(const Address& address, bool is_refused, int64_t now_us) {
+  is_refused ? void(refused_us_[address] = now_us) : void(refused_us_.erase(address));
+}
+
+bool CutOffWatch::HaveAllEnded(const Server& server) const {
+  const auto& cluster = server.node->cluster();
+  return std::ranges::all_of(cluster.state().members, [&](const Member& member) {
+    return cluster.IsAlive(member.id) ||
+           refused_us_.contains(cluster.AddressOf(member.id).value_or(Address()));
+  });
+}
+
 std::vector<uint64_t> CutOffWatch::Look(const Server& server) {
   const int64_t now_us = server.now.mono_us;
+  std::erase_if(refused_us_,
+                [now_us](const auto& one) { return one.second < now_us - kRefusalCountsUs; });
   if (now_us - std::exchange(looked_us_, now_us) > kStandstillUs) cut_off_us_.reset();
   if (!server.node->cluster().serves() || server.stops) return {};
   const LeftToServe left(server);
@@ -62,7 +80,8 @@ std::vector<uint64_t> CutOffWatch::Look(const Server& server) {
   }
   if (!cut_off_us_) cut_off_us_ = now_us;
   const int64_t timeout_us = server.options.node_timeout_ms * 1000;
-  if (!has_served_ || now_us < std::max(*cut_off_us_ + timeout_us, next_closing_us_)) return {};
+  const int64_t wait_us = (HaveAllEnded(server) ? kTimeoutsBesideEndedPeers : 1) * timeout_us;
+  if (!has_served_ || now_us < std::max(*cut_off_us_ + wait_us, next_closing_us_)) return {};
   has_served_ = false;
   next_closing_us_ = now_us + kTimeoutsBetweenClosings * timeout_us;
   std::vector<uint64_t> closed;

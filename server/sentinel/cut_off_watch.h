@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -15,9 +16,14 @@ class CutOffWatch {
  public:
   // Call this a few times a second. Returns the ids of the clients that must close now.
   std::vector<uint64_t> Look(const Server& server);
+  // A dial of the bus has failed. `is_refused`: the machine says that nothing listens there.
+  void NoteDial(const Address& address, bool is_refused, int64_t now_us);
 
  private:
-  bool has_served_ = false;  // since the start, or since it last closed clients
+  bool HaveAllEnded(const Server& server) const;
+
+  std::map<Address, int64_t> refused_us_;  // only the last few seconds
+  bool has_served_ = false;                // since the start, or since it last closed clients
   std::optional<int64_t> cut_off_us_;
   int64_t looked_us_ = 0;
   int64_t next_closing_us_ = 0;  // none is earlier
