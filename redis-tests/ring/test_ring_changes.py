@@ -344,6 +344,8 @@ class RingChangesTest(unittest.TestCase):
                 time.sleep(0.5)
             gone = [self.kill(cluster, node) for node in cluster.nodes[1:]]
             rest = cluster.nodes[0]
+            with rest.connect(timeout=60) as early:
+                self.assertTrue(early.closed_by_server())
             with rest.connect() as connection:
                 for words in (("DYN.REMOVE", *gone), ("DYN.SETTINGS", "N", "2")):
                     reply = connection.ask(*words)
