@@ -164,7 +164,8 @@ class MemoryBudgets {
   // How many clients may connect, whatever `maxclients` says. Each takes memory from the keys.
   uint64_t Connections() const {
     constexpr uint64_t kBytesOfOne = 4 << 10;
-    const uint64_t bytes = Process() != 0 ? Process() / 4 * 3 : Share(4);
+    const uint64_t room = Process() - std::min(Process(), kEmptyNodeBytes);
+    const uint64_t bytes = Process() != 0 ? room / 4 * 3 : Share(4);
     return std::max<uint64_t>(bytes / kBytesOfOne, 1024);
   }
   // The table of the keys that clients cache.
