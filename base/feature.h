@@ -36,6 +36,7 @@ enum class Feature : uint32_t {
   kAcrossSlots = 5,       // a call over several slots is one transaction
   kEarlyReaping = 5,      // in one site, tombstones stay for 30 s by default
   kWideBatches = 5,       // slots share a batch whatever the order of their later replicas
+  kToldOptions = 5,       // members tell each other the options that should be equal
   kLoggedRenewals = 5,    // a string that keeps its value enters the log without it
 };
 

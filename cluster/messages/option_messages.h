@@ -13,7 +13,7 @@ namespace cartwheel {
 // "These are my options." A member answers a request with its own.
 struct OptionsTold {
   static constexpr uint8_t kType = 245;
-  static constexpr Feature kFeature{5};
+  static constexpr Feature kFeature = Feature::kToldOptions;
   uint64_t run = 0;     // new at each start of the sender
   uint64_t serial = 0;  // from 1; it rises with each change in that run
   // In a response, the request's two numbers. In a request, 0.
