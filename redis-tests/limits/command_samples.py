@@ -63,7 +63,7 @@ WRITTEN = {
 }
 LEFT_OUT = {
     "ends the node, or changes the ring": """shutdown debug dyn.join dyn.leave dyn.remove
-        dyn.replace dyn.upgrade cluster|forget cluster|meet swapdb""",
+        dyn.replace dyn.upgrade cluster|forget cluster|meet swapdb sentinel|failover""",
     "takes away what the other samples need": """flushall flushdb function|delete function|flush
         script|flush ft.dropindex config|set""",
     "changes the state of its connection, or of others": """auth quit reset multi exec discard

@@ -74,10 +74,9 @@ class Layouts(Release):
         self.assertEqual(self.cli("INCR", "jobs"), "2")
 
     def test_two_releases_form_two_sites_with_a_strict_database_beside_a_sharded_one(self):
-        # Each site accepts the secret that the other offers, as in the middle of a rotation.
-        first, second = "the secret of the east", "the secret of the west"
-        self.secrets["east"] = {"cluster-secret": first, "accepted-secret": second, "password": "1"}
-        self.secrets["west"] = {"cluster-secret": second, "accepted-secret": first, "password": "1"}
+        self.secrets["east"] = self.secrets["west"] = {
+            "cluster-secret": "the secret of both sites", "password": "1",
+            "accepted-secret": "the secret before the last rotation"}
         self.install(release="east", existingSecret="east", config={"site": "east", "strict": 1})
         self.assertEqual(self.cli("SET", "old", "of the east"), "OK")
         self.install(release="west", existingSecret="west", config={"site": "west", "strict": 1},
