@@ -30,6 +30,14 @@ bool MayMergeUnvoted(const NodeContext& context, uint16_t slot) {
          context.ring->PreferenceList(slot).size() > context.ring->Replicas(slot).size();
 }
 
+// If no void is possible, its copies still tell whether the round has won.
+bool MaySilentPeerAnswer(const NodeContext& context, const Operation& op, NodeId answered) {
+  return std::ranges::any_of(op.asked, [&](const Asked& asked) {
+    return asked.node != answered && !Contains(RoundOf(op).ballot.refusers, asked.node) &&
+           !op.HasFailed(asked.node) && context.liveness.IsAlive(asked.node);
+  });
+}
+
 // COPY knows every type. Returns false if it would stop the node for long.
 bool CopyOver(const NodeContext& context, const Now& now, const Workspace::Entry& from,
               Workspace* workspace, Workspace::Entry* to) {
@@ -137,7 +145,8 @@ Voids::Next Voids::OnCopies(const NodeStep& step, Operation* op, NodeId from,
   voiding.unstored.Discard();
   voiding.writes.Clear();
   for (size_t i = 0; i < doubtful.CountWrites(); ++i) {
-    if (!Write(step, op, i)) return Next::kGiveUp;
+    if (Write(step, op, i)) continue;
+    return MaySilentPeerAnswer(*context_, *op, from) ? Next::kWait : Next::kGiveUp;
   }
   voiding.voter = from;
   operations_->Renumber(op);

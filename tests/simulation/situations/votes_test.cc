@@ -425,6 +425,20 @@ class VotesInARingOfFive : public VotedRounds {
   VotesInARingOfFive() : VotedRounds(5) {}
 };
 
+// Beside fallbacks a stream has no void.
+TEST_F(VotesInARingOfFive, ARoundThatCannotBeVoidedWaitsForItsSilentPeer) {
+  const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
+  const int silent = ring_.world.IndexOf(ring_.world.node(0).cluster().ring().Replicas(slot)[1]);
+  ASSERT_EQ(AskAt(home_, {"xadd", "key", "1-0", "f", "v"}), "1-0");
+  ring_.Run(100);
+  PutAtOnly(asked_, "other");
+  ring_.world.network().Clog(silent, home_, ring_.world.now_us() + 200 * kMs);
+  const Answer answer = ring_.Ask(
+      home_, {0, MakeTransaction(key_, {{"exists", "other"}, {"xadd", "key", "2-0", "f", "v"}})});
+  EXPECT_TRUE(std::holds_alternative<ProgramAnswer>(answer.result));
+  EXPECT_EQ(AskAt(home_, {"xlen", "key"}), "2");
+}
+
 // Its coordinator has the minter's copy and its own hint, and takes all other nodes for down.
 TEST_F(VotesInARingOfFive, ASetOfANodeThatIsCutOffIsNotAddedToLaterIncrements) {
   const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
