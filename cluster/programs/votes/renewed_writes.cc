@@ -24,8 +24,8 @@ bool MayBeUnderWay(std::string_view parent, const Now& now) {
 std::optional<Renewal> RenewalOf(NodeContext* context, const Now& now, const Written& write) {
   if (write.encoded.size() <= kLeastRenewedBytes || RenewableValue(write.encoded).empty())
     return std::nullopt;
+  // The round has just read the record, so it is in memory.
   const KeyRef key = context->Locate(write.key.db, write.key.bytes);
-  if (context->replica.IsCold(key.position, Reach::kAll)) return std::nullopt;
   std::string_view parent;
   const Result<VersionHead> head = context->replica.SmallHead(key, &parent);
   if (!head || MayBeUnderWay(parent, now)) return std::nullopt;
