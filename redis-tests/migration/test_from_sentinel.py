@@ -128,6 +128,11 @@ class OneSentinel(WithSentinels):
         self.run_import(url, "--master", "second")
         self.assertEqual(self.ask(self.node, "GET", "other"), b"key")
 
+    def test_any_node_that_a_sentinel_names_says_that_it_is_the_master(self):
+        nodes = self.ring(3)
+        self.sentinel({f"ring{index}": node for index, node in enumerate(nodes)})
+        wait_until(lambda: {self.ask(node, "ROLE")[0] for node in nodes} == {b"master"})
+
     def test_bad_input(self):
         for url, name, why in ((url_of(self.master), "only", "refuses SENTINEL"),
                                (url_of(self.master), "", "needs a name"),

@@ -64,6 +64,13 @@ void TellOfSentinel(const Server& server, std::string_view channel, const Member
   }
 }
 
+// Redis's Sentinel may send clients to any node, and names its connections "sentinel-ID-cmd".
+bool IsWatchedBySentinel(const Server& server) {
+  return std::ranges::any_of(server.sessions, [](const auto& each) {
+    return each.second->name.starts_with("sentinel-") && each.second->name.ends_with("-cmd");
+  });
+}
+
 }  // namespace
 
 NodeId LeaderOfFirstDatabase(const Node& node) {
@@ -81,7 +88,7 @@ const Member* SentinelMaster(const Server& server) {
 
 void WriteDataRole(const Server& server, const Session& session, ReplyWriter* reply) {
   const Member* const master = server.options.ActsAsOneRedis() ? SentinelMaster(server) : nullptr;
-  if (master != nullptr && master->id != server.node->id()) {
+  if (master != nullptr && master->id != server.node->id() && !IsWatchedBySentinel(server)) {
     reply->Array(5);
     reply->Bulk("slave");
     reply->Bulk(master->host);
