@@ -159,6 +159,15 @@ class CutOffNodes(unittest.TestCase):
         self.assertFalse(is_closed(client))
         wait_until(lambda: is_closed(client), "it closes a client")
 
+    def test_it_does_not_if_they_fell_silent_before_their_ports_refused(self):
+        self.start()
+        client = self.connect()
+        self.signal_peers(signal.SIGSTOP)
+        self.node.await_log("does not answer: taken", 2)
+        self.signal_peers(signal.SIGKILL)
+        self.outlast_the_wait()
+        self.assertTrue(is_closed(client))
+
     def test_a_node_that_still_takes_writes_closes_nobody(self):
         self.start(w=1)
         client = self.connect()

@@ -253,8 +253,15 @@ void Driver::Listen() {
     if (!trouble_requests_->Take(frame) && !option_exchange_->Take(frame)) Step(frame);
   };
   events.coming = [this](std::span<const FrameFields> frames) { node_->LookAhead(frames); };
-  events.link_up = [this](NodeId peer) { Step(LinkUp{peer}); };
-  events.link_lost = [this](NodeId peer) { Step(LinkLost{peer}); };
+  events.link_up = [this](NodeId peer) {
+    chores_->cut_off_watch()->NoteLink(peer, false);
+    Step(LinkUp{peer});
+  };
+  events.link_lost = [this](NodeId peer) {
+    chores_->cut_off_watch()->NoteLink(peer,
+                                       node_->cluster().ready() && !node_->cluster().IsAlive(peer));
+    Step(LinkLost{peer});
+  };
   events.activity = [this] { RefreshTime(); };
   events.dial_failed = [this](const Address& address, std::string_view reason) {
     chores_->cut_off_watch()->NoteDial(address, reason == uv_strerror(UV_ECONNREFUSED),

@@ -12,7 +12,7 @@ namespace {
 // The pause between two closings, in multiples of `node-timeout`. A link may flap.
 constexpr int64_t kTimeoutsBetweenClosings = 20;
 // The same for the wait if the peers seem to have ended. Clients would then find no better node.
-// But a firewall may refuse in their place.
+// But a firewall may reset connections in their place.
 constexpr int64_t kTimeoutsBesideEndedPeers = 10;
 constexpr int64_t kRefusalCountsUs = 5'000'000;
 // After so long without a look, this node has stood still. Its peers only seem silent then.
@@ -58,11 +58,16 @@ void CutOffWatch::NoteDial(const Address& address, bool is_refused, int64_t now_
   is_refused ? void(refused_us_[address] = now_us) : void(refused_us_.erase(address));
 }
 
+void CutOffWatch::NoteLink(NodeId peer, bool was_silent) {
+  was_silent ? void(silent_.insert(peer)) : void(silent_.erase(peer));
+}
+
 bool CutOffWatch::HaveAllEnded(const Server& server) const {
   const auto& cluster = server.node->cluster();
   return std::ranges::all_of(cluster.state().members, [&](const Member& member) {
     return cluster.IsAlive(member.id) ||
-           refused_us_.contains(cluster.AddressOf(member.id).value_or(Address()));
+           (!silent_.contains(member.id) &&
+            refused_us_.contains(cluster.AddressOf(member.id).value_or(Address())));
   });
 }
 

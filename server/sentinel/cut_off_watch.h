@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "server/execution/server.h"
@@ -18,11 +19,14 @@ class CutOffWatch {
   std::vector<uint64_t> Look(const Server& server);
   // A dial of the bus has failed. `is_refused`: the machine says that nothing listens there.
   void NoteDial(const Address& address, bool is_refused, int64_t now_us);
+  // The bus has given up a link, or made a new one. A process that ends is not silent first.
+  void NoteLink(NodeId peer, bool was_silent);
 
  private:
   bool HaveAllEnded(const Server& server) const;
 
   std::map<Address, int64_t> refused_us_;  // only the last few seconds
+  std::set<NodeId> silent_;                // as in NoteLink
   bool has_served_ = false;                // since the start, or since it last closed clients
   std::optional<int64_t> cut_off_us_;
   int64_t looked_us_ = 0;
