@@ -278,7 +278,7 @@ Result<void> SetOptions(const Invocation& invocation, Console* console) {
   say("Perhaps changed", unknown);
   say("Not changed", nodes_with({Setting::kUnchanged}));
   say("File written", rewritten);
-  if (!rewrites && !changed.empty()) {
+  if (rewritten.size() < changed.size()) {
     console->Say("A restart undoes this, unless you change the files too, as --rewrite does.");
   }
   if (failed.empty()) return {};
