@@ -37,6 +37,7 @@ enum class Feature : uint32_t {
   kEarlyReaping = 5,      // in one site, tombstones stay for 30 s by default
   kWideBatches = 5,       // slots share a batch whatever the order of their later replicas
   kToldOptions = 5,       // members tell each other the options that should be equal
+  kNamedMaster = 5,       // a pong carries the choice of SENTINEL FAILOVER
   kLoggedRenewals = 5,    // a string that keeps its value enters the log without it
 };
 

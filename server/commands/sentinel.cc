@@ -129,6 +129,8 @@ void SentinelFailover(Call& call) {
   if (next == 0) return call.Error("NOGOODSLAVE No suitable replica to promote");
   if (node.cluster().state().IsStrict(0))
     return call.Start(StrictOperation{0, true, false, next}, ReplyDecided);
+  if (!node.cluster().whole_state().Has(Feature::kNamedMaster))
+    return call.Error("ERR naming another master needs level 5: send DYN.UPGRADE");
   NameMaster(&node, next == LeaderOfFirstDatabase(node) ? 0 : next);
   call.Reply().Ok();
 }
