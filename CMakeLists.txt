@@ -168,7 +168,8 @@ unit(requests hot cluster/replica cluster/leases cluster/quorum cluster/programs
 unit(replication hot cluster/repair cluster/sites cluster/strict)
 unit(across hot cluster/programs/across)
 unit(searching unwinding cluster/search)
-unit(control cold cluster/backup cluster/membership cluster/rebalance cluster/ring
+unit(changes hot cluster/backup cluster/changes)
+unit(control cold cluster/membership cluster/rebalance cluster/ring
      cluster/node/control_image.cc cluster/health/health_watch.cc cluster/strict/switch)
 # All files that code messages must share a unit (cluster/messages/message_coding.h).
 unit(node hot cluster/membership/control_messages.cc cluster/ring/cluster_state.cc
@@ -214,7 +215,7 @@ layer(legacy/conversion cluster legacy)
 layer(io base PkgConfig::UV OpenSSL::SSL spdlog::spdlog Threads::Threads)
 include(console/embed.cmake)
 layer(server legacy_conversion cluster migration io console_files ${HTTP_PARSER})
-layer(ctl io migration)
+layer(ctl io migration absl::strings absl::time)
 
 add_library(server_main OBJECT server/process/main.cc)
 target_link_libraries(server_main server)

@@ -38,6 +38,7 @@ enum class Feature : uint32_t {
   kWideBatches = 5,       // slots share a batch whatever the order of their later replicas
   kToldOptions = 5,       // members tell each other the options that should be equal
   kNamedMaster = 5,       // a pong carries the choice of SENTINEL FAILOVER
+  kChanges = 5,           // tools follow the stream of changes
   kLoggedRenewals = 5,    // a string that keeps its value enters the log without it
 };
 

@@ -75,6 +75,7 @@ BELOW = {
     "sites": (*REQUESTS, "membership", "repair", "strict"),
     "search": (*SHARED, "strict"),
     "backup": (*SHARED, "repair", "strict"),
+    "changes": (*SHARED, "repair", "strict", "backup"),
     "rebalance": (*REQUESTS, "membership", "repair", "strict"),
     "health": (*SHARED, "strict"),
 }

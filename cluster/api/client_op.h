@@ -15,6 +15,7 @@
 #include "cluster/api/resolver_change.h"
 #include "cluster/api/search.h"
 #include "cluster/api/sites.h"
+#include "cluster/api/step.h"
 #include "cluster/api/strict.h"
 #include "cluster/api/tool_note.h"
 #include "cluster/api/types.h"
@@ -209,7 +210,7 @@ struct AnyOperation
                    EndWaitOperation, ScriptsOperation, UpgradeOperation, EventOperation,
                    AudienceOperation, UsersOperation, SyncOperation, BackupOperation, ToolNote,
                    StrictOperation, SitesOperation, SearchOperation, LayoutOperation,
-                   ResolverChange, DeliveryOperation> {
+                   ResolverChange, DeliveryOperation, StepOperation> {
   using variant::variant;
   AnyOperation();
   AnyOperation(const AnyOperation&);
@@ -325,7 +326,7 @@ struct Loading {};
 struct AnyResult
     : std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer,
                    Done, NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer,
-                   SyncAnswer, BackupAnswer, SearchAnswer> {
+                   SyncAnswer, BackupAnswer, SearchAnswer, StepAnswer> {
   using variant::variant;
   AnyResult();
   AnyResult(const AnyResult&);

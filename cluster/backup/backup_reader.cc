@@ -18,6 +18,8 @@ constexpr int64_t kBackupRefusedUs = 200'000;
 constexpr size_t kBackupAnswerBytes = 64 << 10;
 constexpr int64_t kBackupAnswerUs = 200'000;
 
+}  // namespace
+
 std::string ResolverEntries(const Resolvers& resolvers) {
   DumpWriter out;
   for (const auto& one : resolvers) {
@@ -29,8 +31,6 @@ std::string ResolverEntries(const Resolvers& resolvers) {
   }
   return out.Take();
 }
-
-}  // namespace
 
 void BackupReader::Start(const NodeStep& step, uint64_t client, const BackupOperation& operation) {
   const auto refuse = [&](Status status) {

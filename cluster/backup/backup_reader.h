@@ -18,6 +18,9 @@
 
 namespace cartwheel {
 
+// The AUX fields of an RDB file that name the resolvers.
+std::string ResolverEntries(const Resolvers& resolvers);
+
 class BackupReader {
  public:
   BackupReader(NodeContext* context, BackupSource* source) : context_(context), source_(source) {}

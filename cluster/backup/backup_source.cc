@@ -1,9 +1,8 @@
 #include "cluster/backup/backup_source.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
+#include "cluster/backup/catching_up.h"
 #include "cluster/backup/forced_plan.h"
 
 namespace cartwheel {
@@ -102,33 +101,22 @@ void BackupSource::Serve(const NodeStep& step, const BackupRequest& request, Ask
   response.is_behind = asker->is_behind;
 }
 
-// The pause ends by itself. That does no harm while no transaction begins.
 Result<bool> BackupSource::TakeStep(const NodeStep& step, const BackupRequest& request,
                                     Asker* asker) {
-  TransactionGate& gate = context_->transaction_gate;
+  TransactionGate* const gate = &context_->transaction_gate;
   const int64_t now_us = step.now.mono_us;
-  const int64_t pause_us = context_->timeouts.ReplicaUs();
   if (request.step == BackupStep::kCatchUp) {
-    if (std::exchange(asker->paused_us, 0) != 0) gate.closed_until_us = 0;
-    asker->last_begun.reset();
+    asker->pause.End(gate);
     asker->cut.reset();
     asker->dump.reset();
     if (asker->catching_up && asker->catching_up->doubts != doubts_) asker->catching_up.reset();
     return context_->replica.disk().Full() || CatchUp(step, asker);
   }
-  if (request.step == BackupStep::kPause && asker->paused_us == 0) {
-    asker->paused_us = now_us;
-    gate.closed_until_us = now_us + pause_us;
-  }
-  if (request.step == BackupStep::kPause && gate.under_way == 0) asker->last_begun = gate.begun;
-  const bool is_in_time = now_us < asker->paused_us + pause_us;
-  if (request.step == BackupStep::kPause && !asker->last_begun && is_in_time) return false;
-  if (request.step == BackupStep::kCut && gate.undecided != 0 && is_in_time) return false;
-  if (asker->last_begun != gate.begun || (request.step == BackupStep::kCut && gate.undecided != 0))
-    return Error(ErrorCode::kBusy, "its transactions do not pause");
-  if (request.step == BackupStep::kCut) return MakeCut(request, asker);
-  if (request.step == BackupStep::kResume) gate.closed_until_us = 0;
-  return true;
+  if (request.step == BackupStep::kPause)
+    return asker->pause.Pause(gate, now_us, context_->timeouts.ReplicaUs());
+  if (request.step == BackupStep::kResume) return asker->pause.Resume(gate);
+  Result<bool> may_cut = asker->pause.MayCut(*gate, now_us);
+  return may_cut.value_or(false) ? MakeCut(request, asker) : may_cut;
 }
 
 Result<bool> BackupSource::MakeCut(const BackupRequest& request, Asker* asker) {
@@ -288,33 +276,9 @@ Result<bool> BackupSource::HasCaughtUp(const NodeStep& step, const BackupRequest
   return true;
 }
 
-// Like a read, this makes do with replicas that are behind, and with fallbacks, if no others run.
 Result<bool> BackupSource::MayLackWrites(uint16_t slot, int64_t since_us, BackupTerms terms) const {
-  const Ring& ring = *context_->ring;
-  const auto replicas = ring.Replicas(slot);
-  const size_t needed = std::min<size_t>(ring.r(), replicas.size());
-  size_t compared = 1;
-  size_t counted = context_->IsBehind(slot) ? 0 : 1;
-  size_t uncompared = 0;  // although they run
-  size_t live = 1;
-  for (const NodeId node : ring.PreferenceList(slot)) {
-    if (node == context_->self()) continue;
-    const bool is_alive = context_->liveness.IsAlive(node);
-    live += is_alive ? 1 : 0;
-    if (!Contains(replicas, node)) continue;
-    if (anti_entropy_->HasAllOf(node, since_us)) {
-      ++compared;
-      counted += anti_entropy_->WasBehind(node) ? 0 : 1;
-    } else if (is_alive) {
-      ++uncompared;
-    }
-  }
-  if (counted >= needed || compared == replicas.size()) return false;
-  const bool has_all_it_can = uncompared == 0 || terms == BackupTerms::kEvenIfFull;
-  if (has_all_it_can && live >= needed) return true;
-  const size_t answered = live < needed ? live : counted;
-  return Error(ErrorCode::kBusy,
-               fmt::format("R={} replicas are needed, {} answered", needed, answered));
+  return cartwheel::MayLackWrites(*context_, *anti_entropy_, slot, since_us,
+                                  terms == BackupTerms::kEvenIfFull);
 }
 
 void BackupSource::Tick(const NodeStep& step) {

@@ -66,11 +66,10 @@ class BackupSource {
     std::unique_ptr<PartitionDump> dump;
     bool frozen_follows = false;  // `dump` has only the strict databases
     std::optional<Cut> cut;
-    int64_t paused_us = 0;               // when this node's transactions began to pause for it
-    std::optional<uint64_t> last_begun;  // TransactionGate::begun when none was left
-    bool is_behind = false;              // the dump may lack acknowledged writes
-    BackupResponse response;             // the last one
-    std::string bytes;                   // of that response
+    TransactionPause pause;
+    bool is_behind = false;   // the dump may lack acknowledged writes
+    BackupResponse response;  // the last one
+    std::string bytes;        // of that response
 
     // The partitions of other nodes may take long.
     int64_t ends_us() const {
@@ -95,8 +94,6 @@ class BackupSource {
   bool IsHomeOf(uint32_t partition) const;
   // Returns false while the comparisons run. The error says why the partition cannot begin.
   Result<bool> HasCaughtUp(const NodeStep& step, const BackupRequest& request, Asker* asker);
-  // After the comparisons: whether the slot may lack acknowledged writes here. It fails if a read
-  // would, or if another comparison may bring more.
   Result<bool> MayLackWrites(uint16_t slot, int64_t since_us, BackupTerms terms) const;
 
   NodeContext* const context_;

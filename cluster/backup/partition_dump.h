@@ -1,64 +1,36 @@
 // PartitionDump: one partition of this node as entries of an RDB file, as it was when the dump
-// began. It works a slice at a time, also within a large value. The loop's thread.
+// began. The loop's thread.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
-#include <optional>
-#include <string>
+#include <utility>
 
-#include "cluster/replica/snapshot.h"
-#include "cluster/shared/node_context.h"
-#include "commands/keys/entry_writer.h"
-#include "storage/collection/pausing_work.h"
+#include "cluster/backup/record_dump.h"
 
 namespace cartwheel {
 
-// The work of one slice: a client waits about this many nanoseconds for a backup.
-inline constexpr uint32_t kBackupSliceWork = 80'000;
-
-class PartitionDump {
+class PartitionDump final : public RecordDump {
  public:
-  struct Slice {
-    std::string bytes;
-    uint32_t keys = 0;
-    uint32_t work = 0;  // a whole slice's, if the dump waits for the disk
-    bool is_last = false;
-  };
-
   using IsWanted = std::function<bool(uint32_t db)>;
 
   PartitionDump(NodeContext* context, uint32_t partition, IsWanted is_wanted, RdbFamily family,
-                const Now& now);
-
-  // After an error, the dump is of no use.
-  Result<Slice> Next();
-  bool has_deadlines() const { return writer_.has_deadlines(); }
-  bool has_unresolved() const { return has_unresolved_; }
+                const Now& now)
+      : RecordDump(context, family, now),
+        is_wanted_(std::move(is_wanted)),
+        snapshot_(&context->replica, context->ring->FirstSlot(partition),
+                  context->ring->LastSlot(partition)) {}
 
  private:
-  Result<void> Work();
-  bool NeedsResolver(const Snapshot::Record& record) const;
-  std::optional<std::string> Resolve(const Snapshot::Record& record);
-  void WriteFirst(SpendWork spend);
-  void WriteFirstInSlices();
+  Result<Snapshot::Progress> Take(std::deque<Snapshot::Record>* records) override {
+    Result<Snapshot::Progress> progress = snapshot_.Take(records);
+    std::erase_if(*records, [this](const auto& record) { return !is_wanted_(record.key.db); });
+    return progress;
+  }
 
-  NodeContext* const context_;
   const IsWanted is_wanted_;
-  const int64_t wall_ms_;
-  ClusterState state_;  // has only what ViewOf needs
   Snapshot snapshot_;
-  std::deque<Snapshot::Record> records_;
-  EntryWriter writer_;
-  uint64_t told_keys_ = 0;
-  uint64_t spent_ = 0;  // in this slice
-  bool is_done_ = false;
-  bool has_unresolved_ = false;  // a resolver has failed, so its key has its newest value
-  std::string unsent_;
-  size_t sent_bytes_ = 0;             // of unsent_
-  std::optional<PausingWork> large_;  // writes the first of records_
 };
 
 }  // namespace cartwheel

@@ -32,6 +32,7 @@
 #include "cluster/messages/search_messages.h"
 #include "cluster/messages/segment_messages.h"
 #include "cluster/messages/site_messages.h"
+#include "cluster/messages/step_messages.h"
 #include "cluster/messages/strict_messages.h"
 #include "cluster/messages/sync_messages.h"
 #include "cluster/messages/transit.h"
@@ -454,7 +455,7 @@ using DataMessage = std::variant<
     SiteProgress, ValuesRequest, ValuesResponse, MatchesRequest, MatchesResponse, IndexesNotice,
     LeaseRequest, LeaseResponse, LeaseReturn, RevokeRequest, RevokeResponse, UsesNotice,
     VoteRequest, VoteResponse, HandedRound, PrepareRequest, PrepareResponse, TransactionWord,
-    TransactionVerdict, DeliveryQuery, DeliveryReport>;
+    TransactionVerdict, DeliveryQuery, DeliveryReport, StepRequest, StepResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -19,14 +19,16 @@ std::string EncodeControlImage(const ControlImage& image) {
   PutFixed64(&bytes, image.births);
   bytes.push_back(image.may_have_lost ? 1 : 0);
   PutBytes(&bytes, image.membership);
-  const bool has_sites = image.voted_ms != 0 || !image.sites.empty();
+  const bool has_times = image.voted_ms != 0 || image.kept_from_ms != 0;
+  const bool has_sites = has_times || !image.sites.empty();
   const bool has_strict = has_sites || !image.strict.empty();
   if (has_strict || !image.users.empty()) PutBytes(&bytes, image.users);
   if (has_strict) PutBytes(&bytes, image.strict);
   if (has_sites) PutBytes(&bytes, image.sites);
-  if (image.voted_ms == 0) return bytes;
+  if (!has_times) return bytes;
   PutVarint(&bytes, static_cast<uint64_t>(image.voted_ms));
   PutVarint(&bytes, static_cast<uint64_t>(image.forgotten_ms));
+  if (image.kept_from_ms != 0) PutVarint(&bytes, static_cast<uint64_t>(image.kept_from_ms));
   return bytes;
 }
 
@@ -59,6 +61,7 @@ Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& r
     image.voted_ms = static_cast<int64_t>(in.Varint());
     image.forgotten_ms = static_cast<int64_t>(in.Varint());
   }
+  if (in.ok() && !in.done()) image.kept_from_ms = static_cast<int64_t>(in.Varint());
   if (!in.ok() || level < kOldestLevel)
     return Error(ErrorCode::kCorrupt, "the node's control image is damaged");
   return image;

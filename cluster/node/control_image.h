@@ -1,7 +1,8 @@
 // ControlImage: a node's durable state apart from its data. The driver stores its bytes.
 //
 //   image := 5:byte level:varint births:8 may_have_lost:byte membership:bytes [users:bytes
-//            [strict:bytes [sites:bytes [voted_ms:varint forgotten_ms:varint]]]]
+//            [strict:bytes [sites:bytes [voted_ms:varint forgotten_ms:varint
+//            [kept_from_ms:varint]]]]]
 //
 // A binary opens an image only if it supports the image's level. So a format inside the image may
 // change with a new level, and the image's own format stays.
@@ -27,6 +28,7 @@ struct ControlImage {
   std::string sites = {};   // cluster/sites/progress_exchange.h
   int64_t voted_ms = 0;     // cluster/shared/forgetting.h
   int64_t forgotten_ms = 0;
+  int64_t kept_from_ms = 0;  // cluster/shared/followers.h
 };
 
 std::string EncodeControlImage(const ControlImage& image);

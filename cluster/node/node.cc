@@ -44,7 +44,8 @@ std::string NodeParts::EncodedControl() {
                              .strict = strict.Durable(),
                              .sites = sites.Durable(),
                              .voted_ms = context.forgetting.voted_ms(),
-                             .forgotten_ms = context.forgetting.forgotten_ms()});
+                             .forgotten_ms = context.forgetting.forgotten_ms(),
+                             .kept_from_ms = context.followers.kept_from_ms()});
 }
 
 Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* engine,
@@ -75,6 +76,9 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   }
   parts->context.forgetting.Restore(parsed->voted_ms, parsed->forgotten_ms,
                                     parts->context.replica.disk().stats().records > 0);
+  parts->context.followers.Restore(parsed->kept_from_ms, parts->context.options.may_have_lost, now);
+  if (parsed->kept_from_ms != 0)
+    parts->context.replica.erasing()->PauseUntil(now.mono_us + Followers::kKnownUs);
   if (auto found = parts->context.replica.FindHints(); !found) {
     return std::unexpected(found.error());
   }
@@ -283,7 +287,8 @@ NodeServices Node::services() const {
           .slicer = &context.slicer,
           .audience = &context.audience,
           .users = &context.users,
-          .tools = &context.tools};
+          .tools = &context.tools,
+          .followers = &context.followers};
 }
 
 int64_t Node::NextDeadline() const {
@@ -296,9 +301,10 @@ int64_t Node::NextDeadline() const {
       Earliest(always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
                parts_->context.audience.NextDeadline(), parts_->context.users.NextDeadline(),
                parts_->backups.NextDeadline(), parts_->backup_source.NextDeadline(),
-               parts_->context.offers.NextDeadline(), parts_->context.pulls.NextDeadline(),
-               parts_->strict.NextDeadline(), parts_->context.long_turns.NextDeadline(),
-               parts_->pacer.NextDeadline(), parts_->search.NextDeadline(),
+               parts_->steps.NextDeadline(), parts_->context.offers.NextDeadline(),
+               parts_->context.pulls.NextDeadline(), parts_->strict.NextDeadline(),
+               parts_->context.long_turns.NextDeadline(), parts_->pacer.NextDeadline(),
+               parts_->search.NextDeadline(),
                parts_->sites.is_in_use() ? parts_->sites.NextDeadline() : INT64_MAX);
   if (!cluster().ready()) return serving;
   return Earliest(

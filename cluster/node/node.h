@@ -24,6 +24,7 @@
 namespace cartwheel {
 
 class RingSubscriptions;
+class Followers;
 class RingUsers;
 class ToolWatch;
 
@@ -59,6 +60,7 @@ struct NodeServices {
   RingSubscriptions* audience;  // the subscribers of the ring
   RingUsers* users;
   ToolWatch* tools;
+  const Followers* followers;
 };
 
 class Node {

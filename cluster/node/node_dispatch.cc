@@ -120,6 +120,8 @@ void NodeParts::Dispatch(const NodeStep& step, ClientOp&& op) {
           anti_entropy.StartRepair(step, op.id);
         } else if constexpr (std::is_same_v<Type, BackupOperation>) {
           backups.Start(step, op.id, operation);
+        } else if constexpr (std::is_same_v<Type, StepOperation>) {
+          steps.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, PublishOperation>) {
           SpreadPublish(step, &context.audience, op.id, operation);
         } else if constexpr (std::is_same_v<Type, DeliveryOperation>) {
@@ -218,6 +220,16 @@ void NodeParts::DispatchData(const NodeStep& step, NodeId from, bool may) {
   if (decoding == Decoding::kUnknownType) OnUnknown(step, from, may);
 }
 
+void NodeParts::On(const NodeStep& step, NodeId from, const StepRequest& m) {
+  if (const auto response = step_source.Answer(step, m))
+    step.Respond(from, *response, step_source.SequenceOfAnswer(m));
+}
+
+void NodeParts::DoubtHomes() {
+  backup_source.OnHomesInDoubt();
+  step_source.OnHomesInDoubt();
+}
+
 void NodeParts::OnUnknown(const NodeStep& step, NodeId from, bool may) {
   ++context.counters.messages_unknown;
   if (!may || step.fields.empty() || step.fields[0].empty()) return;
@@ -240,6 +252,8 @@ void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
   context.users.Tick(step);
   backups.Tick(step);
   backup_source.Tick(step);
+  steps.Tick(step);
+  step_source.Tick(step.now);
   context.long_turns.Tick(step);
   context.offers.Tick(step);
   context.pulls.Tick(step, std::bind_front(&NodeParts::DispatchAgain, this));
@@ -255,6 +269,7 @@ void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
   handoff.Tick(step);
   reaper.Tick(step);
   if (context.forgetting.TakeDirty(step.now)) control_dirty = true;
+  if (context.followers.TakeDirty()) control_dirty = true;
   anti_entropy.Tick(step);
   context.leases.Tick(step, [this](NodeId peer, int64_t at_us) {
     return anti_entropy.HasAllOf(peer, at_us) && !anti_entropy.WasBehind(peer);
@@ -311,7 +326,7 @@ void NodeParts::Dispatch(const NodeStep& step, const LinkUp& link) {
 
 void NodeParts::Dispatch(const NodeStep& step, const LinkLost& link) {
   const bool is_far = IsFar(link.peer);
-  if (context.liveness.IsAlive(link.peer) && !is_far) backup_source.OnHomesInDoubt();
+  if (context.liveness.IsAlive(link.peer) && !is_far) DoubtHomes();
   context.liveness.Suspect(link.peer);
   context.audience.OnPeerLost(step, link.peer);
   context.users.LookSoon();
@@ -351,7 +366,7 @@ void NodeParts::NoticePause(const NodeStep& step) {
   if (membership.ready() && gap > context.timeouts.ReplicaUs() / 2) anti_entropy.OnPause(step);
   if (gap <= context.options.node_timeout_ms * 1000 / 3) return;
   ++context.counters.pauses;
-  backup_source.OnHomesInDoubt();
+  DoubtHomes();
   step.effects->log.push_back(
       {LogLevel::kWarning, fmt::format("this node stood still for {} ms", gap / 1000)});
 }
@@ -371,7 +386,7 @@ void NodeParts::Probe(const NodeStep& step) {
                                      (alive ? " is alive" : " does not answer: taken for down")});
     if (!alive) health.OnPeerLost(node);
     if (IsFar(node)) continue;
-    backup_source.OnHomesInDoubt();
+    DoubtHomes();
     coordinator.waiting_clients().RenewSoon();
     if (alive) {
       coordinator.ForgetCompared();

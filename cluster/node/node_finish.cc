@@ -119,7 +119,7 @@ void NodeParts::MovePlacement(const NodeStep& step, uint64_t before) {
   coordinator.ForgetCompared();
   handoff.OnPlacementChanged(step.now);
   anti_entropy.OnPlacementChanged(step);
-  backup_source.OnHomesInDoubt();
+  DoubtHomes();
   transfer.OnPlacementChanged(step, before);
   motion.OnPlacementChanged(step);
   coordinator.OnPlacementChanged(step);

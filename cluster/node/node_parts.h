@@ -12,6 +12,7 @@
 #include "cluster/backup/backup_source.h"
 #include "cluster/cache/cache_watch.h"
 #include "cluster/cache/refill.h"
+#include "cluster/changes/step_reader.h"
 #include "cluster/health/disk_watch.h"
 #include "cluster/health/health_watch.h"
 #include "cluster/membership/membership.h"
@@ -394,6 +395,8 @@ struct NodeParts {
   void On(const NodeStep& step, NodeId from, const BackupResponse& m) {
     backups.OnResponse(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const StepRequest& m);
+  void On(const NodeStep& step, NodeId from, const StepResponse& m) { steps.On(step, from, m); }
   void On(const NodeStep& step, NodeId from, const TransferRequest& m) {
     transfer.OnRequest(step, from, m);
   }
@@ -421,6 +424,7 @@ struct NodeParts {
   // `returns`: the node is starting, and was started before.
   void ApplyOptions(const Now& now, bool returns);
   void NoticePause(const NodeStep& step);
+  void DoubtHomes();
   void Probe(const NodeStep& step);
   void AdoptState(const NodeStep& step);
   const ClusterState& AdoptView();
@@ -463,6 +467,8 @@ struct NodeParts {
   sites::Sites sites;
   BackupSource backup_source;
   BackupReader backups;
+  StepSource step_source{&context, &anti_entropy, &strict};
+  StepReader steps{&context, &step_source, std::bind_front(&sites::Sites::BehindMs, &sites)};
   Transfer transfer;
   Motion motion;
   ChangeReporter reporter;

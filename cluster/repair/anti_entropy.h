@@ -34,9 +34,11 @@ class AntiEntropy {
   uint64_t StartRepair(const NodeStep& step, uint64_t client);
   bool HasRepaired(uint64_t repair) const { return repairs_ended_ >= repair; }
   // Whether a comparison has brought this node all that the peer had at that time.
-  bool HasAllOf(NodeId peer, int64_t at_us) const {
+  bool HasAllOf(NodeId peer, int64_t at_us) const { return HadAllOf(peer) >= at_us; }
+  // The latest such time.
+  std::optional<int64_t> HadAllOf(NodeId peer) const {
     const auto found = had_all_.find(peer);
-    return found != had_all_.end() && found->second.began_us >= at_us;
+    return found != had_all_.end() ? std::optional(found->second.began_us) : std::nullopt;
   }
   // Only if HasAllOf: whether the peer itself may have lacked acknowledged writes then.
   bool WasBehind(NodeId peer) const { return had_all_.at(peer).was_behind; }

@@ -99,7 +99,7 @@ std::optional<std::vector<Reaper::Entry>> Reaper::Decode(std::string_view bytes)
 // pruned once the key has had no write for as long.
 bool Reaper::MayGo(const Now& now, uint32_t db, const Object& object) const {
   const View view = context_->ViewOf(db, now);
-  const int64_t before_ms = now.wall_ms - context_->timeouts.TombstoneAgeMs();
+  const int64_t before_ms = context_->ForgetsUntilMs(now);
   if (object.elements) {
     // The home deletes any other collection by an event, which leaves only a tombstone. A cold
     // page could hide a live element from IsAlive, but not from HoldsValue.
@@ -128,7 +128,7 @@ std::optional<int64_t> Reaper::Patience(uint16_t slot) const {
 }
 
 bool Reaper::IsOld(const Now& now, int64_t wall_ms) const {
-  return wall_ms <= now.wall_ms - context_->timeouts.TombstoneAgeMs();
+  return wall_ms <= context_->ForgetsUntilMs(now);
 }
 
 // `is_seen`: this node has just found that very version fit to go.
@@ -289,7 +289,7 @@ void Reaper::Find(const NodeStep& step) {
       return may_poll;
     };
     const auto consider = [&](const Due& due) { Consider(step.now, due); };
-    const Due until = Due::LastAt(step.now.wall_ms - patience * age_ms);
+    const Due until = Due::LastAt(context_->ForgetsUntilMs(step.now) - (patience - 1) * age_ms);
     const auto soon_us = walk.Slice(step.now.mono_us, timer, {until, consider, wants});
     pause_us = std::min(pause_us, soon_us.value_or(kMaxPauseUs));
   }

@@ -16,4 +16,16 @@ class RecordWatcher {
   ~RecordWatcher() = default;
 };
 
+// WriteWatcher hears of a key before the replica stores or evicts it, and may load the old version.
+// It does not hear when a record without a live value is dropped, or one that has moved away.
+class WriteWatcher {
+ public:
+  virtual void BeforeWrite(const KeyRef& key) = 0;
+  // Whether it needs no old version of the key. Only then does the replica edit a record in place.
+  virtual bool HasNoted(const KeyRef& key) const = 0;
+
+ protected:
+  ~WriteWatcher() = default;
+};
+
 }  // namespace cartwheel

@@ -180,12 +180,12 @@ class Replica {
   uint64_t ValueCount(uint32_t db, uint16_t slot) const { return CountKeys(db, slot, slot).keys; }
   ValuesSinceFlush* since_flush() { return &since_flush_; }
 
-  // While this is set, the replica notes each version of a client's key that it stores, except
-  // hints.
+  // While this is set, the replica notes each stored version of a client's key, except hints.
   bool notes_changes() const { return notes_changes_; }
   bool tells_changes() const { return tells_changes_; }
   void set_notes_changes(bool notes);
   void set_watcher(RecordWatcher* watcher);
+  void set_write_watcher(WriteWatcher* watcher) { write_watcher_ = watcher; }
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
 
   // --- strict databases (cluster/replica/strict_records.h)
@@ -488,6 +488,7 @@ class Replica {
   bool notes_changes_ = false;
   bool tells_changes_ = false;  // it notes them, or has a watcher
   RecordWatcher* watcher_ = nullptr;
+  WriteWatcher* write_watcher_ = nullptr;
   std::vector<KeyChange> changes_;
   std::vector<Snapshot*> snapshots_;  // each enters and removes itself
   std::vector<Position> set_aside_;

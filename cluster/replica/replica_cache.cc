@@ -54,6 +54,7 @@ bool Replica::HoldsEvictable(const Position& position) const {
     auto& [key, object, version_hash] = *record;
     // With the key, the watcher need not ask each of its indexes.
     if (watcher_ != nullptr) watcher_->OnChange({position, key.db, key.bytes});
+    if (write_watcher_ != nullptr) write_watcher_->BeforeWrite({position, key.db, key.bytes});
     is_alone_ ? floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime())
               : floors_.NoteDropped(position, object);
     const auto flushed_before = since_flush_.FlushOf(key.db);

@@ -18,6 +18,7 @@ bool Replica::WritesInPlace(const KeyRef& key) const {
 
 bool Replica::MayLend(const KeyRef& key, const Object& object) const {
   if (!snapshots_.empty() || !WritesInPlace(key)) return false;
+  if (write_watcher_ != nullptr && !write_watcher_->HasNoted(key)) return false;
   // A borrower unites the siblings, and the journal could not undo that.
   if (!IsUnited(object) || !IsPlain(object) || !object.elements->HasValue()) return false;
   const PageFile* const file = object.elements->file();

@@ -360,6 +360,7 @@ void Replica::CountSinceFlush(const KeyRef& key, const Object* object) {
 
 void Replica::NoteStoring(const KeyRef& key, uint64_t hash) {
   for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
+  if (write_watcher_ != nullptr) write_watcher_->BeforeWrite(key);
   if (!missing_.empty()) missing_.erase(key.place());
   if (tells_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
     if (watcher_ != nullptr) watcher_->OnChange(key);

@@ -26,8 +26,9 @@ std::unexpected<Status> LostRecord() {
 
 }  // namespace
 
-Snapshot::Snapshot(Replica* replica, uint16_t first_slot, uint16_t last_slot)
-    : replica_(replica), last_{last_slot, UINT64_MAX, UINT64_MAX} {
+Snapshot::Snapshot(Replica* replica, uint16_t first_slot, uint16_t last_slot,
+                   std::optional<uint64_t> since)
+    : replica_(replica), last_{last_slot, UINT64_MAX, UINT64_MAX}, since_(since) {
   if (replica_->sums().SumOfSlots(first_slot, last_slot + 1U) != 0) next_ = {first_slot, 0, 0};
   replica_->snapshots_.push_back(this);
 }
@@ -45,7 +46,8 @@ bool Snapshot::IsAhead(const Position& position) const {
   StoredVersion version;
   if (auto loaded = replica_->Load(key, &version); !loaded) {
     failure_ = std::move(loaded.error());
-  } else if (HoldsValue(version.object)) {
+  } else if (since_ ? version.hash != 0 && version.object.LatestTime() >= *since_
+                    : HoldsValue(version.object)) {
     kept_.push_back({{key.db, std::string(key.bytes)}, std::move(version.object)});
     kept_bytes_ += KeptBytesOf(kept_.back());
   }
@@ -104,7 +106,10 @@ Result<Snapshot::Progress> Snapshot::WalkOn(std::deque<Record>* records) {
     if (written_.erase(position) != 0) return true;
     const auto& head = met.Head();
     is_intact = head.has_value();
-    if (!is_intact || !met.LeafShare().has_value) return is_intact;
+    if (!is_intact || !(since_ || met.LeafShare().has_value)) return is_intact;
+    if (const Object* const outline = since_ ? met.Outline() : nullptr;
+        outline != nullptr && outline->LatestTime() < *since_)
+      return true;
     Key key{head->db, std::string(head->key)};
     // Only Load shares a large value, and knows the stale versions of a cache.
     if (met.open() != nullptr || met.ByteSize() >= kTakenBytes || replica_->is_cache()) {

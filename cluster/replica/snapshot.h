@@ -26,7 +26,9 @@ class Snapshot {
   };
   enum class Progress : uint8_t { kGoesOn, kWaitsForDisk, kDone };
 
-  Snapshot(Replica* replica, uint16_t first_slot, uint16_t last_slot);
+  // With `since`, it gives the records with a version from that hybrid time on, tombstones too.
+  Snapshot(Replica* replica, uint16_t first_slot, uint16_t last_slot,
+           std::optional<uint64_t> since = {});
   ~Snapshot();
   Snapshot(const Snapshot&) = delete;
   Snapshot& operator=(const Snapshot&) = delete;
@@ -48,6 +50,7 @@ class Snapshot {
   Replica* const replica_;
   std::optional<Position> next_;  // the walk goes on here
   const Position last_;
+  const std::optional<uint64_t> since_;
   absl::btree_set<Position> written_;  // ahead of the walk, which skips them
   std::deque<Record> kept_;
   size_t kept_bytes_ = 0;

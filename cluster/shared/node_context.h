@@ -21,6 +21,7 @@
 #include "cluster/shared/cache_trust.h"
 #include "cluster/shared/catch_up.h"
 #include "cluster/shared/fitness.h"
+#include "cluster/shared/followers.h"
 #include "cluster/shared/forgetting.h"
 #include "cluster/shared/full_disks.h"
 #include "cluster/shared/homes.h"
@@ -123,7 +124,13 @@ struct NodeContext : KnownRing, HigherParts {
   uint64_t applied_in_last_turn = 0;         // the engine's sequence at that turn's end
   std::function<int64_t()> unsent_since_us;  // UnsentSince
   Forgetting forgetting{&options, &timeouts, this};
+  Followers followers;
 
+  // The node may drop what has died by this time. A cache's followers need no tombstones.
+  int64_t ForgetsUntilMs(const Now& now) const {
+    const int64_t old_ms = now.wall_ms - timeouts.TombstoneAgeMs();
+    return followers.Keeps(old_ms) && !replica.is_cache() ? followers.kept_from_ms() - 1 : old_ms;
+  }
   // The answers that could leave in turns before this time have left the process.
   int64_t SentBeforeUs(const Now& now) const {
     return unsent_since_us ? std::min(now.mono_us, unsent_since_us()) : now.mono_us;

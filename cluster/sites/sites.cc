@@ -28,7 +28,8 @@ Sites::Sites(NodeContext* context, const Uses& uses) : context_(context), uses_(
 bool Sites::Refuses(const NodeStep& step, const ClientOp& op) const {
   const bool lists = std::holds_alternative<ScanOperation>(op.operation) ||
                      std::holds_alternative<CountOperation>(op.operation) ||
-                     std::holds_alternative<BackupOperation>(op.operation);
+                     std::holds_alternative<BackupOperation>(op.operation) ||
+                     std::holds_alternative<StepOperation>(op.operation);
   const std::optional<uint32_t> db = DatabaseOf(op);
   Answer refusal{op.id, 0, Loading{}};
   if (leaves_ && MayWrite(op)) {
@@ -91,6 +92,13 @@ void Sites::Collect(const NodeStep& step) {
       backup->partitions_behind = std::max(backup->partitions_behind, losses_.lost_count());
     }
   }
+}
+
+int64_t Sites::BehindMs(const Now& now) const {
+  int64_t behind_ms = 0;
+  for (const auto& [number, link] : links_)
+    behind_ms = std::max(behind_ms, progress_.BehindMs(link, now));
+  return behind_ms;
 }
 
 std::string Sites::WhyNotReady() const {

@@ -116,6 +116,8 @@ class Sites final : public OtherSites {
   int64_t NextDeadline() const;
 
   std::vector<SiteReport> Reports(const Now& now) const;
+  // This site has all writes of the others that are older.
+  int64_t BehindMs(const Now& now) const;
 
  private:
   void Send(int64_t mono_us, const Rope& writes, uint16_t first_slot) override;

@@ -66,12 +66,23 @@ void EntryWriter::WriteIndexes(Object* object, const View& view, SpendWork spend
         PutVarint(&text, at.value().size());
       }
       text += at.value();
-      out_.Type(kRdbAux);
-      out_.String(kRdbIndexAux);
-      out_.String(text);
+      WriteNote(kRdbIndexAux, text);
       spend(WorkToDump(text.size()));
     }
   }
+}
+
+void EntryWriter::WriteNote(std::string_view name, std::string_view text) {
+  out_.Type(kRdbAux);
+  out_.String(name);
+  out_.String(text);
+}
+
+void EntryWriter::WriteCommand(uint32_t db, const std::vector<std::string_view>& words) {
+  std::string text;
+  PutVarint(&text, db);
+  for (const std::string_view word : words) PutBytes(&text, word);
+  WriteNote(kRdbCommandAux, text);
 }
 
 void EntryWriter::WriteHead(uint8_t type, std::string_view key, int64_t expires_at_ms) {
@@ -97,11 +108,7 @@ void EntryWriter::WriteString(std::string_view key, Object* object, const View& 
     out_.Fixed64(static_cast<uint64_t>(sibling.expires_at_ms));
     WriteInPieces(sibling.bytes, spend);
   }
-  if (resolved) {
-    out_.Type(kRdbAux);
-    out_.String(kRdbResolvedAux);
-    out_.String("");
-  }
+  if (resolved) WriteNote(kRdbResolvedAux, "");
   WriteHead(kDumpedString, key, newest.expires_at_ms);
   if (resolved) {
     out_.Count(resolved->size());

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "commands/execution.h"
 #include "commands/keys/dumped_elements.h"
@@ -29,6 +30,9 @@ class EntryWriter {
   void WriteLibraries(Object* object, const View& view, SpendWork spend);
   // The object is the hash of the ring's search indexes, from "db:name" to the stored definition.
   void WriteIndexes(Object* object, const View& view, SpendWork spend);
+  void WriteNote(std::string_view name, std::string_view text);
+  // As kRdbCommandAux.
+  void WriteCommand(uint32_t db, const std::vector<std::string_view>& words);
 
   std::string TakeBytes() { return out_.Take(); }
   // How many keys have begun.

@@ -1,5 +1,7 @@
-// A backup that goes to the client. DYN.BACKUP gives it in parts, for cartwheelctl. SYNC gives it
-// as one stream, for `redis-cli --rdb`. A ring feeds no replica, so no writes follow that stream.
+// A backup that goes to the client. DYN.BACKUP gives it in parts, for cartwheelctl, and then the
+// steps of the ring's changes. SYNC gives it as one stream, for `redis-cli --rdb`. A ring feeds no
+// replica, so no writes follow that stream.
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -9,6 +11,7 @@
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/last_backup.h"
+#include "server/execution/replies.h"
 
 namespace cartwheel {
 namespace {
@@ -28,8 +31,54 @@ void ReplyBackupPart(Call& call, Answer& answer) {
   reply.Integer(part->has_unresolved ? 1 : 0);
 }
 
-// DYN.BACKUP BEGIN [REDIS | VALKEY] [FORCE] | NEXT id | END id | STORED
+void ReplyStepPart(Call& call, Answer& answer) {
+  const StepAnswer* const part = call.Expect<StepAnswer>(answer);
+  if (part == nullptr) return;
+  ReplyWriter reply = call.Reply();
+  reply.Array(5);
+  reply.Integer(static_cast<int64_t>(part->step));
+  reply.Bulk(part->bytes);
+  part->place.empty() ? reply.Null() : reply.Bulk(part->place);
+  reply.Integer(part->time_ms);
+  part->why_lost.empty() ? reply.Null() : reply.Bulk(part->why_lost);
+}
+
+// STEP name place [VALKEY] [SURE] | MORE id | HAVE name place | LEAVE name place
+std::optional<StepOperation> ParseStep(const Call& call) {
+  using enum StepOperation::Kind;
+  const auto is = [&](size_t index, std::string_view word) {
+    return index < call.arg_count() && EqualsIgnoreCase(call.arg(index), word);
+  };
+  if (call.arg_count() == 3 && is(1, "MORE")) {
+    return ParseUnsigned(call.arg(2)).transform([](uint64_t id) {
+      return StepOperation{.kind = kMore, .step = id};
+    });
+  }
+  if (call.arg_count() < 4) return std::nullopt;
+  StepOperation operation{kBegin, std::string(call.arg(2)), std::string(call.arg(3))};
+  size_t count = 4;
+  if (is(1, "STEP")) {
+    operation.for_valkey = is(count, "VALKEY");
+    count += operation.for_valkey ? 1 : 0;
+    operation.is_sure = is(count, "SURE");
+    count += operation.is_sure ? 1 : 0;
+  } else if (is(1, "HAVE") || is(1, "LEAVE")) {
+    operation.kind = is(1, "HAVE") ? kStored : kEnd;
+  } else {
+    return std::nullopt;
+  }
+  return count == call.arg_count() ? std::optional(std::move(operation)) : std::nullopt;
+}
+
+constexpr std::string_view kDynBackupSyntax =
+    "BEGIN [REDIS | VALKEY] [FORCE] | NEXT id | END id | STORED | STEP name place [VALKEY] [SURE] "
+    "| MORE id | HAVE name place | LEAVE name place";
+
 void DynBackupCommand(Call& call) {
+  if (std::optional<StepOperation> step = ParseStep(call)) {
+    const bool reads = step->kind <= StepOperation::Kind::kMore;
+    return call.Start(*std::move(step), reads ? ReplyStepPart : ReplyDone);
+  }
   const std::string_view word = call.arg_count() == 3 ? call.arg(2) : "";
   if (EqualsIgnoreCase(call.arg(1), "BEGIN")) {
     const bool force = EqualsIgnoreCase(call.arg(call.arg_count() - 1), "FORCE");
@@ -48,14 +97,10 @@ void DynBackupCommand(Call& call) {
   const bool ends = EqualsIgnoreCase(call.arg(1), "END");
   const int64_t id = ParseInteger(word).value_or(0);
   if (id <= 0 || !(ends || EqualsIgnoreCase(call.arg(1), "NEXT"))) {
-    return call.Error(
-        "ERR syntax error: DYN.BACKUP BEGIN [REDIS | VALKEY] [FORCE] | NEXT id | END id | STORED");
+    return call.Error(fmt::format("ERR syntax error: DYN.BACKUP {}", kDynBackupSyntax));
   }
   const BackupOperation operation{.backup = static_cast<uint64_t>(id), .ends = ends};
-  if (!ends) return call.Start(operation, ReplyBackupPart);
-  call.Start(operation, [](Call& ended, Answer& answer) {
-    if (ended.Expect<Done>(answer) != nullptr) ended.Reply().Ok();
-  });
+  call.Start(operation, ends ? ReplyDone : ReplyBackupPart);
 }
 
 constexpr std::string_view kFeedsNoReplica =
@@ -130,8 +175,7 @@ constexpr uint32_t kBackupFlags = kAdmin | kNoScript | kNoMulti | kBarrier;
 
 constexpr CommandRow kBackupCommands[] = {
     {"dyn.backup", -2, kBackupFlags, kNoKeys, DynBackupCommand, "7.0.0",
-     "Reads a backup of the ring in parts.",
-     "BEGIN [REDIS | VALKEY] [FORCE] | NEXT id | END id | STORED"},
+     "Reads a backup of the ring, or its changes, in parts.", kDynBackupSyntax},
     {"replconf", -1, kAdmin | kNoScript | kAnytime | kAllowBusy, kNoKeys, ReplConfCommand, "3.0.0",
      "Prepares SYNC, as `redis-cli --rdb` does.", "[(option value) ...]",
      "knows only `capa` and `rdb-only`"},

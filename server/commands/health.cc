@@ -120,7 +120,7 @@ void DynHealthCommand(Call& call) {
   const Node& node = *call.server().node;
   const Health health = HealthOf(call.server());
   ReplyWriter reply = call.Reply();
-  reply.Map(13);
+  reply.Map(14);
   reply.Bulk("id");
   reply.Bulk(FormatNodeId(node.id()));
   reply.Bulk("not-ready");
@@ -144,6 +144,10 @@ void DynHealthCommand(Call& call) {
   WriteOutages(&reply, health);
   reply.Bulk("options-differ");
   WriteOptionDifferences(&reply, call.server());
+  reply.Bulk("followers");
+  const auto lags = FollowerLagsMs(call.server());
+  reply.Map(lags.size());
+  for (const auto& [name, lag_ms] : lags) NamedNumber(&reply, name, lag_ms);
 }
 
 // DYN.USAGE node-id [after]

@@ -196,6 +196,13 @@ void WriteSites(const Server& server, MetricsPage* page) {
   });
 }
 
+void WriteFollowers(const Server& server, MetricsPage* page) {
+  page->Family("cartwheel_follower_lag_seconds", "gauge",
+               "age of the last step that a continuous backup or an export has, by follower");
+  for (const auto& [name, lag_ms] : FollowerLagsMs(server))
+    page->Fraction(LabelsText({{"follower", name}}), lag_ms, 1000);
+}
+
 void WriteStrictDatabases(const Node& node, MetricsPage* page) {
   const auto rows =
       node.cluster().ready() ? node.status().StrictDatabases() : std::vector<StrictStatus>();
@@ -316,6 +323,7 @@ std::string PrometheusText(const Server& server) {
   WriteStrictDatabases(*server.node, &page);
   WriteOutageSeries(HealthOf(server), &page);
   WriteSites(server, &page);
+  WriteFollowers(server, &page);
   WriteCommandCounts(used, &page);
   WriteHistograms(used, &page);
   WriteErrors(server, &page);

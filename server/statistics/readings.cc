@@ -1,5 +1,6 @@
 #include "server/statistics/readings.h"
 
+#include "cluster/shared/followers.h"
 #include "cluster/shared/tool_watch.h"
 #include "io/time/clocks.h"
 
@@ -52,6 +53,12 @@ uint64_t LongestImportSilenceMs(const Server& server) {
         std::max(longest_ms, server.now.wall_ms - server.node->services().tools->HeardAt(import));
   }
   return static_cast<uint64_t>(longest_ms);
+}
+
+std::map<std::string, int64_t> FollowerLagsMs(const Server& server) {
+  std::map<std::string, int64_t> lags = server.node->services().followers->StepTimes();
+  for (auto& [name, ms] : lags) ms = std::max<int64_t>(server.now.wall_ms - ms, 0);
+  return lags;
 }
 
 uint64_t StoredKeys(const Server& server) {

@@ -6,7 +6,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 
 #include "cluster/api/health.h"
 #include "server/execution/server.h"
@@ -27,6 +29,8 @@ IndexTotals IndexTotalsOf(const Server& server);
 void TellTotals(Server* server);
 // 0 without imports.
 uint64_t LongestImportSilenceMs(const Server& server);
+// The age of each follower's last step, by its name.
+std::map<std::string, int64_t> FollowerLagsMs(const Server& server);
 // The time that TIME shows to clients and scripts: this node's clock, with the ring's correction.
 int64_t ShownTimeUs(const Server& server);
 // If a sample is due, gives this node's usage to the core, and logs that of all members.

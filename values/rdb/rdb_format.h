@@ -68,4 +68,10 @@ inline constexpr std::string_view kRdbResolvedAux = "cartwheel-resolved";
 inline constexpr std::string_view kRdbResolverAux = "cartwheel-resolver";
 inline constexpr std::string_view kRdbIndexAux = "cartwheel-index";
 
+// Only in a step of the stream of changes (docs/internals/changes.md).
+// A command to run at this place. Its text is db:varint { word:bytes }.
+inline constexpr std::string_view kRdbCommandAux = "cartwheel-command";
+// Its text names other AUX fields. Those that follow replace all earlier ones.
+inline constexpr std::string_view kRdbRenewedAux = "cartwheel-renewed";
+
 }  // namespace cartwheel

@@ -69,11 +69,10 @@ void Chores::Sweep(const KeyRef& key) {
   if (!executor_->Load(key, &version, false) || version.hash == 0) return;
   const Object& object = version.object;
   if (!IsAlive(object, view)) {
-    // WATCH needs young tombstones.
+    // WATCH and followers need young tombstones.
     const bool is_tombstone = !HoldsValue(object) && !LacksTombstone(object);
     const uint64_t latest = object.LatestTime();
-    const int64_t age_ms = step.now.wall_ms - HybridClock::ToWall(latest);
-    const bool is_young = age_ms < context->timeouts.TombstoneAgeMs();
+    const bool is_young = HybridClock::ToWall(latest) > context->ForgetsUntilMs(step.now);
     if (is_tombstone && is_young) return;
     context->counters.tombstones_dropped += is_tombstone ? 1 : 0;
     context->expired_events.OnRead(step, {key.db, key.bytes}, object);

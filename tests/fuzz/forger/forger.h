@@ -139,6 +139,8 @@ class Forger {
   void Fill(DeliveryReport* m);
   void Fill(UsersPush* m);
   void Fill(UsersHeard* m);
+  void Fill(StepRequest* m);
+  void Fill(StepResponse* m);
   void Fill(BackupRequest* m);
   void Fill(BackupResponse* m);
   void Fill(ExpiredNotice* m);

@@ -16,6 +16,7 @@ bool NeedsHighestLevel(const HandedRound&) { return true; }
 bool NeedsHighestLevel(const PrepareRequest&) { return true; }
 bool NeedsHighestLevel(const TransactionWord&) { return true; }
 bool NeedsHighestLevel(const BackupRequest& request) { return request.step != BackupStep::kDump; }
+bool NeedsHighestLevel(const StepRequest&) { return true; }
 bool NeedsHighestLevel(const Ping& ping) { return ping.ring != 0; }
 bool NeedsHighestLevel(const Pong& pong) { return pong.forgotten_ms != 0 || pong.repaired_w != 0; }
 bool NeedsHighestLevel(const ReapRequest& request) { return request.latest_ms != 0; }

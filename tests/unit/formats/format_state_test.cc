@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "cluster/changes/follower_place.h"
 #include "cluster/membership/own_ring.h"
 #include "cluster/node/control_image.h"
 #include "cluster/node/node.h"
@@ -225,6 +226,24 @@ TEST(FormatOfControlImages, WithTheTimesOfForgettingStaysAsFrozen) {
     return read && read->voted_ms == 400 && read->forgotten_ms == 300;
   };
   Samples(5, "control_images").Check("forgetting", EncodeControlImage(image), reads);
+}
+
+TEST(FormatOfControlImages, WithAFollowerStaysAsFrozen) {
+  const auto reads = [](const std::string& bytes) {
+    const Result<ControlImage> read = DecodeControlImage(bytes, kThisRelease);
+    return read && read->voted_ms == 0 && read->kept_from_ms == 300;
+  };
+  Samples(5, "followed_control_image")
+      .Check("kept", EncodeControlImage({.level = 5, .membership = "", .kept_from_ms = 300}),
+             reads);
+}
+
+TEST(FormatOfFollowers, APlaceStaysAsFrozen) {
+  const FollowerPlace place{1, 2, 3, 4, 5, kWallMs, kWallMs - 300, kWallMs - 400, {{7, 800}}};
+  const auto reads = [&place](const std::string& text) {
+    return PlaceOfText(text).transform(TextOfPlace) == TextOfPlace(place);
+  };
+  Samples(5, "follower_place").Check("place", TextOfPlace(place), reads);
 }
 
 }  // namespace

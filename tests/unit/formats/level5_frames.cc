@@ -53,6 +53,11 @@ void CheckFramesOfLevel5(Frames* frames) {
                 TransactionWord{.stamp = kSent, .word = Saying::kDelivered});
   frames->Check("DeliveryQuery", DeliveryQuery{kId, kOfState, true});
   frames->Check("DeliveryReport", DeliveryReport{kId});
+  frames->Check("StepRequest",
+                StepRequest{kId, kRingId, 2, kOfState, StepPhase::kEnd, kId + 9, kWallMs, 300, 400,
+                            500, true, false, true, "name", "partitions"});
+  frames->Check("StepResponse", StepResponse{kRingId, 2, StepStatus::kRefused, true, false, true,
+                                             false, kWallMs, "bytes"});
   frames->Check("BackupRequest.step", BackupRequest{.backup = kId, .step = BackupStep::kResume});
 }
 

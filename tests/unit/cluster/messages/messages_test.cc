@@ -208,6 +208,8 @@ std::vector<DataMessage> Samples() {
       RelayHeard{{4, 5}},
       DeliveryQuery{1, 2, true},
       DeliveryReport{3},
+      StepRequest{1, 2, 3, 4, StepPhase::kCut, 5, 6, 7, 8, 9, true, true, true, "name", "bits"},
+      StepResponse{1, 2, StepStatus::kDone, true, true, true, true, 3, "bytes"},
       ExpiredNotice{74, 3, 75, true, "key"},
       PartsRequest{76, 77, 78, "question"},
       PartsResponse{79, {80, 81}, "answer"},

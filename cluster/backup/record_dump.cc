@@ -1,4 +1,4 @@
-#include "cluster/backup/partition_dump.h"
+#include "cluster/backup/record_dump.h"
 
 #include <algorithm>
 #include <utility>
@@ -25,19 +25,13 @@ bool IsWrittenAtOnce(const Object& object) {
 
 }  // namespace
 
-PartitionDump::PartitionDump(NodeContext* context, uint32_t partition, IsWanted is_wanted,
-                             RdbFamily family, const Now& now)
-    : context_(context),
-      is_wanted_(std::move(is_wanted)),
-      wall_ms_(now.wall_ms),
-      snapshot_(&context->replica, context->ring->FirstSlot(partition),
-                context->ring->LastSlot(partition)),
-      writer_(&context->options.programs, family) {
+RecordDump::RecordDump(NodeContext* context, RdbFamily family, const Now& now)
+    : context_(context), wall_ms_(now.wall_ms), writer_(&context->options.programs, family) {
   state_.flushed_before = context->state->flushed_before;
   state_.imports = context->state->imports;
 }
 
-Result<PartitionDump::Slice> PartitionDump::Next() {
+Result<RecordDump::Slice> RecordDump::Next() {
   spent_ = kBackupSliceWork;
   if (sent_bytes_ == unsent_.size()) {
     if (auto worked = Work(); !worked) return std::unexpected(worked.error());
@@ -53,7 +47,7 @@ Result<PartitionDump::Slice> PartitionDump::Next() {
   return slice;
 }
 
-Result<void> PartitionDump::Work() {
+Result<void> RecordDump::Work() {
   for (spent_ = 0; spent_ < kBackupSliceWork && !is_done_;) {
     if (large_) {
       large_->Resume();
@@ -65,15 +59,13 @@ Result<void> PartitionDump::Work() {
       large_.reset();
       records_.pop_front();
     } else if (records_.empty()) {
-      const auto progress = snapshot_.Take(&records_);
+      const auto progress = Take(&records_);
       if (!progress) return std::unexpected(progress.error());
       is_done_ = *progress == Snapshot::Progress::kDone;
       const bool waits = *progress == Snapshot::Progress::kWaitsForDisk;
       spent_ += waits ? kBackupSliceWork : kSnapshotTakeWork + records_.size() * kDumpedRecordWork;
       // A run of tombstones takes time, too.
       if (records_.empty() && !is_done_) spent_ += 4 * kSnapshotTakeWork;
-    } else if (!is_wanted_(records_.front().key.db)) {
-      records_.pop_front();
     } else if (IsWrittenAtOnce(records_.front().object) && !NeedsResolver(records_.front())) {
       WriteFirst([this](uint64_t work) { spent_ += work; });
       records_.pop_front();
@@ -84,15 +76,15 @@ Result<void> PartitionDump::Work() {
   return {};
 }
 
-bool PartitionDump::NeedsResolver(const Snapshot::Record& record) const {
+bool RecordDump::NeedsResolver(const Snapshot::Record& record) const {
   return record.object.siblings.size() > 1 &&
          FindResolver(context_->state->resolvers, record.key) != nullptr &&
-         IsInConflict(record.object, state_.ViewOf(record.key.db, wall_ms_));
+         IsInConflict(record.object, ViewOf(record.key.db));
 }
 
 // On the fiber.
-std::optional<std::string> PartitionDump::Resolve(const Snapshot::Record& record) {
-  const View view = state_.ViewOf(record.key.db, wall_ms_);
+std::optional<std::string> RecordDump::Resolve(const Snapshot::Record& record) {
+  const View view = ViewOf(record.key.db);
   Object united = record.object;
   UniteSiblings(&united, view);
   std::optional<std::string> value =
@@ -102,11 +94,12 @@ std::optional<std::string> PartitionDump::Resolve(const Snapshot::Record& record
   return value;
 }
 
-void PartitionDump::WriteFirst(SpendWork spend) {
+void RecordDump::WriteFirst(SpendWork spend) {
   const bool resolves = large_ && NeedsResolver(records_.front());
   const std::optional<std::string> resolved = resolves ? Resolve(records_.front()) : std::nullopt;
+  if (!WriteBefore(&records_.front(), large_.has_value(), spend)) return;
   auto& [key, object] = records_.front();
-  const View view = state_.ViewOf(key.db, wall_ms_);
+  const View view = ViewOf(key.db);
   if (key.db < kSelectableDatabases) writer_.WriteKey(key, &object, view, spend, resolved);
   if (key.db == kLibrariesDb && key.bytes == kLibrariesKey)
     writer_.WriteLibraries(&object, view, spend);
@@ -114,7 +107,7 @@ void PartitionDump::WriteFirst(SpendWork spend) {
     writer_.WriteIndexes(&object, view, spend);
 }
 
-void PartitionDump::WriteFirstInSlices() {
+void RecordDump::WriteFirstInSlices() {
   large_.emplace(context_->slicing(), [this] {
     WriteFirst([this, slices = &*large_](uint64_t work) {
       spent_ += work;
