@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/api/release.h"
 #include "ctl/frame/stop.h"
 #include "ctl/subcommands/table.h"
@@ -183,9 +184,13 @@ int Main(std::span<char*> words) {
     const CLI::App& given = *app.get_subcommand(std::string(row->name));
     for (const Argument& word : row->arguments) {
       const std::string name(word.name);
-      const std::string option(word.or_option);
-      if (!option.empty() && given.count(name) + given.count(option) == 0)
-        return RefuseUsage(std::string(name).append(" is required, or ").append(option), words);
+      const std::vector<std::string_view> options = SplitAt(word.or_option, " ");
+      const auto is_given = [&](std::string_view one) {
+        return given.count(std::string(one)) != 0;
+      };
+      if (!options.empty() && !is_given(name) && std::ranges::none_of(options, is_given))
+        return RefuseUsage(fmt::format("{} is required, or {}", name, fmt::join(options, ", or ")),
+                           words);
     }
     return RunSubcommand(*row, app, words);
   }

@@ -38,6 +38,8 @@ struct LoadOptions {
   std::function<void(uint32_t db, std::string_view key, std::string_view what)> on_unknown;
   // It gets each search index that the load leaves behind (migration/search_indexes.h).
   std::function<void(std::string_view name)> on_left_index;
+  // It gets each entry first, and may change its expiry. After false, the load passes over it.
+  std::function<bool(RdbEntry* entry)> adjust;
 
   int64_t patience_ms = 60'000;  // the load fails when one command has failed for this long
   // Bounds on the commands that wait for replies.

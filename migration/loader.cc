@@ -107,6 +107,7 @@ Result<std::span<const std::string_view>> Loader::Next(int64_t now_ms) {
 Result<void> Loader::ReadEntry(int64_t now_ms) {
   if (auto read = reader_.Next(&entry_); !read) return read;
   ended_ = entry_.kind == RdbEntry::Kind::kEnd;
+  if (options_.adjust && !options_.adjust(&entry_)) return {};
   if (entry_.kind == RdbEntry::Kind::kLibrary && !options_.match && !options_.only_db) {
     queued_.push_back({LibraryCommand(&entry_, options_), entry_.place});
   }

@@ -104,6 +104,7 @@ Result<std::unique_ptr<CommandInput>> CommandInput::Start(const std::string& com
   std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, the command's status would be lost
   unsetenv(kRingPassword);
   unsetenv(kSourcePassword);
+  unsetenv(kTargetPassword);
   // Without these options, a shell reports only its last program. Debian 12's sh has no pipefail.
   const int error = SpawnShell(
       {"bash", "-e", "-o", "pipefail", "-O", "inherit_errexit", "-c", kLineByLine, "bash", command},

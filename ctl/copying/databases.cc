@@ -14,7 +14,7 @@ Result<Connection*> Databases::In(uint32_t db) {
 }
 
 Result<std::unique_ptr<Connection>> Databases::OpenAnother(uint32_t db) const {
-  auto connection = Connection::Open(endpoint_);
+  auto connection = Connection::Open(endpoint_, timeout_ms_);
   if (!connection) return connection;
   if (prepare_) {
     if (auto ready = prepare_(connection->get()); !ready) return std::unexpected(ready.error());

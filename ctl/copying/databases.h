@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,8 +26,10 @@ class Databases {
   // Runs on each new connection, before its SELECT.
   using Prepare = std::function<Result<void>(Connection*)>;
 
-  explicit Databases(Endpoint endpoint, Prepare prepare = {})
-      : endpoint_(std::move(endpoint)), prepare_(std::move(prepare)) {}
+  // `timeout_ms` is for Connection::Open.
+  explicit Databases(Endpoint endpoint, Prepare prepare = {},
+                     std::optional<int64_t> timeout_ms = {})
+      : endpoint_(std::move(endpoint)), prepare_(std::move(prepare)), timeout_ms_(timeout_ms) {}
 
   const Endpoint& endpoint() const { return endpoint_; }
   // Opens the connection if there is none. It lasts until Close.
@@ -38,6 +41,7 @@ class Databases {
  private:
   Endpoint endpoint_;
   Prepare prepare_;
+  std::optional<int64_t> timeout_ms_;
   std::map<uint32_t, std::unique_ptr<Connection>> connections_;
 };
 

@@ -36,10 +36,17 @@ struct ImportJob {
   Console* console = nullptr;
 };
 
+std::string SpoolDirectoryOf(const Invocation& invocation);
+// The server of that URL, with the flags --ROLE-user and the like. A flag holds over the URL, and
+// both hold over the environment.
+Result<Endpoint> ServerOf(const Invocation& given, std::string_view text, std::string_view role,
+                          const char* password_variable);
+
 // Reads the arguments that these commands share, connects to the ring, and runs `work`. A file
-// has no `source`.
+// has no `source`, and an export has its target there. `silence_ms` is for the Ring.
 Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Console* console,
-                    const std::function<Result<void>(const ImportJob&)>& work);
+                    const std::function<Result<void>(const ImportJob&)>& work,
+                    int64_t silence_ms = 0);
 
 // Fails with `risk` unless the user accepts it, by --yes or by an answer.
 Result<void> NeedYes(const ImportJob& job, const std::string& risk);

@@ -81,8 +81,8 @@ Result<void> CheckNothingFollows(const RdbSource& source, uint64_t end) {
                            end));
 }
 
-Result<RdbContents> CheckFile(const ImportJob& job, const LoadOptions& options, LoadInput* input) {
-  const RdbSource source = input->Bytes();
+Result<RdbContents> CheckFile(const ImportJob& job, const LoadOptions& options,
+                              const std::string& name, const RdbSource& source) {
   const bool is_piped = source.size == UINT64_MAX;
   Progress progress(job.console, "checking", {.bytes = is_piped ? 0 : source.size});
   const auto on_offset = [&progress](uint64_t offset) -> Result<void> {
@@ -98,7 +98,7 @@ Result<RdbContents> CheckFile(const ImportJob& job, const LoadOptions& options, 
   const std::string_view way_out = why.code != ErrorCode::kCorrupt ? ""
                                    : is_piped ? "; nothing is written: send the whole file again"
                                               : "; nothing is written: take another copy";
-  return Error(why.code, fmt::format("{}: {}{}", input->name(), why.message, way_out));
+  return Error(why.code, fmt::format("{}: {}{}", name, why.message, way_out));
 }
 
 void NameKeptKeys(const std::vector<DbKey>& keys, uint64_t all, Console* console) {
@@ -113,6 +113,25 @@ void NameKeptKeys(const std::vector<DbKey>& keys, uint64_t all, Console* console
       fmt::format("  and {} more; --json names up to {}", all - kMostSaidKeys, kMostListedKeys));
 }
 
+Result<void> WriteChecked(const ImportJob& job, LoadOptions options, std::vector<LoadedRdb> rdbs,
+                          const std::function<Result<void>()>& finish, int64_t start_ms) {
+  std::vector<DbKey> kept;
+  options.on_stayed = [&](uint32_t db, std::string_view key) {
+    if (kept.size() < kMostListedKeys) kept.push_back({job.choice.Target(db), std::string(key)});
+  };
+  Copied copied;
+  for (LoadedRdb& rdb : rdbs) {
+    options.adjust = rdb.adjust;
+    Progress progress(job.console, "loading", {.bytes = rdb.bytes.size});
+    auto written = WriteRdb(job, std::move(rdb.bytes), options, &progress, &copied);
+    if (!written) return written;
+  }
+  if (auto finished = finish ? finish() : Result<void>(); !finished) return finished;
+  ReportCopy(copied, SteadyMs() - start_ms, job.console);
+  NameKeptKeys(kept, copied.counts.stayed, job.console);
+  return CheckDoubts(job, copied.doubted);
+}
+
 }  // namespace
 
 Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions options) {
@@ -120,26 +139,29 @@ Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions
   options = job.unknown->With(std::move(options));
   LoadInput input;
   if (auto opened = input.Open(path, job.spool_directory); !opened) return opened;
-  const auto contents = CheckFile(job, options, &input);
+  const auto contents = CheckFile(job, options, input.name(), input.Bytes());
   if (!contents) return std::unexpected(contents.error());
   if (auto fits = CheckFit(job, *contents); !fits) return fits;
   if (!contents->is_backup) {
     if (auto goes_on = WarnIfSpread(job, contents->keys); !goes_on) return goes_on;
   }
-  std::vector<DbKey> kept;
-  options.on_stayed = [&](uint32_t db, std::string_view key) {
-    if (kept.size() < kMostListedKeys) kept.push_back({job.choice.Target(db), std::string(key)});
-  };
   RdbSource rdb = input.Bytes();
   rdb.size = contents->bytes;
-  Copied copied;
-  Progress progress(job.console, "loading", {.bytes = rdb.size});
-  auto written = WriteRdb(job, std::move(rdb), std::move(options), &progress, &copied);
-  if (!written) return written;
   job.console->result().Add("file", path);
-  ReportCopy(copied, SteadyMs() - start_ms, job.console);
-  NameKeptKeys(kept, copied.counts.stayed, job.console);
-  return CheckDoubts(job, copied.doubted);
+  return WriteChecked(job, std::move(options), {{path, std::move(rdb)}}, {}, start_ms);
+}
+
+Result<void> LoadRdbs(const ImportJob& job, LoadOptions options, std::vector<LoadedRdb> rdbs,
+                      const AroundLoad& around) {
+  const int64_t start_ms = SteadyMs();
+  for (const LoadedRdb& rdb : rdbs) {
+    auto fits =
+        CheckFile(job, options, rdb.name, rdb.bytes).and_then(std::bind_front(CheckFit, job));
+    if (!fits) return fits;
+  }
+  return around.before().and_then([&] {
+    return WriteChecked(job, std::move(options), std::move(rdbs), around.after, start_ms);
+  });
 }
 
 }  // namespace cartwheel::ctl

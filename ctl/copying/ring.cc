@@ -56,7 +56,7 @@ Result<std::vector<Reply>> AskMembersOfSite(Connection* node) {
 }
 
 // The first command only names the connection, and may fail.
-Result<void> GreetNode(const std::vector<Command>& greeting, Connection* node) {
+Result<void> GreetNode(const std::vector<Command>& greeting, int64_t silence_ms, Connection* node) {
   const auto replies = Pipeline(greeting, node);
   if (!replies) return std::unexpected(replies.error());
   for (size_t index = 1; index < greeting.size(); ++index) {
@@ -71,23 +71,26 @@ Result<void> GreetNode(const std::vector<Command>& greeting, Connection* node) {
     return Error(IsRingFailure(reply) ? ErrorCode::kIo : ErrorCode::kInvalid,
                  fmt::format("{} refuses {}: {}", node->endpoint().Name(), name, reply.text));
   }
-  node->set_timeout_ms(0);
+  node->set_timeout_ms(silence_ms);
   return {};
 }
 
 }  // namespace
 
-Ring::Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_ms, Console* console)
+Ring::Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_ms, Console* console,
+           int64_t silence_ms)
     : first_(endpoint),
       client_name_(std::move(client_name)),
       patience_ms_(patience_ms),
+      silence_ms_(silence_ms),
       console_(console),
       node_(NodeAt(endpoint)) {}
 
 Databases Ring::NodeAt(const Endpoint& endpoint) const {
   std::vector<Command> greeting = {{"CLIENT", "SETNAME", client_name_}, {"DYN.SCOPE", "RING"}};
   if (!import_.empty()) greeting.push_back({"DYN.IMPORT", "AS", import_});
-  return Databases(endpoint, std::bind_front(GreetNode, std::move(greeting)));
+  return Databases(endpoint, std::bind_front(GreetNode, std::move(greeting), silence_ms_),
+                   silence_ms_ != 0 ? std::optional(silence_ms_) : std::nullopt);
 }
 
 void Ring::WriteAs(std::string import) {
@@ -160,7 +163,12 @@ Result<void> Ring::Recover(std::string_view why) {
     console_->Warn(fmt::format("the ring does not serve: {}; trying again", why));
   }
   loader_node_.reset();
-  const std::vector<Endpoint> candidates = Candidates();
+  std::vector<Endpoint> candidates = Candidates();
+  // A node that stands still would use up the time again.
+  const auto is_other = [this](const Endpoint& one) {
+    return one.Name() != node_.endpoint().Name();
+  };
+  if (silence_ms_ != 0) std::ranges::stable_partition(candidates, is_other);
   for (;;) {
     const int64_t failing_ms = SteadyMs() - failing_since_ms_.value_or(0);
     if (failing_ms > patience_ms_ || (StopRequested() && failing_ms > kStoppingPatienceMs)) {

@@ -24,8 +24,10 @@ namespace cartwheel::ctl {
 
 class Ring {
  public:
-  // Its connections carry `client_name`.
-  Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_ms, Console* console);
+  // Its connections carry `client_name`. A tool that only reads may give up on a node after
+  // `silence_ms`.
+  Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_ms, Console* console,
+       int64_t silence_ms = 0);
   // Fails at once if the node is away, or is no Cartwheel.
   Result<void> Open();
 
@@ -34,6 +36,7 @@ class Ring {
   // The node in use, and then those to try if it fails.
   std::vector<Endpoint> Candidates() const;
 
+  int64_t patience_ms() const { return patience_ms_; }
   uint32_t last_db() const { return last_db_; }
   int64_t replica_timeout_ms() const { return replica_timeout_ms_; }
   bool IsSpread(uint32_t db) const;
@@ -43,6 +46,8 @@ class Ring {
   Result<Connection*> In(uint32_t db) { return node_.In(db); }
   // Call it after a failure with `why`. It pauses, and then finds a node that serves.
   Result<void> Recover(std::string_view why);
+  // The next failure begins a new wait.
+  void NoteServed() { failing_since_ms_.reset(); }
   // Afterwards, no earlier command of a client with this name can still begin.
   void Fence();
 
@@ -76,6 +81,7 @@ class Ring {
   std::string client_name_;
   std::string import_;
   int64_t patience_ms_;
+  int64_t silence_ms_;
   Console* console_;
   Databases node_;
   std::unique_ptr<Connection> loader_node_;  // a Loader selects its databases itself

@@ -34,11 +34,15 @@ Result<std::unique_ptr<ScratchFile>> ScratchFile::Create(const std::string& dire
 }
 
 Result<void> ScratchFile::Append(std::string_view bytes) {
+  return WriteAt(size_, bytes).transform([&] { size_ += bytes.size(); });
+}
+
+Result<void> ScratchFile::WriteAt(uint64_t offset, std::string_view bytes) const {
   while (!bytes.empty()) {
-    const ssize_t count = pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(size_));
+    const ssize_t count = pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
     if (count < 0) return ScratchFailure("write", directory_);
     bytes.remove_prefix(static_cast<size_t>(count));
-    size_ += static_cast<uint64_t>(count);
+    offset += static_cast<uint64_t>(count);
   }
   return {};
 }

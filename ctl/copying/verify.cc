@@ -93,6 +93,7 @@ class Verifying {
 
   Result<void> Compare(Connection* server, uint32_t db, KeyPage keys) {
     if (StopRequested()) return Interrupted();
+    std::erase_if(keys, [](const std::string& key) { return key.starts_with(kRecordPrefix); });
     for (int look = 1; look <= kLooks && !keys.empty(); ++look) {
       if (look > 1) SleepMs(kLookPauseMs);
       KeyPage differing;

@@ -18,6 +18,7 @@ namespace cartwheel::ctl {
 // The variables of the environment that may hold a password.
 inline constexpr char kRingPassword[] = "REDISCLI_AUTH";
 inline constexpr char kSourcePassword[] = "CARTWHEEL_SOURCE_AUTH";
+inline constexpr char kTargetPassword[] = "CARTWHEEL_TARGET_AUTH";
 inline constexpr char kSentinelPassword[] = "CARTWHEEL_SENTINEL_AUTH";
 
 // The files that --cacert, --cert and --key name. Each may be empty.

@@ -38,6 +38,10 @@ std::unexpected<Status> Interrupted() {
   return Error(ErrorCode::kIo, "stopped by a signal before the work was done");
 }
 
+bool IsInterruption(const Status& status) {
+  return status.message == Interrupted().error().message;
+}
+
 int64_t SteadyMs() { return MonotonicUs() / 1000; }
 
 int64_t WallMs() { return WallUs() / 1000; }

@@ -17,6 +17,7 @@ bool StopRequested();
 void ForgetStopSignal();
 // The error of a subcommand that a signal has stopped before its work was done.
 std::unexpected<Status> Interrupted();
+bool IsInterruption(const Status& status);
 
 // Milliseconds of a monotonic clock.
 int64_t SteadyMs();

@@ -28,7 +28,7 @@ struct Argument {
   std::string_view value_name;
   std::string_view help;
   Words words = Words::kOne;        // of a word that is no option; blanks separate several
-  std::string_view or_option = {};  // an optional word may be missing only if this is given
+  std::string_view or_option = {};  // an optional word may be missing only if one of these is given
 };
 
 // What the user has asked for.

@@ -1,12 +1,15 @@
-// cartwheelctl backup: writes the ring's keys as an RDB file. The node makes the bytes
-// (DYN.BACKUP).
+// cartwheelctl backup: writes the ring's keys as an RDB file, or follows them into a folder. The
+// node makes the bytes (DYN.BACKUP).
 #include <fmt/format.h>
 
 #include <string>
 #include <utility>
 
 #include "base/decimal.h"
+#include "ctl/changes/follow_backup.h"
+#include "ctl/changes/timeline.h"
 #include "ctl/copying/backup_output.h"
+#include "ctl/copying/fetch_backup.h"
 #include "ctl/copying/job.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/info.h"
@@ -19,64 +22,16 @@ namespace {
 
 constexpr Argument kBackupArguments[] = {
     {"FILE", "", "the file to write, or - for standard output", Argument::Words::kOptional,
-     "--to-command"},
+     "--to-command --follow --list"},
+    {"--follow", "DIR", "write a continuous backup into this folder, until SIGINT or SIGTERM"},
+    {"--keep", "DURATION", "with --follow: keep at least this much of the past (default 1d)"},
+    {"--spool-dir", "DIR", "with --follow: where a step waits (default /var/tmp)"},
+    {"--list", "DIR", "show the times that such a folder covers, and its flushes"},
     {"--to-command", "COMMAND",
      "pipe the backup to this shell command; it counts only if that succeeds"},
     {"--format", "FORMAT", "redis (default) or valkey: the form for expiries of hash fields"},
     {"--force", "", "also without a majority: take the best copies in reach, and warn"},
 };
-
-// The elements of DYN.BACKUP's reply.
-enum BackupField : uint8_t {
-  kId,
-  kBytes,
-  kKeys,
-  kPartitionsDone,
-  kPartitions,
-  kSignature,
-  kBehind,
-  kUnresolved
-};
-
-struct Fetched {
-  uint64_t keys = 0;
-  uint64_t partitions_behind = 0;
-  std::string warning;
-  bool has_unresolved = false;
-};
-
-Result<Reply> BeginBackup(Connection* ring, std::string_view format, bool forces) {
-  return forces ? ring->Call({"DYN.BACKUP", "BEGIN", format, "FORCE"})
-                : ring->Call({"DYN.BACKUP", "BEGIN", format});
-}
-
-Result<Fetched> FetchBackup(Connection* ring, std::string_view format, bool forces,
-                            BackupOutput* file, Progress* progress) {
-  uint64_t keys = 0;
-  for (Result<Reply> part = BeginBackup(ring, format, forces);;) {
-    if (!part) return std::unexpected(part.error());
-    std::vector<Reply>& fields = part->elements;
-    if (fields.size() <= kUnresolved) return Error(ErrorCode::kInvalid, "the node's reply is bad");
-    const std::string id = std::to_string(fields[kId].integer);
-    const std::string& signature = fields[kSignature].text;
-    std::string& bytes = fields[kBytes].text;
-    keys += static_cast<uint64_t>(fields[kKeys].integer);
-    if (!signature.empty() && !StopRequested()) {
-      const int64_t behind = fields[kBehind].integer;
-      const bool has_unresolved = fields[kUnresolved].integer != 0;
-      return file->Finish(std::move(bytes), signature).transform([&](std::string warning) {
-        return Fetched{keys, static_cast<uint64_t>(behind), std::move(warning), has_unresolved};
-      });
-    }
-    const Result<void> written = StopRequested() ? Interrupted() : file->Append(std::move(bytes));
-    if (!written) {
-      (void)ring->Call({"DYN.BACKUP", "END", id});  // or else the node ends it after a minute
-      return std::unexpected(written.error());
-    }
-    progress->Update(keys, file->size());
-    part = ring->Call({"DYN.BACKUP", "NEXT", id});
-  }
-}
 
 // See ctl/following/held_import.h. Also false if the user may not look.
 bool HasHeldExpiries(Connection* ring) {
@@ -88,6 +43,21 @@ bool HasHeldExpiries(Connection* ring) {
 }
 
 Result<void> CheckBackupTarget(const Invocation& invocation) {
+  const auto refuse = [&invocation](std::string_view flag, Words others) -> Result<void> {
+    for (const std::string_view other : others) {
+      if (invocation.Has(flag) && invocation.Has(other))
+        return Error(ErrorCode::kInvalid, fmt::format("{} does not go with {}", other, flag));
+    }
+    return {};
+  };
+  for (const std::string flag : {"--keep", "--spool-dir"}) {
+    if (invocation.Has(flag) && !invocation.Has("--follow"))
+      return Error(ErrorCode::kInvalid, flag + " needs --follow");
+  }
+  auto fits = refuse("--follow", {"FILE", "--to-command", "--force", "--list"}).and_then([&] {
+    return refuse("--list", {"FILE", "--to-command", "--force", "--format"});
+  });
+  if (!fits) return fits;
   const bool has_command = invocation.Has("--to-command");
   if (has_command && invocation.Has("FILE")) {
     return Error(ErrorCode::kInvalid,
@@ -109,15 +79,17 @@ void NoteBackupStored(Connection* ring, const Endpoint& endpoint) {
 
 Result<void> Backup(const Invocation& invocation, Console* console) {
   if (auto checked = CheckBackupTarget(invocation); !checked) return checked;
+  if (invocation.Has("--list")) return ListFolder(Folder(invocation.Text("--list")), console);
   const std::string path = invocation.Text("FILE");
   if (Pipe::IsStandardOutput(path)) console->LeaveOutputToData();
   const std::string format = invocation.Text("--format", "redis");
   if (format != "redis" && format != "valkey") {
     return Error(ErrorCode::kInvalid, "--format is redis or valkey, not " + Quoted(format));
   }
+  const RdbFamily family = format == "redis" ? RdbFamily::kRedis : RdbFamily::kValkey;
+  if (invocation.Has("--follow")) return FollowIntoFolder(invocation, family, console);
   const auto ring = Connection::Open(invocation.ring);
   if (!ring) return std::unexpected(ring.error());
-  const RdbFamily family = format == "redis" ? RdbFamily::kRedis : RdbFamily::kValkey;
   auto file = invocation.Has("FILE")
                   ? BackupOutput::Open(path, family)
                   : BackupOutput::ToCommand(invocation.Text("--to-command"), family);
@@ -128,7 +100,14 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
   const Reply info = forces ? Reply() : (*ring)->Call({"INFO", "keyspace"}).value_or(Reply());
   for (const auto& [db, keys] : KeysByDatabase(info.text)) total.keys += keys;
   Progress progress(console, "backing up", total);
-  const auto fetched = FetchBackup(ring->get(), format, forces, &*file, &progress);
+  std::string warning;
+  const auto take = [&](std::string bytes, std::string_view signature) {
+    if (signature.empty()) return file->Append(std::move(bytes));
+    return file->Finish(std::move(bytes), signature).transform([&warning](std::string text) {
+      warning = std::move(text);
+    });
+  };
+  const auto fetched = FetchBackup(ring->get(), family, forces, take, &progress);
   if (!fetched) return std::unexpected(fetched.error());
   // A file that may lack whole databases must not count, and the note would wait for disks that
   // hang.
@@ -138,7 +117,7 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
         "an import follows a Redis, so the file has expiries that lie far ahead: after a restore, "
         "run that import with --detach");
   }
-  const auto& [keys, behind, warning, has_unresolved] = *fetched;
+  const auto& [keys, behind, has_unresolved] = *fetched;
   if (!warning.empty()) console->Warn(warning);
   if (has_unresolved) {
     console->Warn(
@@ -175,7 +154,8 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
 
 }  // namespace
 
-const Subcommand kBackup = {"backup", "Write the ring's data as an RDB file", kBackupArguments,
-                            Backup};
+const Subcommand kBackup = {"backup",
+                            "Write the ring's data as an RDB file, or a continuous backup",
+                            kBackupArguments, Backup};
 
 }  // namespace cartwheel::ctl

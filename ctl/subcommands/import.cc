@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "ctl/copying/copy.h"
 #include "ctl/copying/load_file.h"
@@ -69,33 +68,6 @@ Result<void> CheckImportOptions(const Invocation& given, bool is_file) {
                                : refuse("a copy without --follow", {"--mirror"});
 }
 
-// A flag holds over the URL, and both hold over the environment.
-Result<Endpoint> SourceOf(const Invocation& given) {
-  const auto url = ParseUrl(given.Text("SOURCE"));
-  if (!url) return std::unexpected(url.error());
-  if (url->db) return Error(ErrorCode::kInvalid, "the URL names a database: use --db for that");
-  Endpoint source = url->endpoint;
-  source.password_variable = kSourcePassword;
-  source.user = given.Text("--source-user", source.user);
-  const char* const from_environment = std::getenv(kSourcePassword);
-  if (source.password.value_or("").empty() && from_environment != nullptr &&
-      *from_environment != '\0') {
-    source.password = from_environment;
-  }
-  if (!source.user.empty() && !source.password && !given.Has("--detach")) {
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("--source-user needs a password: set {}", kSourcePassword));
-  }
-  const bool has_identity = given.Has("--source-cert") || given.Has("--source-key");
-  if (!url->wants_tls && (has_identity || given.Has("--source-cacert"))) {
-    return Error(ErrorCode::kInvalid, "the source's certificates need a URL with rediss://");
-  }
-  TlsFiles files = given.tls_files;
-  if (has_identity) files = {{}, given.Text("--source-cert"), given.Text("--source-key")};
-  files.cacert = given.Text("--source-cacert", given.tls_files.cacert);
-  return url->wants_tls ? WithTls(source, files) : source;
-}
-
 Result<void> CopyServer(const ImportJob& job) {
   const auto source = job.sentinels->Discover();
   if (!source) return std::unexpected(source.error());
@@ -122,7 +94,7 @@ Result<void> Import(const Invocation& invocation, Console* console) {
     return RunJob(invocation, {}, console,
                   [&](const ImportJob& job) { return LoadFile(job, from, {}); });
   }
-  const auto source = SourceOf(invocation);
+  const auto source = ServerOf(invocation, from, "source", kSourcePassword);
   if (!source) return std::unexpected(source.error());
   return RunJob(invocation, *source, console, [&](const ImportJob& job) {
     if (invocation.Has("--detach")) return Detach(job);

@@ -300,6 +300,19 @@ void SayResolverFailures(const RingReport& ring, Console* console) {
                   fmt::join(names, ", "), kRecentResolverFailureMs / 60'000));
 }
 
+// The ring cannot know whether a follower was ended on purpose, so a late one is no problem.
+void SayFollowers(const RingReport& ring, Console* console) {
+  const std::vector<Reply>& lags = ValueOf(ring.health, "followers").elements;
+  std::vector<JsonObject> followers;
+  for (size_t index = 0; index + 1 < lags.size(); index += 2) {
+    const std::string& name = lags[index].text;
+    const int64_t lag_ms = lags[index + 1].integer;
+    followers.emplace_back().Add("name", name).Add("lag_ms", lag_ms);
+    console->Say(fmt::format("The follower {} lags by {}.", Quoted(name), FormatDuration(lag_ms)));
+  }
+  console->result().AddList("followers", followers);
+}
+
 Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   // An old ring gets its table too, whose versions help with the upgrade.
   Endpoint asked = invocation.ring;
@@ -323,6 +336,7 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   SayIndexes(ring, console);
   SayConflicts(ring, console);
   SayResolverFailures(ring, console);
+  SayFollowers(ring, console);
   WarnOfCrowding(ring, console);
   for (const std::string& line : StrictHomesOf(ring)) console->Say(line);
   std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());

@@ -11,6 +11,7 @@ extern const Subcommand kConfig;
 extern const Subcommand kConflicts;
 extern const Subcommand kDemo;
 extern const Subcommand kExplain;
+extern const Subcommand kExport;
 extern const Subcommand kImport;
 extern const Subcommand kJoin;
 extern const Subcommand kLayout;
@@ -30,7 +31,7 @@ extern const Subcommand kWait;
 inline constexpr const Subcommand* kSubcommands[] = {
     &kDemo,   &kStatus, &kTop,    &kWait,   &kExplain, &kConflicts, &kConfig,
     &kPlan,   &kJoin,   &kLeave,  &kRemove, &kReplace, &kRepair,    &kLayout,
-    &kStrict, &kSites,  &kImport, &kBackup, &kRestore,
+    &kStrict, &kSites,  &kImport, &kExport, &kBackup,  &kRestore,
 };
 
 }  // namespace cartwheel::ctl

@@ -62,12 +62,11 @@ def url_of(server):
     return f"redis://127.0.0.1:{server.port}"
 
 
-class Follower:
-    def __init__(self, node, source, *flags):
+class Tool:
+    def __init__(self, *words):
         self.output = tempfile.TemporaryFile()
-        self.process = subprocess.Popen(
-            [CTL, "-p", str(node.port), "import", url_of(source), "--follow", *flags],
-            stdin=subprocess.DEVNULL, stdout=self.output, stderr=self.output)
+        self.process = subprocess.Popen([CTL, *map(str, words)], stdin=subprocess.DEVNULL,
+                                        stdout=self.output, stderr=self.output)
 
     def said(self):
         with open(f"/proc/self/fd/{self.output.fileno()}", encoding="utf-8") as file:
@@ -85,6 +84,11 @@ class Follower:
     def close(self):
         self.end(signal.SIGKILL)
         self.output.close()
+
+
+class Follower(Tool):
+    def __init__(self, node, source, *flags):
+        super().__init__("-p", node.port, "import", url_of(source), "--follow", *flags)
 
 
 class WithFollowers(unittest.TestCase):

@@ -1,0 +1,89 @@
+"""`cartwheelctl export` into a running Redis."""
+
+import random
+import signal
+import unittest
+
+import reference_redis
+from change_tools import WithChanges, edit_large_keys, fill_large_keys
+from cluster import RedisServer
+from ctl import run_ctl
+from followers import restart, url_of
+from source_writes import Writer, contents
+
+
+class Exports(WithChanges):
+    def target(self, *options, program="redis-server"):
+        return self.enterContext(RedisServer(*options, program=program))
+
+    def export(self, node, target, *flags):
+        return self.start(node, "export", url_of(target), "--follow", *flags,
+                          until="Ctrl-C|Going on")
+
+    def refusal(self, node, url, *flags):
+        return run_ctl("-p", node.port, "export", url, *flags, status=1).stderr
+
+    def test_it_follows_through_the_deaths_of_a_node_the_tool_and_the_target(self):
+        target = self.target(program=reference_redis.require_7_4())
+        ring = self.ring(3)
+        node, victim, _ = ring.nodes
+        client, chance = self.enterContext(node.connect()), random.Random(2)
+        fill_large_keys(client)
+        tool = self.export(victim, target)
+
+        def work():
+            with Writer(node, chance.random()):
+                edit_large_keys(client, chance, 100)
+            self.await_step(node)
+        work()
+        with target.connect() as theirs:
+            theirs.call("SAVE")
+        work()
+        restart(target)
+        victim.kill()
+        work()
+        victim.start()
+        self.kill(tool)
+        client.pipeline([("SELECT", 1), ("FLUSHDB",), ("SELECT", 0)])
+        tool = self.export(node, target)
+        ring.wait_ready()
+        work()
+        edit_large_keys(client, chance, 50)
+        client.call("ACL", "SETUSER", "default", "-@write")
+        self.stop(tool)
+        self.assertNotIn("Copied", tool.said())
+        self.assert_equal_keys(contents(node), contents(target))
+        run_ctl("-p", node.port, "import", url_of(target), "--verify-only")
+
+    def test_the_status_is_not_0_if_the_target_may_lack_writes(self):
+        target = self.target()
+        node, = self.ring().nodes
+        tool = self.export(node, target)
+        with node.connect() as client, target.connect() as theirs:
+            theirs.call("CONFIG", "SET", "maxmemory", 1)
+            client.call("SET", "key", "value")
+        self.assertEqual(tool.end(signal.SIGINT), 1)
+        self.assertIn("OOM", tool.said())
+
+    def test_it_refuses_a_target_that_does_not_fit_and_leaves_its_keys(self):
+        node, = self.ring().nodes
+        target = self.target("--databases", "2")
+        client, theirs = self.enterContext(node.connect()), self.enterContext(target.connect())
+        theirs.call("SET", "theirs", 1)
+        client.call("SET", "ours", 1)
+        self.assertIn("has keys: --replace", self.refusal(node, url_of(target)))
+        self.assertIn("node of Cartwheel", self.refusal(node, url_of(node), "--replace"))
+        for commands, why in (([("JSON.SET", "odd", "$", "[]")], 'RESTORE of key "odd"'),
+                              ([("SELECT", 5), ("SET", "odd", 1)], "SELECT 5")):
+            client.pipeline(commands)
+            self.assertIn(why, self.refusal(node, url_of(target), "--replace"))
+            self.assertEqual(theirs.call("KEYS", "*"), [b"theirs"])
+            client.call("DEL", "odd")
+        run_ctl("-p", node.port, "export", url_of(target), "--replace", "--verify")
+        self.assertEqual(theirs.call("KEYS", "*"), [b"ours"])
+        self.follow(node, target, "--replace")
+        self.assertIn("an import follows", self.refusal(node, url_of(target), "--replace"))
+
+
+if __name__ == "__main__":
+    unittest.main()
