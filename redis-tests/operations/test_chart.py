@@ -82,6 +82,25 @@ class Chart(WithFolder):
         subprocess.run([BINARY, self.write("node.conf", options), "--check-config", "--dir",
                         self.folder], check=True)
 
+    def test_a_value_that_is_left_empty_counts_as_empty(self):
+        def nulls(values):
+            return {name: nulls(value) if value else None for name, value in values.items()
+                    if value in ("", [], {}) or isinstance(value, dict) and nulls(value)}
+
+        def rendered(values, chart=CHART):
+            return [found for found in render(values, chart=chart) if found["kind"] != "Secret"]
+        empty = nulls(yaml.safe_load((CHART / "values.yaml").read_text()))
+        self.assertIsNone(empty["service"]["annotations"])
+        self.assertEqual(rendered(dict.fromkeys(empty.keys() - {"image"})), rendered({}))
+        used = {**EVERYTHING, "networkPolicy": {"enabled": True},
+                "serviceAccount": {"create": True}}
+        empty |= {name: (empty[name] or {}) | value for name, value in used.items()}
+        self.assertEqual(rendered(empty), rendered(used))
+        self.write("values.yaml", yaml.safe_dump({"cartwheel": empty}))
+        self.assertEqual(rendered({}, make_parent(self.folder, "cartwheel")), rendered(used))
+        pods, = of_kind(render("resources:"), "StatefulSet")
+        self.assertEqual(pods["spec"]["template"]["spec"]["containers"][0]["resources"], {})
+
     def test_a_release_keeps_what_cannot_change(self):
         found, = of_kind(render(PLATFORM, "shop"), "StatefulSet")
         spec = found["spec"]

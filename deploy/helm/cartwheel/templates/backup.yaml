@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 {{- if .Values.backup.command }}
 {{- $name := include "cartwheel.name" . }}
 apiVersion: batch/v1

@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 {{- range list "Size" "Config" "Users" "Jobs" "Profile" "Installed" }}
   {{- include (print "cartwheel.check" .) $ }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 {{- if .Values.networkPolicy.enabled }}
 {{- $own := dict "podSelector" (dict "matchLabels" (include "cartwheel.ringLabels" . | fromYaml)) }}
 apiVersion: networking.k8s.io/v1

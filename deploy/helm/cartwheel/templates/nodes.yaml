@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 {{- $name := include "cartwheel.name" . }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tls.secret) }}
 apiVersion: policy/v1

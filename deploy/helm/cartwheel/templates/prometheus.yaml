@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 {{- $name := include "cartwheel.name" . }}
 {{- $job := printf "%s/%s" .Release.Namespace $name }}
 {{- $labels := merge (include "cartwheel.ringLabels" . | fromYaml) .Values.prometheus.labels .Values.commonLabels }}

@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 {{- if not .Values.existingSecret }}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace (include "cartwheel.name" .) | dig "data" dict }}
 {{- $keys := list "cluster-secret" "password" }}

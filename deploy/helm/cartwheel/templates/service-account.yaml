@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount

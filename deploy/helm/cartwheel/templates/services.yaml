@@ -1,3 +1,4 @@
+{{- include "cartwheel.fillEmpty" . }}
 # The nodes find each other here. None is ready before they have.
 apiVersion: v1
 kind: Service
