@@ -27,6 +27,7 @@ WRONG = (
     ({"zones": ["a_1", "A.1", "b"]}, "two zones give the name"),
     ({"profile": "cache", "resources": {"limits": None}}, "a cache needs"),
     ({"seeds": ["elsewhere:16379"]}, "seeds needs existingSecret"),
+    ({"image": {"tag": 1.10}}, "tag.*string"),
     ({"config": {"strict": [1, 2]}}, "strict.*array"),
     ({"config": {"port": 7000}}, "port belongs to the chart"),
     ({"config": {"timeout": "0\nport 1"}}, "one line"),
@@ -209,6 +210,7 @@ class Chart(WithFolder):
             return pods["spec"]["template"]["spec"]["containers"][0]["image"]
         plain = image(yaml.safe_load_all(pathlib.Path(ROOT, "deploy/kubernetes.yaml").read_text()))
         self.assertEqual(image(render({})), plain)
+        self.assertEqual(image(render("image: {tag: 1234567}")), "cartwheel:1234567")
         self.assertIn(f"BASE={plain}\n", (CHART.parent / "backup.Containerfile").read_text())
 
 

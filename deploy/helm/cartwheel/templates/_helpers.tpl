@@ -80,6 +80,10 @@ same moment, and the preStop hook lets a whole ring stop.
 {{ replace "$" "$$" . | toJson }}
 {{- end }}
 
+{{- define "cartwheel.image" -}}
+{{ .Values.image.repository }}:{{ include "cartwheel.text" .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
 {{- define "cartwheel.storageSize" -}}
 {{ .Values.storage.size | default (ternary "1Gi" "20Gi" (eq .Values.profile "cache")) | include "cartwheel.text" }}
 {{- end }}

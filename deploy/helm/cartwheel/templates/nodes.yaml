@@ -49,7 +49,7 @@ spec:
       affinity: {{ include "cartwheel.affinity" . }}
       containers:
         - name: cartwheel
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          image: {{ include "cartwheel.image" . | quote }}
           {{- include "cartwheel.containerBasics" . | nindent 10 }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
