@@ -70,7 +70,8 @@ class Chart(WithFolder):
             storage: {size: 1.5Ti}
             backup: {command: cat, image: any, schedule: "@every 6h"}
             config: {n: 5, read-lease: off, tls-auth-clients-user: off, protected-mode: no,
-                     appendfsync: always, rename-command: [KEYS "", DEBUG ""]}""")
+                     appendfsync: always, rename-command: [KEYS "", DEBUG ""], save: ["", ""],
+                     client-output-buffer-limit: [normal 1gb 0 0, pubsub 8mb 0 0]}""")
         self.assertEqual(
             {one["metadata"]["name"]: [*one["spec"]["template"]["spec"]["nodeSelector"].values()]
              for one in of_kind(objects, "StatefulSet")},
@@ -78,8 +79,10 @@ class Chart(WithFolder):
         text = of_kind(objects, "ConfigMap")[0]["data"]["cartwheel.conf"]
         options = text.partition("users.acl\n")[2]
         self.assertEqual(options.splitlines(), [
-            "appendfsync always", "n 5", "protected-mode no", "read-lease off",
-            'rename-command KEYS ""', 'rename-command DEBUG ""', "tls-auth-clients-user off"])
+            "appendfsync always", "client-output-buffer-limit normal 1gb 0 0",
+            "client-output-buffer-limit pubsub 8mb 0 0", "n 5", "protected-mode no",
+            "read-lease off", 'rename-command KEYS ""', 'rename-command DEBUG ""', 'save ""',
+            'save ""', "tls-auth-clients-user off"])
         subprocess.run([BINARY, self.write("node.conf", options), "--check-config", "--dir",
                         self.folder], check=True)
 
