@@ -164,6 +164,12 @@ class Chart(WithFolder):
                          {"cartwheel": ("LoadBalancer", {"internal": "true"}),
                           "cartwheel-nodes": (None, None)})
 
+    def test_the_service_takes_a_node_port(self):
+        _, clients = of_kind(render({"service": {"type": "NodePort", "nodePort": 30379}}),
+                             "Service")
+        self.assertEqual(clients["spec"]["ports"],
+                         [{"name": "redis", "port": 6379, "nodePort": 30379}])
+
     def test_the_network_policy_opens_the_bus_only_to_the_ring(self):
         def peers(**values):
             objects = render({"networkPolicy": {"enabled": True, **values}})

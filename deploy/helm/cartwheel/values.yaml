@@ -115,6 +115,8 @@ serviceAccount:
 # The clients' service.
 service:
   type: ClusterIP
+  # The machines' port for 6379, with the type NodePort or LoadBalancer. 0: Kubernetes chooses.
+  nodePort: 0
   annotations: {}
   loadBalancerSourceRanges: []
 

@@ -27,4 +27,8 @@ spec:
   {{- end }}
   selector: {{- include "cartwheel.nodeLabels" . | nindent 4 }}
   ports:
-    - {name: redis, port: 6379}
+    - name: redis
+      port: 6379
+      {{- with .Values.service.nodePort }}
+      nodePort: {{ int . }}
+      {{- end }}
