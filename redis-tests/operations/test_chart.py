@@ -170,6 +170,14 @@ class Chart(WithFolder):
         self.assertEqual(clients["spec"]["ports"],
                          [{"name": "redis", "port": 6379, "nodePort": 30379}])
 
+    def test_a_sentinel_port_is_open_wherever_the_data_port_is(self):
+        def counts(port):
+            text = yaml.safe_dump(render({"config": {"sentinel-port": port},
+                                          "networkPolicy": {"enabled": True}}))
+            return [len(re.findall(rf"(?mi)port: {number}$", text)) for number in (6379, port)]
+        # Two services, two rules of the policy, and the container.
+        self.assertEqual([counts(26379), counts("5000"), counts(0)], [[5, 5], [5, 5], [5, 0]])
+
     def test_the_network_policy_opens_the_bus_only_to_the_ring(self):
         def peers(**values):
             objects = render({"networkPolicy": {"enabled": True, **values}})

@@ -123,7 +123,7 @@ service:
 # Who reaches the nodes, beside this ring's pods. Each list has the peers of a NetworkPolicy's `from`.
 networkPolicy:
   enabled: false
-  # Ports 6379 and 8001. The default is all pods of the namespace.
+  # Ports 6379, 8001 and config.sentinel-port. The default is all pods of the namespace.
   clients: [{podSelector: {}}]
   # Port 8001.
   monitoring: []

@@ -84,6 +84,11 @@ same moment, and the preStop hook lets a whole ring stop.
 {{ .Values.image.repository }}:{{ include "cartwheel.text" .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
+{{/* Empty if the nodes have none. The node ignores the case of an option's name. */}}
+{{- define "cartwheel.sentinelPort" -}}
+{{ range $name, $value := .Values.config }}{{ if and (eq (lower $name) "sentinel-port") (int $value) }}{{ int $value }}{{ end }}{{ end }}
+{{- end }}
+
 {{- define "cartwheel.storageSize" -}}
 {{ .Values.storage.size | default (ternary "1Gi" "20Gi" (eq .Values.profile "cache")) | include "cartwheel.text" }}
 {{- end }}

@@ -1,6 +1,8 @@
 {{- include "cartwheel.fillEmpty" . }}
 {{- if .Values.networkPolicy.enabled }}
 {{- $own := dict "podSelector" (dict "matchLabels" (include "cartwheel.ringLabels" . | fromYaml)) }}
+{{- $ports := list (dict "port" 6379) (dict "port" 8001) }}
+{{- with include "cartwheel.sentinelPort" . }}{{ $ports = dict "port" (int .) | append $ports }}{{ end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -12,11 +14,11 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from: {{ prepend .Values.networkPolicy.sites $own | toJson }}
-      ports: [{port: 6379}, {port: 16379}, {port: 8001}]
+      ports: {{ dict "port" 16379 | append $ports | toJson }}
     {{- /* A rule with an empty list would admit everybody. */}}
     {{- with .Values.networkPolicy.clients }}
     - from: {{ toJson . }}
-      ports: [{port: 6379}, {port: 8001}]
+      ports: {{ toJson $ports }}
     {{- end }}
     {{- with .Values.networkPolicy.monitoring }}
     - from: {{ toJson . }}

@@ -68,6 +68,9 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: bus, containerPort: 16379}
             - {name: http, containerPort: 8001}
+            {{- with include "cartwheel.sentinelPort" . }}
+            - {name: sentinel, containerPort: {{ . }}}
+            {{- end }}
           # A start may replay a long log. A failed probe runs the hook too, but only briefly.
           startupProbe:
             httpGet: {path: /health, port: http, scheme: {{ $scheme }}}

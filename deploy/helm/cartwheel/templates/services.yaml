@@ -13,6 +13,9 @@ spec:
     - {name: redis, port: 6379}
     - {name: bus, port: 16379}
     - {name: http, port: 8001}
+    {{- with include "cartwheel.sentinelPort" . }}
+    - {name: sentinel, port: {{ . }}}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -32,3 +35,6 @@ spec:
       {{- with .Values.service.nodePort }}
       nodePort: {{ int . }}
       {{- end }}
+    {{- with include "cartwheel.sentinelPort" . }}
+    - {name: sentinel, port: {{ . }}}
+    {{- end }}
