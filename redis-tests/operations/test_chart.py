@@ -178,6 +178,14 @@ class Chart(WithFolder):
         # Two services, two rules of the policy, and the container.
         self.assertEqual([counts(26379), counts("5000"), counts(0)], [[5, 5], [5, 5], [5, 0]])
 
+    def test_a_further_container_can_get_a_port(self):
+        port = {"name": "beside", "port": 9121}
+        rule = {"from": [PEER], "ports": [{"port": 9121}]}
+        objects = render({"service": {"extraPorts": [port]},
+                          "networkPolicy": {"enabled": True, "extraIngress": [rule]}})
+        self.assertEqual(of_kind(objects, "Service")[1]["spec"]["ports"][1:], [port])
+        self.assertEqual(of_kind(objects, "NetworkPolicy")[0]["spec"]["ingress"][2:], [rule])
+
     def test_the_network_policy_opens_the_bus_only_to_the_ring(self):
         def peers(**values):
             objects = render({"networkPolicy": {"enabled": True, **values}})

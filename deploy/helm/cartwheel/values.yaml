@@ -119,6 +119,8 @@ service:
   nodePort: 0
   annotations: {}
   loadBalancerSourceRanges: []
+  # For extraContainers: [{name: exporter, port: 9121}]
+  extraPorts: []
 
 # Who reaches the nodes, beside this ring's pods. Each list has the peers of a NetworkPolicy's `from`.
 networkPolicy:
@@ -129,3 +131,5 @@ networkPolicy:
   monitoring: []
   # The nodes of other sites, which also reach the bus.
   sites: []
+  # Whole rules, as for extraContainers: [{from: [{podSelector: {}}], ports: [{port: 9121}]}]
+  extraIngress: []

@@ -24,4 +24,7 @@ spec:
     - from: {{ toJson . }}
       ports: [{port: 8001}]
     {{- end }}
+    {{- range .Values.networkPolicy.extraIngress }}
+    - {{ toJson . }}
+    {{- end }}
 {{- end }}

@@ -38,3 +38,6 @@ spec:
     {{- with include "cartwheel.sentinelPort" . }}
     - {name: sentinel, port: {{ . }}}
     {{- end }}
+    {{- range .Values.service.extraPorts }}
+    - {{ toJson . }}
+    {{- end }}
