@@ -141,8 +141,9 @@ class Chart(WithFolder):
         for found in *objects, node, backup:
             self.assertTrue(selects({"team": "shop", "app.kubernetes.io/instance": "cartwheel"},
                                     found))
-        self.assertEqual((node["metadata"]["labels"]["tier"],
-                          node["metadata"]["annotations"]["mesh"]), ("data", "false"))
+        for pod in node, backup:
+            self.assertEqual((pod["metadata"]["labels"]["tier"],
+                              pod["metadata"]["annotations"]["mesh"]), ("data", "false"))
         account, = of_kind(objects, "ServiceAccount")
         self.assertEqual(account["metadata"]["annotations"], {"role": "backups"})
         for spec in node["spec"], backup["spec"]:
@@ -163,6 +164,14 @@ class Chart(WithFolder):
                           for found in of_kind(objects, "Service")},
                          {"cartwheel": ("LoadBalancer", {"internal": "true"}),
                           "cartwheel-nodes": (None, None)})
+
+    def test_backups_may_have_their_own_labels_and_annotations(self):
+        own = {"podLabels": {"tier": "job", "app.kubernetes.io/component": "node"},
+               "podAnnotations": {"mesh": "never"}}
+        job, = of_kind(render({**PLATFORM, "backup": EVERYTHING["backup"] | own}), "CronJob")
+        pod = job["spec"]["jobTemplate"]["spec"]["template"]
+        self.assertTrue(selects({"tier": "job", "app.kubernetes.io/component": "backup"}, pod))
+        self.assertEqual(pod["metadata"]["annotations"], {"mesh": "never"})
 
     def test_the_service_takes_a_node_port(self):
         _, clients = of_kind(render({"service": {"type": "NodePort", "nodePort": 30379}}),

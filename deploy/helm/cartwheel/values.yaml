@@ -71,6 +71,9 @@ backup:
   resources:
     requests: {cpu: 100m}
     limits: {memory: 512Mi}
+  # These overrule podLabels and podAnnotations, as when a job must not get a mesh's sidecar.
+  podLabels: {}
+  podAnnotations: {}
 
 # With false, several nodes may share a machine, and fail together.
 oneNodePerMachine: true
@@ -84,9 +87,10 @@ nameOverride: ""
 fullnameOverride: ""
 # Of all objects and pods.
 commonLabels: {}
-# Of the nodes' pods.
+# Of nodes and backups.
 podLabels: {}
 podAnnotations: {}
+# Of the nodes' pods.
 extraVolumes: []
 extraVolumeMounts: []
 extraContainers: []

@@ -14,7 +14,7 @@ users: {}
 tls: {secret: "", clientCertificates: false}
 config: {}
 prometheus: {labels: {}}
-backup: {command: "", env: {}, resources: {}}
+backup: {command: "", env: {}, resources: {}, podLabels: {}, podAnnotations: {}}
 nodeSelector: {}
 tolerations: []
 affinity: {}

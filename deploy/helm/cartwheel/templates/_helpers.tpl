@@ -127,6 +127,14 @@ imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 tolerations: {{ toJson .Values.tolerations }}
 {{- end }}
 
+{{/* The metadata of a backup's pod. Takes the chart's context, and the pod's component. */}}
+{{- define "cartwheel.backupMetadata" -}}
+{{- $values := (first .).Values }}
+{{- $own := set (include "cartwheel.ringLabels" (first .) | fromYaml) "app.kubernetes.io/component" (last .) -}}
+labels: {{ mergeOverwrite dict $values.commonLabels $values.podLabels $values.backup.podLabels $own | toJson }}
+annotations: {{ mergeOverwrite dict $values.podAnnotations $values.backup.podAnnotations | toJson }}
+{{- end }}
+
 {{- define "cartwheel.containerBasics" -}}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{ .Values.securityContext | default dict | include "cartwheel.givenFields" }}

@@ -16,7 +16,7 @@ spec:
       activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
       template:
         metadata:
-          labels: {{ set (include "cartwheel.labels" . | fromYaml) "app.kubernetes.io/component" "backup" | toJson }}
+          {{- include "cartwheel.backupMetadata" (list . "backup") | nindent 10 }}
         spec:
           {{- include "cartwheel.podBasics" . | nindent 10 }}
           restartPolicy: Never
