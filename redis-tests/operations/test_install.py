@@ -114,7 +114,7 @@ class Package(WithScratch):
         package, = self.scratch.glob("*.deb")
         files = run("dpkg-deb", "--contents", package)
         for path in ("etc/cartwheel/cartwheel.conf", "usr/bin/cartwheelctl",
-                     "usr/share/cartwheel/profiles/queue.conf",
+                     "usr/share/cartwheel/profiles/queue.conf", "usr/share/cartwheel/haproxy.cfg",
                      "usr/share/man/man1/cartwheel.1.gz"):
             self.assertIn(f" ./{path}\n", files)
         self.assertRegex(files, r" \./(usr/)?lib/systemd/system/cartwheel\.service\n")

@@ -107,6 +107,10 @@ class Portable(MachinesTest):
             self.assertRegex((licences / source).read_text(), "(?i)copyright")
         self.assertIn("LESSER GENERAL PUBLIC", (licences / "common/LGPL-2.1").read_text())
 
+    def test_it_has_the_configuration_of_the_balancer(self):
+        self.assertEqual((self.folder / "haproxy.cfg").read_text(),
+                         pathlib.Path(ROOT, "deploy/haproxy.cfg").read_text())
+
     def test_the_programs_are_static_and_load_at_any_address(self):
         for program in ("cartwheel", "cartwheelctl"):
             headers = output_of("readelf", "-Wld", self.folder / "bin" / program)
