@@ -87,12 +87,20 @@ class CleanRoot(unittest.TestCase):
         self.assertFalse(re.search("(?i)not permitted|warning",
                                    self.must("journalctl -u cartwheel -t cartwheel")))
 
+        self.assertEqual(self.ask("systemctl is-enabled cartwheel-backup"), "disabled\n")
+        self.assertEqual(self.must("stat -c %U:%a /etc/cartwheel-backup.env"), "root:600")
+        self.must("systemctl start cartwheel-backup")
+        wait_until(lambda: ".manifest" in self.ask("ls /var/lib/cartwheel-backup/appendonlydir"),
+                   lambda: self.ask("journalctl -u cartwheel-backup"))
+
         self.must("dpkg --remove cartwheel")
+        self.assertNotEqual(self.ask("systemctl is-active cartwheel-backup"), "active\n")
         self.assertIn("refused", self.ask("redis-cli PING"))
         self.must("dpkg -i /root/cartwheel.deb && systemctl start cartwheel")
         self.assertEqual(self.must("redis-cli GET kept"), "value", "a removal keeps the data")
         self.must("dpkg --purge cartwheel")
-        self.assertEqual(self.must("find /etc /usr /var/lib /lib/ -name '*cartwheel*'"), "")
+        self.assertEqual(self.must("find /etc /usr /var/lib /lib/ -name '*cartwheel*'"),
+                         "/var/lib/cartwheel-backup", "a purge keeps only the backups")
 
 
 if __name__ == "__main__":

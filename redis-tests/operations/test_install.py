@@ -13,7 +13,7 @@ import unittest
 
 import yaml
 
-from cluster import BINARY, ROOT, SECRET, Connection, free_ports, port_with_bus, wait_until
+from cluster import BINARY, ROOT, SECRET, Cluster, Connection, free_ports, port_with_bus, wait_until
 from recipe_pages import RECIPES, interpolated
 from web import says_yes
 
@@ -74,17 +74,32 @@ class Installed(WithScratch):
                              "The options are valid.\n")
 
     def test_a_second_install_and_a_removal_keep_the_configuration(self):
-        self.config.write_text("mine")
+        files = self.config, self.prefix / "etc/cartwheel-backup.env"
+        for file in files:
+            file.write_text("mine")
         run(f"{ROOT}/scripts/install", BUILD, self.prefix)
         run(f"{ROOT}/scripts/install", "--remove", self.prefix)
-        self.assertEqual([path for path in self.prefix.rglob("*") if not path.is_dir()],
-                         [self.config])
-        self.assertEqual(self.config.read_text(), "mine")
+        self.assertEqual({path: path.read_text() for path in self.prefix.rglob("*")
+                          if not path.is_dir()}, dict.fromkeys(files, "mine"))
 
-    def test_the_unit_is_sound(self):
-        unit = self.prefix / "lib/systemd/system/cartwheel.service"
-        self.assertNotIn("cartwheel.service", run("systemd-analyze", "verify", "--man=no", unit))
-        run("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+    def test_the_units_are_sound(self):
+        for name in "cartwheel.service", "cartwheel-backup.service":
+            unit = self.prefix / "lib/systemd/system" / name
+            self.assertNotIn(name, run("systemd-analyze", "verify", "--man=no", unit))
+            run("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+
+    def test_the_command_of_the_backup_unit_follows_a_ring(self):
+        unit = (self.prefix / "lib/systemd/system/cartwheel-backup.service").read_text()
+        settings, command = (re.search(rf"(?m)^{key}=(.*)", unit)[1]
+                             for key in ("EnvironmentFile", "ExecStart"))
+        settings = pathlib.Path(settings)
+        self.assertEqual(settings.stat().st_mode & 0o777, 0o600)
+        node, = self.enterContext(Cluster(1, requirepass="secret", login=("secret",))).nodes
+        settings.write_text(re.sub(r"(?m)^#(?=\w)", "", settings.read_text())
+                            .replace("6379", str(node.port))
+                            .replace("/var/lib/cartwheel-backup", str(self.scratch)))
+        self.start("sh", "-ac", f". {settings}; exec {command}")
+        wait_until(lambda: any(self.scratch.glob("appendonlydir/*.manifest")), "a manifest")
 
     def test_the_manual_pages_and_the_completion_know_the_options(self):
         for program, entry in (("cartwheel", r"\-\-http\-port"), ("cartwheelctl", r"\-\-no\-wait")):
@@ -113,11 +128,13 @@ class Package(WithScratch):
         run(f"{ROOT}/scripts/make-deb", BUILD, self.scratch)
         package, = self.scratch.glob("*.deb")
         files = run("dpkg-deb", "--contents", package)
-        for path in ("etc/cartwheel/cartwheel.conf", "usr/bin/cartwheelctl",
+        for path in ("etc/cartwheel/cartwheel.conf", "etc/cartwheel-backup.env",
+                     "usr/bin/cartwheelctl",
                      "usr/share/cartwheel/profiles/queue.conf", "usr/share/cartwheel/haproxy.cfg",
                      "usr/share/man/man1/cartwheel.1.gz"):
             self.assertIn(f" ./{path}\n", files)
-        self.assertRegex(files, r" \./(usr/)?lib/systemd/system/cartwheel\.service\n")
+        for unit in "cartwheel", "cartwheel-backup":
+            self.assertRegex(files, rf" \./(usr/)?lib/systemd/system/{unit}\.service\n")
         # debhelper writes this only if the service is where this version of Debian wants it.
         self.assertIn("deb-systemd-helper", run("dpkg-deb", "--info", package, "postinst"))
         print(run("lintian", "--allow-root", "--fail-on", "error", package))
