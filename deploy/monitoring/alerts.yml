@@ -256,6 +256,7 @@ groups:
           action: >-
             Its log says why. Mend that, and send BGSAVE again.
 
+      # A continuous backup advances this time while it runs.
       - alert: CartwheelBackupOld
         expr: >-
           time() - (max by (job) (cartwheel_last_backup_timestamp_seconds) > 0) > 2 * 86400
@@ -265,7 +266,20 @@ groups:
           summary: >-
             The last backup of {{ $labels.job }} is more than two days old.
           action: >-
-            Run `cartwheelctl backup`, and find out why its job has not.
+            Run `cartwheelctl backup`, and find out why its job or its follower has not.
+
+      # A follower that has moved to another node stays listed at the first one, so the least lag counts.
+      - alert: CartwheelFollowerLags
+        expr: >-
+          min without (instance, pod) (cartwheel_follower_lag_seconds) > 180
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The follower "{{ $labels.follower }}" lacks the writes of the last {{ $value }} s.
+          action: >-
+            Read the log of its cartwheelctl, check its disk or its target, and start it again. If you have ended it
+            for good, silence this alert: the nodes forget a follower after a day.
 
       - alert: CartwheelImportSilent
         expr: >-

@@ -19,7 +19,8 @@ import yaml
 
 from certificates import Authority
 from cluster import ROOT, encoded, free_ports, wait_until
-from web import get, http_port, ring_with_http, says_yes
+from ctl import CTL
+from web import get, http_port, ring_with_http, samples, says_yes
 
 sys.path.insert(0, os.path.join(ROOT, "redis-tests", "disks"))
 from small_disk import SmallDisk, may_mount  # noqa: E402
@@ -244,6 +245,19 @@ class OldBackup(Fault):
         self.call("SAVE")
 
 
+class StoppedBackup(Fault):
+    raises = {"FollowerLags", "BackupOld"}
+
+    def make(self):
+        with subprocess.Popen([CTL, "-p", str(self.node.port), "backup", "--follow",
+                               self.scratch / "followed"]) as follower:
+            try:
+                wait_until(lambda: samples(get(self.node, "/metrics").text)[
+                    "cartwheel_last_backup_timestamp_seconds"], "the backup counts")
+            finally:
+                follower.kill()
+
+
 class LostFollower(Fault):
     raises = {"ImportSilent"}
 
@@ -299,7 +313,8 @@ class OldCertificate(Fault):
 
 FAULTS = [Well, OneDown, TwoDownAfterACrash, JoinerDies, Overload, Slow, FullDisk, FullMemory,
           Damage, SecondRing, WrongClock, FailedBackup, OldBackup, LostFollower, Guessing,
-          OldCertificate, SilentSite, LaggingSite, EmptiedSite, NeverMerges, BrokenResolver]
+          OldCertificate, SilentSite, LaggingSite, EmptiedSite, NeverMerges, BrokenResolver,
+          StoppedBackup]
 
 
 class Prometheus:
@@ -308,6 +323,7 @@ class Prometheus:
         rules = (MONITORING / "alerts.yml").read_text()
         rules = re.sub(r"\[\d+[mh]\]", "[8s]", re.sub(r"for: \w+", "for: 2s", rules))
         rules = rules.replace("> 2 * 86400", "> 3").replace("_seconds) > 30", "_seconds) > 3")
+        rules = rules.replace("_lag_seconds) > 180", "_lag_seconds) > 3")
         rules = re.sub(r"(_lag|_behind)_seconds > 60", r"\1_seconds > 3", rules)
         (scratch / "rules.yml").write_text(rules.replace("(job)", "(job, ring)"))
         targets = [{"labels": {"ring": name},

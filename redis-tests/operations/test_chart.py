@@ -274,24 +274,42 @@ class Alerts(WithFolder):
                 yield (f'cartwheel_member_up{{{labels},id="{other}",member="pod-{other}"}}',
                        "1x4 0x25" if other in lost and own not in lost else well)
 
-    def test_lost_pods_fire_once_and_only_for_their_own_ring(self):
-        def case(lost, is_target, *names):
-            series = [*self.series(self.job, lost, is_target), *self.series("other", {0}, True)]
-            return {"interval": "1m",
-                    "input_series": [{"series": name, "values": values} for name, values in series],
-                    "promql_expr_test": [{
-                        "expr": 'count by (alertname, job) (ALERTS{alertstate="firing"})',
-                        "eval_time": "15m",
-                        "exp_samples": [
-                            {"labels": f'{{alertname="Cartwheel{name}",job="{self.job}"}}',
-                             "value": 1} for name in names]}]}
-        tests = [case(set(), False), case({2}, True, "NodeDown", "MemberUnreachable"),
-                 case({2}, False, "PodsMissing", "MemberUnreachable"),
-                 case({0, 1, 2}, False, "PodsMissing")]
+    def assert_fire(self, minutes, cases):
+        """Each case has series by the minute, and the names of the alerts that they must raise."""
+        tests = [{"interval": "1m",
+                  "input_series": [{"series": name, "values": values} for name, values in series],
+                  "promql_expr_test": [{
+                      "expr": 'count by (alertname, job) (ALERTS{alertstate="firing"})',
+                      "eval_time": f"{minutes}m",
+                      "exp_samples": [
+                          {"labels": f'{{alertname="Cartwheel{name}",job="{self.job}"}}',
+                           "value": 1} for name in names]}]} for series, names in cases]
         self.write("rules.yml", yaml.safe_dump(self.rules))
         self.write("tests.yml", yaml.safe_dump({"rule_files": ["rules.yml"], "tests": tests}))
         for words in ("check", "rules", "rules.yml"), ("test", "rules", "tests.yml"):
             subprocess.run([program("promtool"), *words], cwd=self.folder, check=True)
+
+    def with_followers(self, *lags):
+        """Three pods are well for over an hour. Each lag has a follower, a pod and its values."""
+        own = f'job="{self.job}",instance="pod-%d",pod="pod-%d"'
+        return [*((f"up{{{own % (pod, pod)}}}", "1x70") for pod in range(3)),
+                *((f'cartwheel_follower_lag_seconds{{{own % (pod, pod)},follower="{name}"}}', lag)
+                  for name, pod, lag in lags)]
+
+    def test_a_follower_lags_only_if_no_node_has_heard_from_it(self):
+        well, stopped = "1x70", "0+60x70"
+        self.assert_fire(10, [(self.with_followers(*lags), names) for lags, names in (
+            ([("backup /a", 0, stopped), ("backup /a", 1, well)], []),
+            ([("backup /a", 0, stopped), ("backup /a", 1, stopped)], ["FollowerLags"]),
+            ([("backup /a", 0, well), ("export b:6379", 0, stopped)], ["FollowerLags"]))])
+
+    def test_lost_pods_fire_once_and_only_for_their_own_ring(self):
+        def case(lost, is_target, *names):
+            series = [*self.series(self.job, lost, is_target), *self.series("other", {0}, True)]
+            return series, names
+        self.assert_fire(15, [case(set(), False), case({2}, True, "NodeDown", "MemberUnreachable"),
+                              case({2}, False, "PodsMissing", "MemberUnreachable"),
+                              case({0, 1, 2}, False, "PodsMissing")])
 
 
 if __name__ == "__main__":

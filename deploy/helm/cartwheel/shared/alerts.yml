@@ -242,7 +242,18 @@ groups:
           summary: >-
             The last backup of {{ $labels.job }} is more than two days old.
           action: >-
-            Run `cartwheelctl backup`, and find out why its job has not.
+            Run `cartwheelctl backup`, and find out why its job or its follower has not.
+      - alert: CartwheelFollowerLags
+        expr: >-
+          min without (instance, pod) (cartwheel_follower_lag_seconds) > 180
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The follower "{{ $labels.follower }}" lacks the writes of the last {{ $value }} s.
+          action: >-
+            Read the log of its cartwheelctl, check its disk or its target, and start it again. If you have ended it
+            for good, silence this alert: the nodes forget a follower after a day.
       - alert: CartwheelImportSilent
         expr: >-
           min by (job) (cartwheel_import_silence_seconds) > 30
