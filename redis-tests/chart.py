@@ -18,7 +18,8 @@ ZONES = ["east", "north", "west"]
 # With these, the chart makes each kind of object that it has.
 EVERYTHING = {"tls": {"secret": "certificate"}, "users": {"app": "~app:* +@all -@dangerous"},
               "prometheus": {"podMonitor": True, "rules": True},
-              "backup": {"command": "cat > /dev/null", "image": "cartwheel-backup"}}
+              "backup": {"command": "cat > /dev/null", "image": "cartwheel-backup",
+                         "follow": {"enabled": True}}}
 PEER = {"namespaceSelector": {"matchLabels": {"team": "watch"}}}
 # Each value with which a platform adapts the chart, other than the names.
 PLATFORM = {

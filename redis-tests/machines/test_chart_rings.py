@@ -5,9 +5,9 @@ import collections
 import json
 import time
 
-from chart import ZONES
+from chart import ZONES, of_kind
 from cluster import PATIENT_SECONDS, Connection, pairs, wait_until
-from kubelet import SERVICE, Release
+from kubelet import SERVICE, Pod, Release
 from on_machines import main
 
 SLOTS = 16384
@@ -105,6 +105,22 @@ class Secure(Release):
         pod = self.start_pod("cartwheel-0")
         self.assertEqual((pod.process.wait(PATIENT_SECONDS), pod.log()),
                          (1, "The Secret has no value for the key user-app.\n"))
+
+    def test_the_follower_undoes_a_flush_with_certificates(self):
+        self.make_certificate("certificate")
+        self.install(nodes=1, tls={"secret": "certificate", "clientCertificates": True},
+                     backup={"follow": {"enabled": True}})
+        self.assertEqual(self.cli("SET", "order", "1"), "OK")
+        spec = of_kind(self.objects, "Deployment")[0]["spec"]["template"]["spec"]
+        pod = Pod(self, "follower", spec, self.network.machine())
+        folder = "/backup/appendonlydir"
+        wait_until(lambda: pod.run("cartwheelctl", "backup", "--list", folder)[0] == 0, pod.log)
+        self.assertEqual(self.cli("FLUSHALL"), "OK")
+        restore = "cartwheelctl", "-h", SERVICE, *self.tls_flags, "restore", folder
+        wait_until(lambda: pod.run(*restore, "--until", "before-flush")[0] == 0, pod.log)
+        self.assertEqual(self.cli("GET", "order"), "1")
+        pod.process.terminate()
+        self.assertEqual(pod.process.wait(PATIENT_SECONDS), 0, pod.log())
 
     def test_users_the_hook_and_backups_work_with_certificates(self):
         self.make_certificate("certificate")

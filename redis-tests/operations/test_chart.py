@@ -38,6 +38,7 @@ WRONG = (
     ({"tls": {"clientCertificates": True}}, "needs tls.secret"),
     ({"backup": {"command": "cat"}}, "needs backup.image"),
     ({"backup": {"image": "rclone"}}, "there would be no backups"),
+    ({"backup": {"follow": {"keep": 7}}}, "keep.*string"),
     ({"prometheus": {"rules": True}}, "needs prometheus.podMonitor"),
 )
 
@@ -173,6 +174,28 @@ class Chart(WithFolder):
         self.assertTrue(selects({"tier": "job", "app.kubernetes.io/component": "backup"}, pod))
         self.assertEqual(pod["metadata"]["annotations"], {"mesh": "never"})
 
+    def test_one_follower_has_its_own_volume_and_may_reach_the_nodes(self):
+        self.assertFalse(of_kind(render({}), "Deployment"))
+        objects = render({**PLATFORM, "tls": {"secret": "certificate"}, "backup": {"follow": {
+            "enabled": True, "keep": "7d", "size": 2 ** 40, "className": "slow"}}})
+        self.assertFalse(of_kind(objects, "CronJob"))
+        claim, = of_kind(objects, "PersistentVolumeClaim")
+        self.assertEqual(claim["metadata"]["annotations"], {"helm.sh/resource-policy": "keep"})
+        self.assertEqual((claim["spec"]["storageClassName"], claim["spec"]["resources"]),
+                         ("slow", {"requests": {"storage": "1099511627776"}}))
+        spec = of_kind(objects, "Deployment")[0]["spec"]
+        self.assertEqual((spec["replicas"], spec["strategy"]), (1, {"type": "Recreate"}))
+        pod = spec["template"]
+        own = of_kind(objects, "NetworkPolicy")[0]["spec"]["ingress"][0]["from"][0]["podSelector"]
+        for labels in spec["selector"]["matchLabels"], own["matchLabels"], {"tier": "data"}:
+            self.assertTrue(selects(labels, pod))
+        self.assertEqual(" ".join(pod["spec"]["containers"][0]["command"]),
+                         "cartwheelctl -h cartwheel.shop.svc --tls --cacert /run/secrets/tls/ca.crt"
+                         " backup --follow /backup/appendonlydir --keep 7d --format redis")
+        backup, _, tls = pod["spec"]["volumes"]
+        self.assertEqual(backup["persistentVolumeClaim"], {"claimName": claim["metadata"]["name"]})
+        self.assertEqual(tls["secret"]["items"], [{"key": "ca.crt", "path": "ca.crt"}])
+
     def test_the_service_takes_a_node_port(self):
         _, clients = of_kind(render({"service": {"type": "NodePort", "nodePort": 30379}}),
                              "Service")
@@ -212,10 +235,11 @@ class Chart(WithFolder):
         objects = render({**EVERYTHING, "zones": ZONES, "nodes": 6})
         self.assertEqual({found["kind"] for found in objects}, {
             "ConfigMap", "Secret", "Service", "StatefulSet", "PodDisruptionBudget", "CronJob",
-            "PodMonitor", "PrometheusRule"})
+            "PodMonitor", "PrometheusRule", "Deployment", "PersistentVolumeClaim"})
         sets = [found["spec"] for found in of_kind(objects, "StatefulSet")]
         backup = of_kind(objects, "CronJob")[0]["spec"]["jobTemplate"]["spec"]["template"]
-        pods = [*(spec["template"] for spec in sets), backup]
+        pods = [*(spec["template"] for spec in sets), backup,
+                of_kind(objects, "Deployment")[0]["spec"]["template"]]
         for zone, spec in zip(ZONES, sets, strict=True):
             self.assertEqual((spec["replicas"], spec["template"]["spec"]["nodeSelector"]),
                              (2, {"topology.kubernetes.io/zone": zone}))
@@ -225,7 +249,7 @@ class Chart(WithFolder):
             for found in of_kind(objects, kind):
                 selector = found["spec"]["selector"]
                 self.assertEqual([selects(selector.get("matchLabels", selector), pod)
-                                  for pod in pods], [True, True, True, False])
+                                  for pod in pods], [True, True, True, False, False])
         self.assertEqual({pod["spec"]["automountServiceAccountToken"] for pod in pods}, {False})
 
     def test_new_options_restart_the_pods_but_never_all_at_once(self):
@@ -302,6 +326,11 @@ class Alerts(WithFolder):
             ([("backup /a", 0, stopped), ("backup /a", 1, well)], []),
             ([("backup /a", 0, stopped), ("backup /a", 1, stopped)], ["FollowerLags"]),
             ([("backup /a", 0, well), ("export b:6379", 0, stopped)], ["FollowerLags"]))])
+
+    def test_the_follower_of_the_chart_must_be_known(self):
+        cases = [(self.with_followers(("backup /backup/appendonlydir", 0, "1x70")), []),
+                 (self.with_followers(("export b:6379", 0, "1x70")), ["FollowerMissing"])]
+        self.assert_fire(65, cases)
 
     def test_lost_pods_fire_once_and_only_for_their_own_ring(self):
         def case(lost, is_target, *names):

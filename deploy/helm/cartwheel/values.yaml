@@ -74,6 +74,17 @@ backup:
   # These overrule podLabels and podAnnotations, as when a job must not get a mesh's sidecar.
   podLabels: {}
   podAnnotations: {}
+  # A continuous backup on a volume of its own, with or without `command`. It runs the nodes' image,
+  # and takes the resources, labels and annotations above.
+  follow:
+    enabled: false
+    # How far back a restore can go, such as 90m or 7d.
+    keep: 1d
+    # redis or valkey: the form for expiries of hash fields.
+    format: redis
+    # The volume holds several copies of the data, and the changes of that time.
+    size: 60Gi
+    className: ""
 
 # With false, several nodes may share a machine, and fail together.
 oneNodePerMachine: true

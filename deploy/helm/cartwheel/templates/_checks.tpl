@@ -128,7 +128,7 @@ here, before the others change. Only the StatefulSets tell which pods run, if an
   {{- $has := $claim.resources.requests.storage }}
   {{- if or (ne $class $.Values.storage.className) (ne (include "cartwheel.bytes" $has) (include "cartwheel.bytes" $size)) }}
     {{- $these := printf "-n %s -l app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s" $.Release.Namespace $app $.Release.Name }}
-    {{- fail (printf "storage has the size %s and the className %q, which a StatefulSet cannot change. Enlarge the claims of `kubectl get pvc %s`, run `kubectl delete statefulset --cascade=orphan %s`, and upgrade again" $has $class $these $these) }}
+    {{- fail (printf "storage has the size %s and the className %q, which a StatefulSet cannot change. Enlarge the claims of `kubectl get pvc %s,app.kubernetes.io/component=node`, run `kubectl delete statefulset --cascade=orphan %s`, and upgrade again" $has $class $these $these) }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -14,7 +14,7 @@ users: {}
 tls: {secret: "", clientCertificates: false}
 config: {}
 prometheus: {labels: {}}
-backup: {command: "", env: {}, resources: {}, podLabels: {}, podAnnotations: {}}
+backup: {command: "", env: {}, resources: {}, podLabels: {}, podAnnotations: {}, follow: {}}
 nodeSelector: {}
 tolerations: []
 affinity: {}

@@ -152,3 +152,27 @@ valueFrom:
 {{- if .Values.tls.secret }}--tls --cacert /run/secrets/tls/ca.crt{{ end }}
 {{- if .Values.tls.clientCertificates }} --cert /run/secrets/tls/tls.crt --key /run/secrets/tls/tls.key{{ end }}
 {{- end }}
+
+{{/* The first words of a backup's command. */}}
+{{- define "cartwheel.backupCommand" -}}
+- cartwheelctl
+- -h
+- {{ include "cartwheel.name" . }}.{{ .Release.Namespace }}.svc
+{{- range include "cartwheel.tlsFlags" . | splitList " " | compact }}
+- {{ . }}
+{{- end }}
+- backup
+{{- end }}
+
+{{/* A backup gets the nodes' private key only if it must show a certificate. */}}
+{{- define "cartwheel.backupTlsVolume" -}}
+{{- if .Values.tls.secret -}}
+- name: tls
+  secret:
+    secretName: {{ quote .Values.tls.secret }}
+    defaultMode: 288  # 0440
+    {{- if not .Values.tls.clientCertificates }}
+    items: [{key: ca.crt, path: ca.crt}]
+    {{- end }}
+{{- end }}
+{{- end }}

@@ -27,13 +27,7 @@ spec:
               image: {{ quote .Values.backup.image }}
               {{- include "cartwheel.containerBasics" . | nindent 14 }}
               command:
-                - cartwheelctl
-                - -h
-                - {{ $name }}.{{ .Release.Namespace }}.svc
-                {{- range include "cartwheel.tlsFlags" . | splitList " " | compact }}
-                - {{ . }}
-                {{- end }}
-                - backup
+                {{- include "cartwheel.backupCommand" . | nindent 16 }}
                 - --to-command
                 - {{ include "cartwheel.literal" .Values.backup.command }}
               env:
@@ -55,13 +49,5 @@ spec:
           volumes:
             - name: scratch
               emptyDir: {}
-            {{- if .Values.tls.secret }}
-            - name: tls
-              secret:
-                secretName: {{ quote .Values.tls.secret }}
-                defaultMode: 288  # 0440
-                {{- if not .Values.tls.clientCertificates }}
-                items: [{key: ca.crt, path: ca.crt}]
-                {{- end }}
-            {{- end }}
+            {{- include "cartwheel.backupTlsVolume" . | nindent 12 }}
 {{- end }}

@@ -67,4 +67,16 @@ spec:
             summary: No backup of {{ $job }} has succeeded.
             action: Read the logs of the jobs of the CronJob {{ $name }}-backup.
     {{- end }}
+    {{- if .Values.backup.follow.enabled }}
+    # CartwheelFollowerLags sees only a follower that the nodes know.
+    - name: cartwheel-follower
+      rules:
+        - alert: CartwheelFollowerMissing
+          expr: absent(cartwheel_follower_lag_seconds{ {{- $selector }}, follower="backup /backup/appendonlydir"})
+          for: 1h
+          labels: {severity: warning, namespace: {{ quote .Release.Namespace }}}
+          annotations:
+            summary: No node of {{ $job }} knows its continuous backup.
+            action: Read the log and the events of the Deployment {{ $name }}-follower.
+    {{- end }}
 {{- end }}
