@@ -16,6 +16,8 @@ _cartwheel() {
     done
     [[ -z $command && $3 != @(--cacert|--cert|--key) ]] || words=''
     [[ $3 != @(config|plan|sites) ]] || words=$(_cartwheel_choices "$program" "$3")
+    [[ $3 != --until ]] || words=before-flush
+    [[ $3 != --format ]] || words='redis valkey'
     if [[ $command == config && $3 == @(get|set) ]]; then
       words=$(_cartwheel_options "${program%ctl}" | sed -E '/^--(check-config|help|version)$/d;s/^--//')
     fi

@@ -115,9 +115,13 @@ class Installed(WithScratch):
                               ("cartwheelctl top --s", "--seconds"),
                               ("cartwheelctl config ''", "get set"),
                               ("cartwheelctl config set requ", "requirepass"),
+                              ("cartwheelctl restore DIR --until b", "before-flush"),
+                              ("cartwheelctl backup --format ''", "redis valkey"),
                               ("cartwheelctl plan l", "leave"),
                               ("cartwheelctl plan ''", "join leave remove"),
-                              ("cartwheelctl sites ''", "away copies home remove rename")):
+                              ("cartwheelctl sites ''", "away copies home remove rename"),
+                              ("cartwheelctl backup --fol", "--follow"),
+                              ("cartwheelctl export --target-k", "--target-key")):
             self.assertEqual(run("bash", "-c", script, "bash", *shlex.split(f"bin/{line}"),
                                  cwd=self.prefix).strip(), offered)
 
