@@ -45,6 +45,7 @@ set_tests_properties(unit_chaos PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
 file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py
     ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_chart.py
+    ${CMAKE_CURRENT_SOURCE_DIR}/migration/soak_changes.py
     ${CMAKE_CURRENT_SOURCE_DIR}/limits/soak_bounds.py)
   get_filename_component(name ${script} NAME_WE)
   string(REGEX REPLACE "^test" "process" name ${name})
@@ -93,7 +94,8 @@ foreach(name hashes_and_sets introspection key_commands rights sorted_set_comman
     LABELS "process;extended" TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "${environment};REFERENCE_REDIS=7.4")
 endforeach()
-set_tests_properties(soak_bounds soak_chart soak_cuts PROPERTIES LABELS "soak;extended" TIMEOUT 3600)
+set_tests_properties(soak_bounds soak_changes soak_chart soak_cuts PROPERTIES
+  LABELS "soak;extended" TIMEOUT 3600)
 if(TEST process_procedures)
   # The same program plays its whole table. Both run several rings at a time.
   add_test(NAME soak_procedures

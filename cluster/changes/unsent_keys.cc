@@ -83,7 +83,7 @@ void UnsentKeys::TurnTo(uint64_t cut) {
 std::vector<uint32_t> UnsentKeys::Cut(uint64_t cut, std::vector<bool> partitions) {
   CHECK(due_.empty());
   cut_ = cut;
-  latest_at_cut_ = context_->replica.LatestTimeTaken();
+  latest_at_cut_ = context_->clock.last();
   due_.swap(noted_);
   due_bytes_ = std::exchange(noted_bytes_, 0);
   passed_.reset();

@@ -62,6 +62,10 @@ class WithChanges(WithFollowers):
         return server
 
     def assert_equal_keys(self, one, other):
+        for kind, _, value in (*one.values(), *other.values()):
+            # In Redis's form, an entry that XNACK has released has a consumer without a name.
+            for _, summary in value[1] if kind == "stream" else ():
+                summary[3] = [row for row in summary[3] or () if row[0]]
         self.assertEqual(differences(one, other), [])
         self.assertTrue(one)
 

@@ -24,7 +24,7 @@ def bytes_of_steps(folder):
 
 class OneNode(WithChanges):
     def setUp(self):
-        self.node, = self.ring().nodes
+        self.node, = self.ring(replica_timeout=500).nodes
         self.client = self.enterContext(self.node.connect())
         self.folder = self.scratch() / "backup"
         self.client.call("MSET", *range(200))
@@ -50,7 +50,7 @@ class OneNode(WithChanges):
         self.assertIn("kept", self.ctl("restore", self.folder, "--until", "before-flush"))
         self.assert_equal_keys(contents(self.node), before | {
             (0, b"afterwards"): ("string", -1, b"1"), (0, b"2"): ("string", -1, b"newer")})
-        self.assertCountEqual(self.client.call("DYN.GET", "cart")[1:], [long_sibling, b"milk"])
+        self.assertCountEqual(self.client.call("DYN.GET", "cart")[1], [long_sibling, b"milk"])
         self.stop(tool)
         other, = self.ring().nodes
         report = ctl_json("-p", other.port, "restore", self.folder, "--until", "before-flush")

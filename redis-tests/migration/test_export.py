@@ -14,7 +14,8 @@ from source_writes import Writer, contents
 
 class Exports(WithChanges):
     def target(self, *options, program="redis-server"):
-        return self.enterContext(RedisServer(*options, program=program))
+        return self.enterContext(RedisServer("--repl-diskless-sync-delay", "0", *options,
+                                             program=program))
 
     def export(self, node, target, *flags):
         return self.start(node, "export", url_of(target), "--follow", *flags,
@@ -81,7 +82,7 @@ class Exports(WithChanges):
             client.call("DEL", "odd")
         run_ctl("-p", node.port, "export", url_of(target), "--replace", "--verify")
         self.assertEqual(theirs.call("KEYS", "*"), [b"ours"])
-        self.follow(node, target, "--replace")
+        self.follow(node, target, "--yes")
         self.assertIn("an import follows", self.refusal(node, url_of(target), "--replace"))
 
 
