@@ -46,7 +46,8 @@ class OneNode(WithChanges):
         self.await_step(self.node)
         self.client.pipeline([("FLUSHALL",), ("SET", "afterwards", 1), ("SET", 2, "newer")])
         self.await_step(self.node)
-        self.assertRegex(self.ctl("backup", "--list", self.folder), r"covered .*\nflush .* FLUSHALL")
+        self.assertRegex(self.ctl("backup", "--list", self.folder),
+                         r"covered .*\nflush .* FLUSHALL")
         self.assertIn("kept", self.ctl("restore", self.folder, "--until", "before-flush"))
         self.assert_equal_keys(contents(self.node), before | {
             (0, b"afterwards"): ("string", -1, b"1"), (0, b"2"): ("string", -1, b"newer")})
@@ -56,7 +57,8 @@ class OneNode(WithChanges):
         report = ctl_json("-p", other.port, "restore", self.folder, "--until", "before-flush")
         self.assertEqual([report[one] for one in ("libraries", "resolvers", "indexes")], [1, 1, 1])
         self.assertEqual(stat.S_IMODE(self.folder.stat().st_mode), 0o700)
-        self.assertEqual({stat.S_IMODE(one.stat().st_mode) for one in self.folder.iterdir()}, {0o600})
+        self.assertEqual({stat.S_IMODE(one.stat().st_mode) for one in self.folder.iterdir()},
+                         {0o600})
 
     def test_it_gives_the_keys_of_a_moment(self):
         tool = self.back_up(self.node, self.folder)
@@ -65,11 +67,12 @@ class OneNode(WithChanges):
         self.client.call("SET", "order:1", "paid")
         self.stop(tool)
         zone = datetime.timezone(datetime.timedelta(hours=2))
-        for db, until in enumerate((moment, datetime.datetime.fromtimestamp(moment, zone).isoformat()), 3):
+        written = datetime.datetime.fromtimestamp(moment, zone).isoformat()
+        for db, until in (3, moment), (4, written):
             self.ctl("restore", self.folder, "--until", until, "--match", "order:*", "--db", 0,
                      "--into-db", db)
-            self.assertEqual(self.client.pipeline([("SELECT", db), ("KEYS", "*"), ("GET", "order:1")]),
-                             ["OK", [b"order:1"], b"new"])
+            found = self.client.pipeline([("SELECT", db), ("KEYS", "*"), ("GET", "order:1")])
+            self.assertEqual(found, ["OK", [b"order:1"], b"new"])
         for until, why in (("10m", "it begins at"), (int(time.time()) + 60, "it ends at"),
                            ("yesterday", "is no time"), ("2030-01-31T14:05:00", "its zone"),
                            ("before-flush", "has no flush")):
@@ -93,7 +96,8 @@ class OneNode(WithChanges):
         self.stop(tool)
         self.assertNotIn("snapshot", tool.said())
         self.assertLess(bytes_of_steps(self.folder), 3000)
-        self.assertIn("has no step between", self.ctl("restore", self.folder, "--until", gap, status=1))
+        self.assertIn("has no step between",
+                      self.ctl("restore", self.folder, "--until", gap, status=1))
         self.assert_equal_keys(contents(self.node), self.restored(self.node, self.folder))
 
     def test_damage_hides_only_what_follows_it(self):
