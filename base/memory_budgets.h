@@ -231,7 +231,7 @@ class MemoryBudgets {
   // Relayed messages that wait for an earlier one.
   uint64_t EarlyRelays() const { return 4 * RelayCopies(); }
   // The changed keys that a follower has yet to get. Past this, its next step scans.
-  uint64_t UnsentKeys() const { return OfTraffic(16, 2 * kMiB, 64 * kMiB); }
+  uint64_t UnsentKeys() const { return OfTraffic(8, 8 * kMiB, 64 * kMiB); }
   // The batches of a strict database that wait for a large record.
   uint64_t QueuedBatches() const { return OfTraffic(4, 32 * kMiB, 128 * kMiB); }
 

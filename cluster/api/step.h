@@ -32,7 +32,7 @@ struct StepAnswer {
   std::string bytes = {};  // of an RDB file
   // Only the last answer has one of these two.
   std::string place = {};
-  std::string why_lost = {};  // the stream cannot go on, so the follower needs a new snapshot
+  std::string why_lost = {};  // the follower needs a new snapshot; the file has only flushes
   int64_t time_ms = 0;        // of the new place
 };
 

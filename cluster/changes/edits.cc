@@ -17,7 +17,7 @@ namespace {
 // The edits are in memory together, and cost their reader more than an entry of the same size.
 constexpr size_t kMostEditedBytes = 8 << 20;
 constexpr size_t kEditBytes = 48;  // beside its name and value
-// A Redis that follows must not end the old version before the edits extend its life.
+// A Redis that follows must not end the old version before the edits arrive.
 constexpr int64_t kLeastLifeMs = 60'000;
 
 // Removals come last, so that the key keeps its expiry.
@@ -133,9 +133,7 @@ bool AddChunkEdits(std::string_view key, const Object& old, const Object& next,
 bool AreComparable(const Object& old, const Object& next, const View& view) {
   if (!old.elements || !next.elements || TypeOf(old, view) != TypeOf(next, view)) return false;
   const int64_t old_end_ms = KeyExpiryOf(old);
-  if (old_end_ms != 0 && old_end_ms != KeyExpiryOf(next) &&
-      old_end_ms < view.true_ms() + kLeastLifeMs)
-    return false;
+  if (old_end_ms != 0 && old_end_ms < view.true_ms() + kLeastLifeMs) return false;
   if (TypeOf(next, view) == KeyType::kString) return IsChunked(old) && IsChunked(next);
   return SurelyAllLive(view, *old.elements) && SurelyAllLive(view, *next.elements);
 }
@@ -182,7 +180,7 @@ std::optional<Edits> FindEdits(std::string_view key, Object* old, Object* next, 
   }
   if (const int64_t end_ms = KeyExpiryOf(*next); end_ms != 0) {
     edits.push_back({"PEXPIREAT", std::string(key), std::to_string(end_ms)});
-  } else {
+  } else if (KeyExpiryOf(*old) != 0) {
     edits.push_back({"PERSIST", std::string(key)});
   }
   return edits;

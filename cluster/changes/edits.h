@@ -15,7 +15,7 @@ namespace cartwheel {
 
 using Edits = std::vector<std::vector<std::string>>;
 
-// The last command sets the key's expiry, or removes it. Returns nothing if the key should go
+// If the key has an expiry, the last command sets it. Returns nothing if the key should go
 // whole. The objects are copies with united siblings, and `next` is live.
 std::optional<Edits> FindEdits(std::string_view key, Object* old, Object* next, const View& view,
                                SpendWork spend);

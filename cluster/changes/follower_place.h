@@ -28,6 +28,9 @@ struct FollowerPlace {
   int64_t settled_ms = 0;                            // it has all versions from before this time
   std::map<uint32_t, uint64_t> flushed_before = {};  // the flushes that it has
 
+  // Added to a database's number in that map, for a FLUSHDB while it is strict.
+  static constexpr uint32_t kOfStrict = uint32_t{1} << 30;
+
   // Its snapshot has no single moment, and may be later than this place.
   bool is_first() const { return time_ms == begun_ms; }
   // It may lack the deletions from this time on.

@@ -107,6 +107,7 @@ Result<StepReader::Steps::iterator> StepReader::Begin(const NodeStep& step,
   one.request.wants_whole = place.is_first();
   one.place = place;
   one.parts = *std::move(parts);
+  one.asked_ms = step.now.wall_ms;
   one.ready_by_us = step.now.mono_us + 3000 * context_->options.node_timeout_ms;
   one.answer.bytes = one.framing.Begin(VersionText(context_->options.release), step.now.wall_ms);
   one.answer.bytes.replace(0, kFirstSignature.size(), SignatureOf(one.request));
@@ -169,8 +170,20 @@ void StepReader::WriteState(Step* one) const {
     out.WriteNote(kRdbRenewedAux, kRdbResolverAux);
     bytes += out.TakeBytes() + resolvers;
   }
-  one->framing.Add(bytes);
-  one->answer.bytes += bytes;
+  one->Add(bytes);
+}
+
+void StepReader::WriteWipes(std::string_view wipes, Step* one) const {
+  EntryWriter out(&context_->options.programs, RdbFamily::kRedis);
+  for (Reader in(wipes); in.ok() && !in.done();) {
+    const auto db = static_cast<uint32_t>(in.Varint() % kSelectableDatabases);
+    const uint64_t time = in.Varint();
+    if (time == 0) continue;
+    uint64_t& known = one->place.flushed_before[FollowerPlace::kOfStrict + db];
+    if (std::exchange(known, time) != time && one->request.after != 0)
+      out.WriteCommand(db, {"FLUSHDB"});
+  }
+  one->Add(out.TakeBytes());
 }
 
 // The nodes give their bytes in turn. A slow client must not prolong the pause of transactions.
@@ -208,6 +221,7 @@ void StepReader::GoOn(const NodeStep& step, Steps::iterator at) {
   one.client_us = now_us;
   one.answer.step = at->first;
   const bool is_whole = !one.answer.place.empty();
+  if (is_over) one.answer.bytes += one.framing.End(SignatureOf(one.request));
   if (one.failure) {
     step.effects->answers.push_back({client, 0, *one.failure});
   } else {
@@ -223,8 +237,19 @@ void StepReader::GoOn(const NodeStep& step, Steps::iterator at) {
 void StepReader::Ask(const NodeStep& step, Step* one, Part* part) {
   if (part->is_asked || !context_->liveness.IsAlive(part->node))
     return Fail(part->node, "it does not answer", one);
-  if (one->request.phase == StepPhase::kReady && step.now.mono_us >= one->ready_by_us)
-    return Fail(part->node, "it is still catching up", one);
+  const bool is_readying = one->request.phase == StepPhase::kReady;
+  const bool awaits_sites = is_readying && one->request.is_sure && part->number == 0 &&
+                            step.now.wall_ms - behind_ms_(step.now) < one->asked_ms;
+  if (is_readying && step.now.mono_us >= one->ready_by_us) {
+    return Fail(part->node,
+                awaits_sites ? "another site may have writes that this one lacks"
+                             : "it is still catching up",
+                one);
+  }
+  if (awaits_sites) {
+    part->due_us = step.now.mono_us + kReadyPauseUs;
+    return;
+  }
   StepRequest request = one->request;
   request.number = ++part->number;
   if (request.phase == StepPhase::kReady) request.partitions = part->partitions;
@@ -254,10 +279,7 @@ void StepReader::Take(const Now& now, const StepResponse& response, Step* one, P
   const StepPhase phase = one->request.phase;
   part->is_asked = false;
   if (response.status == StepStatus::kRefused) return Fail(part->node, response.bytes, one);
-  if (phase == StepPhase::kRead) {
-    one->framing.Add(response.bytes);
-    one->answer.bytes += response.bytes;
-  }
+  if (phase == StepPhase::kRead) one->Add(response.bytes);
   // A round trip lets the peer's clients in, too.
   const bool needs_pause = response.bytes.empty() || part->node == context_->self();
   part->due_us = now.mono_us + (phase == StepPhase::kReady ? kReadyPauseUs
@@ -267,6 +289,7 @@ void StepReader::Take(const Now& now, const StepResponse& response, Step* one, P
   if (phase == StepPhase::kCut && part->is_done) {
     if (response.is_behind && one->request.is_sure)
       return Fail(part->node, "it may lack writes, because replicas are behind, down or full", one);
+    WriteWipes(response.bytes, one);
     one->scans = one->scans || response.scans;
     one->keeps_deletions = one->keeps_deletions || response.keeps_deletions;
     one->lacks_deletions = one->lacks_deletions || response.lacks_deletions;
@@ -279,7 +302,6 @@ void StepReader::EndPhase(const Now& now, Step* one) const {
   StepRequest& request = one->request;
   FollowerPlace& place = one->place;
   if (request.phase == StepPhase::kRead) {
-    one->answer.bytes += one->framing.End(SignatureOf(request));
     one->answer.place = TextOfPlace(place);
     one->answer.time_ms = place.time_ms;
     return;
@@ -295,7 +317,8 @@ void StepReader::EndPhase(const Now& now, Step* one) const {
     }
     if (one->lacks_deletions || (one->scans && !one->keeps_deletions)) {
       one->answer.why_lost = context_->replica.is_cache()
-                                 ? "a cache does not know which keys it has dropped meanwhile"
+                                 ? "a node has come or gone, or too many keys have changed in one "
+                                   "step, and a cache has no other record of them"
                                  : "the ring no longer knows all deletions since the last step";
     }
   }

@@ -46,6 +46,7 @@ class StepReader {
     StepRequest request;  // without the fields of a part
     FollowerPlace place;  // behind this step
     std::vector<Part> parts;
+    int64_t asked_ms = 0;
     int64_t ready_by_us = 0;
     int64_t settled_ms = INT64_MAX;
     bool scans = false;
@@ -59,6 +60,10 @@ class StepReader {
     uint64_t after = 0;  // the storage sequence that it waits for
     std::optional<Status> failure;
 
+    void Add(std::string_view bytes) {
+      framing.Add(bytes);
+      answer.bytes += bytes;
+    }
     bool is_over() const { return failure || !answer.place.empty() || !answer.why_lost.empty(); }
   };
   using Steps = std::map<uint64_t, Step>;  // by cut
@@ -69,6 +74,8 @@ class StepReader {
   Result<std::vector<Part>> ChooseParts() const;
   // Writes what the cluster state has for the follower, and notes it in the step's place.
   void WriteState(Step* one) const;
+  // The same for the flushes in an answer to kCut.
+  void WriteWipes(std::string_view wipes, Step* one) const;
   // Asks and answers as far as the time allows. It may erase the step.
   void GoOn(const NodeStep& step, Steps::iterator at);
   bool MayAsk(const Step& one, const Part& part) const;

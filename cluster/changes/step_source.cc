@@ -127,7 +127,7 @@ Result<bool> StepSource::Serve(const NodeStep& step, const StepRequest& request,
     return Error(ErrorCode::kBusy, "nodes keep coming and going");
   Result<bool> is_ready = cuts ? feed->pause.MayCut(*gate, now_us) : CatchUp(step, feed);
   if (is_ready.value_or(false)) is_ready = AwaitStrict(step, &attempt);
-  if (cuts && is_ready.value_or(false)) Cut(step.now, request, feed, response);
+  if (cuts && is_ready.value_or(false)) Cut(step, request, feed, response);
   return is_ready;
 }
 
@@ -166,6 +166,18 @@ std::vector<uint32_t> StepSource::StrictPartitions() const {
   return partitions;
 }
 
+std::string StepSource::WipesIn(const NodeStep& step, const std::vector<bool>& partitions) {
+  std::string bytes;
+  for (const uint32_t db : StrictDatabasesOf(*context_->state)) {
+    if (!partitions[context_->ring->PartitionOf(context_->SlotOf({db, {}}))]) continue;
+    strict::Database* const database = strict_->Wake(step, db);
+    if (database == nullptr) continue;
+    PutVarint(&bytes, db);
+    PutVarint(&bytes, database->copy()->ledger().progress.wiped);
+  }
+  return bytes;
+}
+
 Result<bool> StepSource::AwaitStrict(const NodeStep& step, Attempt* attempt) {
   if (!attempt->gates) {
     attempt->gates.emplace();
@@ -182,7 +194,7 @@ Result<bool> StepSource::AwaitStrict(const NodeStep& step, Attempt* attempt) {
   return true;
 }
 
-void StepSource::Cut(const Now& now, const StepRequest& request, Feed* feed,
+void StepSource::Cut(const NodeStep& step, const StepRequest& request, Feed* feed,
                      StepResponse* response) {
   Attempt& attempt = feed->attempt;
   UnsentKeys& changed = feed->changed;
@@ -190,11 +202,13 @@ void StepSource::Cut(const Now& now, const StepRequest& request, Feed* feed,
   if (request.flushed != 0 && request.flushed <= changed.latest_given()) {
     changed.TurnTo(0);
   }
+  bytes_ = WipesIn(step, attempt.partitions);
+  if (std::exchange(feed->wipes, bytes_) != bytes_) changed.DropVersions();
   std::vector<uint32_t> scanned = changed.Cut(request.cut, attempt.partitions);
   if (request.after == 0) scanned.clear();
   attempt.placement = context_->placement();
   attempt.flushed_before = context_->state->flushed_before;
-  attempt.dump = std::make_unique<StepDump>(context_, &changed, scanned, request, now);
+  attempt.dump = std::make_unique<StepDump>(context_, &changed, scanned, request, step.now);
   response->scans = !scanned.empty();
   response->keeps_deletions = context_->followers.Keeps(request.deletions_ms);
   // A strict database's home drops its tombstones without a poll, and a cache evicts them.
@@ -204,7 +218,7 @@ void StepSource::Cut(const Now& now, const StepRequest& request, Feed* feed,
           ? response->scans
           : !response->keeps_deletions && std::ranges::any_of(StrictPartitions(), is_scanned);
   response->is_behind = attempt.is_behind;
-  response->settled_ms = SettledMs(attempt.partitions, now);
+  response->settled_ms = SettledMs(attempt.partitions, step.now);
 }
 
 // A version gets its time a little before a node stores it, and by another node's clock.

@@ -63,6 +63,7 @@ class StepSource final : public WriteWatcher {
     bool is_idle = false;
     std::optional<Comparisons> comparisons;
     TransactionPause pause;
+    std::string wipes;  // at the last cut
     Attempt attempt;
   };
 
@@ -79,8 +80,10 @@ class StepSource final : public WriteWatcher {
   Result<bool> CatchUp(const NodeStep& step, Feed* feed);
   Result<bool> AwaitStrict(const NodeStep& step, Attempt* attempt);
   Result<bool> Read(const NodeStep& step, Attempt* attempt);
-  void Cut(const Now& now, const StepRequest& request, Feed* feed, StepResponse* response);
+  void Cut(const NodeStep& step, const StepRequest& request, Feed* feed, StepResponse* response);
   std::vector<uint32_t> StrictPartitions() const;
+  // As in StepResponse::bytes.
+  std::string WipesIn(const NodeStep& step, const std::vector<bool>& partitions);
   int64_t SettledMs(const std::vector<bool>& partitions, const Now& now) const;
 
   NodeContext* const context_;

@@ -60,7 +60,9 @@ struct StepResponse {
   bool is_behind = false;        // it may lack acknowledged writes
   int64_t settled_ms = 0;        // it has its partitions' versions from before this time
 
-  std::string_view bytes = {};  // entries of an RDB file, or the reason of a refusal
+  // Entries of an RDB file, or the reason of a refusal. For kCut, { db:varint time:varint }: the
+  // last FLUSHDB of each strict database that the node gives.
+  std::string_view bytes = {};
 };
 
 }  // namespace cartwheel

@@ -7,6 +7,7 @@ namespace cartwheel::strict {
 namespace {
 
 constexpr uint8_t kMayLagBit = 0x80;
+constexpr uint8_t kWipedBit = 0x40;
 
 }  // namespace
 
@@ -18,7 +19,9 @@ LaneMarks& Progress::LaneOf(NodeId node) {
 void Progress::Encode(Writer* out) const {
   out->Varint(static_cast<uint64_t>(time_ms));
   out->Varint(flushed);
-  out->Byte(static_cast<uint8_t>(chore) | (may_lag ? kMayLagBit : 0));
+  out->Byte(static_cast<uint8_t>(chore) | (may_lag ? kMayLagBit : 0) |
+            (wiped != 0 ? kWipedBit : 0));
+  if (wiped != 0) out->Varint(wiped);
   out->Varint(lanes.size());
   for (const auto& [node, marks] : lanes) {
     out->Fixed64(node);
@@ -35,9 +38,11 @@ void Progress::Decode(Reader* in) {
   time_ms = static_cast<int64_t>(time);
   flushed = in->Varint();
   const uint8_t bits = in->Byte();
-  chore = static_cast<Chore>(bits & ~kMayLagBit);
+  chore = static_cast<Chore>(bits & ~(kMayLagBit | kWipedBit));
+  wiped = (bits & kWipedBit) != 0 ? in->Varint() : 0;
   may_lag = (bits & kMayLagBit) != 0;
-  if (chore > Chore::kWipe || time > kLatestMs || flushed >> 16 > kLatestMs) in->Fail();
+  if (chore > Chore::kWipe || time > kLatestMs || std::max(flushed, wiped) >> 16 > kLatestMs)
+    in->Fail();
   lanes.clear();
   for (uint64_t count = in->Varint(); count > 0 && in->ok(); --count) {
     const NodeId node = in->Fixed64();

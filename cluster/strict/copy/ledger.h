@@ -1,11 +1,11 @@
 // Ledger: all that the replicas of a strict database hold alike, apart from its keys. Plain data.
 //
 //   batch    := progress receipts writes           writes: cluster/strict/copy/writes.h
-//   progress := time_ms:varint flushed:varint chore:byte
+//   progress := time_ms:varint flushed:varint chore:byte [wiped:varint]
 //               count { node:fixed64 run:fixed64 call:varint receipt:varint settled:varint }
 //   receipts := count { node:fixed64 run:fixed64 number:varint replies:bytes put_backs:bytes }
 //
-// The highest bit of `chore` is `may_lag`.
+// The highest bit of `chore` is `may_lag`. From level 5 on, the next says that `wiped` follows.
 #pragma once
 
 #include <string>
@@ -33,6 +33,8 @@ struct Progress {
   // The time may be behind the true one. So the next home goes on from it, and does not leap to the
   // ring's time.
   bool may_lag = false;
+  // The hybrid time of the last FLUSHDB, which leaves no other trace for a follower. 0: none.
+  uint64_t wiped = 0;
 
   // Adds the lane if it is new.
   LaneMarks& LaneOf(NodeId node);

@@ -179,6 +179,9 @@ bool Service::Run(LaneReceiver* receiver, const LaneCall& call) {
         return RefuseDamaged(receiver);
       return ReplyText(receiver, {});
     case CallKind::kFlush:
+      if (NodeContext* const context = group_->context();
+          Has(context->state->level, Feature::kChanges))
+        progress_->wiped = context->clock.TickAbove(progress_->wiped, executor_.step().now.wall_ms);
       chores_.Wipe(progress_);
       group_->common()->has_wiped = true;
       receiver->NoteWrite();

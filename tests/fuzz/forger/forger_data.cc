@@ -285,12 +285,12 @@ void Forger::Fill(UsersHeard* m) {
 void Forger::Fill(StepRequest* m) {
   const auto time = [this] { return static_cast<int64_t>(Number() >> 4); };
   *m = {Small(2U), Small(3U), Small(9U), Epoch(), static_cast<StepPhase>(Small(7U)),
-        Small(3U), time(),   time(),   time(),  Number(),
-        Flag(),   Flag(),   Flag(),   "name",  Bytes()};
+        Small(3U), time(),    time(),    time(),  Number(),
+        Flag(),    Flag(),    Flag(),    "name",  Bytes()};
 }
 void Forger::Fill(StepResponse* m) {
-  *m = {Request(), Small(9U), static_cast<StepStatus>(Small(2U)),   Flag(), Flag(),
-        Flag(),    Flag(),   static_cast<int64_t>(Number() >> 4), Bytes()};
+  *m = {Request(), Small(9U), static_cast<StepStatus>(Small(2U)),  Flag(), Flag(),
+        Flag(),    Flag(),    static_cast<int64_t>(Number() >> 4), Bytes()};
 }
 void Forger::Fill(BackupRequest* m) {
   *m = {Request(),

@@ -36,7 +36,7 @@ void RunFollowedCommand(std::string_view text, FollowedKeys* keys) {
   } else if (name == "SREM") {
     EXPECT_EQ(keys->at(key).erase(std::string(in.Bytes())), 1U);
   } else {
-    EXPECT_EQ(name, "PERSIST");
+    ADD_FAILURE() << name;
   }
 }
 
@@ -279,6 +279,22 @@ TEST(StreamOfChanges, NeedsANewSnapshotIfItsOnlyNodeHasLostWrites) {
   followed.ring.world.Start(0);
   followed.ring.Run(3000);
   EXPECT_NE(followed.Read().value().why_lost, "");
+}
+
+TEST(StreamOfChanges, HasTheFlushOfAStrictDatabaseWhoseHomeHasDied) {
+  WorldOptions options = FollowedRing::Options(3);
+  options.strict = {1, 1};
+  for (const int victim : {0, 1, 2}) {
+    FollowedRing followed(options);
+    followed.asked = (victim + 1) % 3;
+    followed.Run(1, {"set", "old", "value"});
+    followed.Begin();
+    followed.ring.Ask(followed.asked, {0, FlushOperation{1}});
+    followed.Run(1, {"set", "new", "value"});
+    followed.ring.world.Crash(victim, Loss::kNothing);
+    followed.Step();
+    EXPECT_EQ(followed.keys, (FollowedKeys{{{1, "new"}, {"value"}}}));
+  }
 }
 
 TEST(StreamOfChanges, HasNoPartOfAFlushBeforeTheFlush) {

@@ -64,6 +64,14 @@ TEST(FormatOfStrictBodies, ALedgerSaysThatItsTimeMayLag) {
     strict::Ledger read;
     return read.Decode(&in) && read.progress.may_lag && read.progress.chore == strict::Chore::kWipe;
   });
+  ledger.progress.wiped = kTime + 1;
+  written.clear();
+  ledger.Encode(&written);
+  Samples(5, "strict_flush").Check("ledger", written, [](const std::string& frozen) {
+    Reader in(frozen);
+    strict::Ledger read;
+    return read.Decode(&in) && read.progress.wiped == kTime + 1;
+  });
 }
 
 TEST(FormatOfStrictBodies, StaysAsFrozen) {

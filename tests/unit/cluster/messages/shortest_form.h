@@ -20,7 +20,7 @@ std::variant<Messages...> WithoutRelease(std::variant<Messages...> message) {
         if constexpr (requires { m.has_strict; }) m.has_strict = false;
         if constexpr (requires { m.lean; }) m.lean = false;
         if constexpr (requires { m.terms; }) m.terms = {};
-        if constexpr (requires { m.is_behind && m.is_full; }) m.is_behind = m.is_full = false;
+        if constexpr (requires { m.is_behind&& m.is_full; }) m.is_behind = m.is_full = false;
         if constexpr (requires { m.pauses; }) m.pauses = 0;
         if constexpr (requires { m.has_sums; }) m.has_sums = false;
         if constexpr (requires { m.is_plain; }) m.is_plain = false;
