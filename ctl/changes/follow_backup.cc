@@ -116,8 +116,8 @@ class FolderFollower {
     if (!step->why_lost.empty()) {
       WarnOfSnapshot(step->why_lost);
       steps_->Leave(open_->last.place);
-      open_.reset();
-      return {};
+      const Open closed = *std::exchange(open_, std::nullopt);
+      return closed.writer->Append(step->rdb->Bytes(), closed.last, true);
     }
     if (auto appended = Append(*step, &*open_); !appended) return appended;
     steps_->SayStored(step->place);

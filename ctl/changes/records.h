@@ -27,6 +27,10 @@ struct AofRecord {
 // The words of the command that writes a whole key: RESTORE key expiry dump REPLACE ABSTTL.
 enum RestoreWord : uint8_t { kRestoredKey = 1, kRestoredExpiry = 2, kRestoredDump = 3 };
 
+// A note of a flush that no step has, because the stream could not go on. Its text is the database,
+// or "all".
+inline constexpr std::string_view kLostFlushNote = "cartwheel-flush";
+
 using OnRecord = std::function<Result<void>(AofRecord* record)>;
 
 // It holds one whole value in memory at a time. An error of `visit` ends it.

@@ -58,9 +58,9 @@ class Outcome {
       renewed_[std::string(kLibraries)] = number;
     } else if (const std::optional<DbKey> key = KeyOf(record); key && IsWhole(record)) {
       keys_[*key] = {number, std::nullopt};
-    } else if (key && SetsExpiry(record)) {
+    } else if (key) {
       keys_[*key].edited_end_ms =
-          record.Is("PERSIST") ? 0 : ParseInteger(record.words.back()).value_or(0);
+          record.Is("PEXPIREAT") ? ParseInteger(record.words.back()).value_or(0) : 0;
     }
   }
 
@@ -204,21 +204,24 @@ class Restoring {
     if (entry->kind != RdbEntry::Kind::kKey) return;
     const Outcome::Key* const key = outcome_.Find({entry->db, entry->name});
     if (key == nullptr || !key->edited_end_ms) return;
-    const int64_t end_ms = *key->edited_end_ms;
-    entry->expires_at_ms = end_ms != 0 && end_ms <= start_ms_ ? end_ms : kUneditedMs;
+    entry->expires_at_ms = HasExpired(*key) ? *key->edited_end_ms : kUneditedMs;
   }
 
-  Result<bool> IsUnedited(const DbKey& key) const {
+  bool HasExpired(const Outcome::Key& key) const {
+    return key.edited_end_ms > 0 && key.edited_end_ms <= start_ms_;
+  }
+
+  Result<int64_t> ExpiryOf(const DbKey& key) const {
     return job_.ring->Call(job_.choice.Target(key.db), {"PEXPIRETIME", key.name})
-        .transform([](const Reply& reply) { return reply.integer == kUneditedMs; });
+        .transform([](const Reply& reply) { return reply.integer; });
   }
 
   // Nobody knows how many edits an earlier restore has run on such a key.
   Result<void> DropUnedited() const {
     for (const DbKey& key : edited_) {
-      const Result<bool> is_unedited = IsUnedited(key);
-      if (!is_unedited) return std::unexpected(is_unedited.error());
-      if (!*is_unedited) continue;
+      const Result<int64_t> end_ms = ExpiryOf(key);
+      if (!end_ms) return std::unexpected(end_ms.error());
+      if (*end_ms != kUneditedMs) continue;
       if (auto dropped = job_.ring->Call(job_.choice.Target(key.db), {"DEL", key.name}); !dropped)
         return std::unexpected(dropped.error());
     }
@@ -227,12 +230,15 @@ class Restoring {
 
   Result<void> RunEdits() {
     constexpr size_t kSentTogether = 1000;
-    // The other keys have stayed as they were, or have expired.
+    constexpr int64_t kMissing = -2;
+    // The other keys have stayed as they were. A hash is missing if all its old fields have
+    // expired.
     std::set<DbKey> loaded;
     for (const DbKey& key : edited_) {
-      const Result<bool> is_unedited = IsUnedited(key);
-      if (!is_unedited) return std::unexpected(is_unedited.error());
-      if (*is_unedited) loaded.insert(key);
+      const Result<int64_t> end_ms = ExpiryOf(key);
+      if (!end_ms) return std::unexpected(end_ms.error());
+      if (*end_ms == kUneditedMs || (*end_ms == kMissing && !HasExpired(*outcome_.Find(key))))
+        loaded.insert(key);
     }
     if (loaded.empty()) return {};
     const auto edit = [&](uint64_t number, AofRecord* record) -> Result<void> {

@@ -73,7 +73,7 @@ Result<void> StepWriter::Write(std::string_view bytes, uint64_t* offset) const {
   return {};
 }
 
-Result<void> StepWriter::Append(RdbSource rdb, const StepEnd& end) {
+Result<void> StepWriter::Append(RdbSource rdb, const StepEnd& end, bool is_lost) {
   constexpr size_t kWrittenTogether = 1 << 20;
   uint64_t offset = size_;
   uint64_t sum = 0;
@@ -82,6 +82,12 @@ Result<void> StepWriter::Append(RdbSource rdb, const StepEnd& end) {
   std::optional<uint32_t> db;
   const auto add = [&](const std::vector<std::string>& words) { AppendCommand(words, &bytes); };
   Result<void> done = ForEachRecordOf(std::move(rdb), [&](AofRecord* record) -> Result<void> {
+    if (is_lost && !record->is_flush()) return {};
+    if (is_lost)
+      *record = {true,
+                 0,
+                 {std::string(kLostFlushNote),
+                  record->Is("FLUSHDB") ? std::to_string(record->db) : "all"}};
     if (!std::exchange(has_begun, true)) {
       bytes += fmt::format("#TS:{}\r\n", (end.time_ms + 999) / 1000);
       add({"MULTI"});

@@ -36,8 +36,9 @@ class StepWriter {
   StepWriter& operator=(const StepWriter&) = delete;
   ~StepWriter();
 
-  // Appends the step, and syncs the file. After an error, the file is as it was before.
-  Result<void> Append(RdbSource rdb, const StepEnd& end);
+  // Appends the step, and syncs the file. After an error, the file is as it was before. Of a step
+  // that `is_lost`, it writes only notes of the flushes.
+  Result<void> Append(RdbSource rdb, const StepEnd& end, bool is_lost = false);
   uint64_t size() const { return size_; }
 
  private:

@@ -10,7 +10,7 @@
 namespace cartwheel::ctl {
 namespace {
 
-constexpr int64_t kStepIntervalMs = 1000;
+constexpr int64_t kShortestStepMs = 125;
 constexpr int64_t kStepRetryMs = 50;
 // A step fails whenever a node comes or goes, so the first failures are no news.
 constexpr int64_t kQuietFailingMs = 5000;
@@ -38,7 +38,7 @@ Result<Step> Steps::TryOnce(const std::string& place, bool is_sure) {
   Command command = {"DYN.BACKUP", "STEP", name_, place};
   if (family_ == RdbFamily::kValkey) command.emplace_back("VALKEY");
   if (is_sure) command.emplace_back("SURE");
-  due_ms_ = SteadyMs() + kStepIntervalMs;
+  due_ms_ = SteadyMs() + interval_ms_;
   for (;;) {
     SendCommand(command, *node);
     const Result<Reply> reply = (*node)->Receive();
@@ -62,8 +62,13 @@ Result<Step> Steps::TryOnce(const std::string& place, bool is_sure) {
 Result<Step> Steps::Take(const std::string& place, bool is_sure) {
   for (const int64_t start_ms = SteadyMs();;) {
     Result<Step> step = TryOnce(place, is_sure);
-    if (step) ring_->NoteServed();
-    if (step) return step;
+    if (step) {
+      ring_->NoteServed();
+      // A cache has room for only so many changed keys in a step.
+      if (!step->why_lost.empty() && ring_->evicts())
+        interval_ms_ = std::max(interval_ms_ / 2, kShortestStepMs);
+      return step;
+    }
     const Status& why = step.error();
     if (why.code != ErrorCode::kBusy && why.code != ErrorCode::kIo) return step;
     if (StopRequested() && !is_sure) return Interrupted();

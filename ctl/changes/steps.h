@@ -19,7 +19,7 @@ struct Step {
   std::unique_ptr<ScratchFile> rdb = {};
   std::string place = {};  // behind the step
   int64_t time_ms = 0;
-  std::string why_lost = {};  // if not empty, there is no step, and the stream cannot go on
+  std::string why_lost = {};  // if not empty, the stream cannot go on, and `rdb` has only flushes
 };
 
 class Steps {
@@ -34,7 +34,7 @@ class Steps {
   // The step behind the place. Without one, a stream begins, whose first step needs a snapshot. A
   // stop signal ends the tries, unless the step must be sure to have all acknowledged writes.
   Result<Step> Take(const std::string& place, bool is_sure = false);
-  // Whether a second has passed since the last step began.
+  // Whether the next step should begin.
   bool IsDue() const;
   // Returns false after a stop signal.
   bool AwaitDue() const;
@@ -61,6 +61,7 @@ class Steps {
   const RdbFamily family_;
   const std::string spool_directory_;
   Console* const console_;
+  int64_t interval_ms_ = 1000;
   int64_t due_ms_ = 0;
   int64_t say_ms_ = 0;
 };

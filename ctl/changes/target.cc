@@ -43,7 +43,7 @@ Result<Target> Target::Open(const Endpoint& endpoint) {
   if (InfoField(info->text, "loading") == "1")
     return Error(ErrorCode::kIo, endpoint.Name() + " is loading");
   if (!InfoField(info->text, "valkey_version").empty()) target.family_ = RdbFamily::kValkey;
-  target.has_keys_ = !KeysByDatabase(info->text).empty();
+  if (auto counted = target.CountKeys(); !counted) return std::unexpected(counted.error());
   // Hosted servers refuse CONFIG, and some have only one database.
   const Reply options = target.server_->Call({"CONFIG", "GET", "databases"}).value_or(Reply());
   const int64_t last_db = ParseInteger(ValueOf(options, "databases").text).value_or(16) - 1;
@@ -53,6 +53,13 @@ Result<Target> Target::Open(const Endpoint& endpoint) {
   if (!place) return std::unexpected(place.error());
   if (place->type != Reply::Type::kNull) target.place_ = place->text;
   return target;
+}
+
+Result<void> Target::CountKeys() {
+  return server_->Call({"INFO", "keyspace"}).transform([this](const Reply& info) {
+    keys_ = 0;
+    for (const auto& [db, count] : KeysByDatabase(info.text)) keys_ += count;
+  });
 }
 
 std::unexpected<Status> Target::Refusal(const std::string& subject,
@@ -133,12 +140,9 @@ Result<void> Target::WriteSnapshot(const RdbSource& rdb, const std::function<voi
     return record->is_note ? Result<void>() : Send(record->db, record->words);
   };
   return CheckFit(rdb, on_key)
-      .and_then([this] { return has_keys_ ? Send(last_db_, {"FLUSHALL"}) : Result<void>(); })
+      .and_then([this] { return keys_ != 0 ? Send(last_db_, {"FLUSHALL"}) : Result<void>(); })
       .and_then([this] { return SetPlace(""); })
-      .and_then([&] {
-        has_keys_ = true;
-        return ForEachRecordOf(rdb, write);
-      })
+      .and_then([&] { return ForEachRecordOf(rdb, write); })
       .and_then([this] { return Collect(); })
       .transform([](const Reply&) {});
 }

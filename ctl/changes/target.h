@@ -25,7 +25,9 @@ class Target {
   static Result<Target> Open(const Endpoint& endpoint);
 
   RdbFamily family() const { return family_; }
-  bool has_keys() const { return has_keys_; }
+  // As of Open or CountKeys.
+  uint64_t keys() const { return keys_; }
+  Result<void> CountKeys();
   // Nothing if no export has left a place. It is empty while the snapshot is unfinished.
   const std::optional<std::string>& place() const { return place_; }
 
@@ -46,7 +48,7 @@ class Target {
 
   std::unique_ptr<Connection> server_;
   RdbFamily family_ = RdbFamily::kRedis;
-  bool has_keys_ = false;
+  uint64_t keys_ = 0;
   uint32_t last_db_ = 0;
   std::optional<std::string> place_;
   std::optional<uint32_t> db_;       // of the connection

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/decimal.h"
 #include "ctl/changes/times.h"
 #include "ctl/frame/stop.h"
 
@@ -19,7 +20,6 @@ constexpr int64_t kMostStepAgeMs = 1900;
 struct Flush {
   std::optional<uint32_t> db;  // nothing: all
   int64_t before_ms = 0;       // the time of the step before it
-  int64_t by_ms = 0;           // and of its own
 };
 
 struct Covered {
@@ -43,6 +43,10 @@ Result<Timeline> ReadTimeline(const Folder& folder, const Generation& generation
     has_changes = true;
     if (record->is_flush())
       flushes.push_back({record->Is("FLUSHDB") ? std::optional(record->db) : std::nullopt});
+    if (record->Is(kLostFlushNote))
+      flushes.push_back({ParseUnsigned(record->words[1]).transform([](uint64_t db) {
+        return static_cast<uint32_t>(db);
+      })});
     if (StopRequested()) return Interrupted();
     return {};
   };
@@ -53,7 +57,7 @@ Result<Timeline> ReadTimeline(const Folder& folder, const Generation& generation
     line.covered.back().to_ms = end.time_ms;
     // The generation before has the flushes of a first step.
     for (const Flush& flush : std::exchange(flushes, {})) {
-      if (!is_first) line.flushes.push_back({flush.db, line.steps_ms.back(), end.time_ms});
+      if (!is_first) line.flushes.push_back({flush.db, line.steps_ms.back()});
     }
     line.steps_ms.push_back(end.time_ms);
     has_changes = false;
@@ -158,11 +162,10 @@ Result<void> ListFolder(const Folder& folder, Console* console) {
     console->Say(fmt::format("covered  {} to {}", FormatTime(from_ms), FormatTime(to_ms)));
   }
   std::vector<JsonObject> listed;
-  for (const auto& [db, before_ms, by_ms] : flushes) {
+  for (const auto& [db, before_ms] : flushes) {
     const std::string command = db ? fmt::format("FLUSHDB {}", *db) : "FLUSHALL";
-    listed.emplace_back().Add("command", command).Add("before_ms", before_ms).Add("by_ms", by_ms);
-    console->Say(
-        fmt::format("flush    {} to {}  {}", FormatTime(before_ms), FormatTime(by_ms), command));
+    listed.emplace_back().Add("command", command).Add("before_ms", before_ms);
+    console->Say(fmt::format("flush    after {}  {}", FormatTime(before_ms), command));
   }
   console->result()
       .Add("snapshots", generations->size())

@@ -40,6 +40,7 @@ class Exporting {
                    job_.spool_directory, job_.console);
     for (;;) {
       const Result<void> done = target.and_then([this](Target& open) { return Write(&open); });
+      if (done) job_.console->result().Add("keys", keys_);
       if (done || done.error().code != ErrorCode::kIo || StopRequested()) return done;
       if (!failing_ms_) job_.console->Warn(done.error().message + "; trying again");
       failing_ms_ = failing_ms_.value_or(SteadyMs());
@@ -51,11 +52,11 @@ class Exporting {
 
  private:
   Result<void> Write(Target* target) {
-    if (target->has_keys() && !target->place() && !job_.replaces) {
+    place_ = follows_ ? target->place().value_or("") : "";
+    if (target->keys() != 0 && place_.empty() && !job_.replaces && !has_written_) {
       return Error(ErrorCode::kInvalid,
                    job_.source.Name() + " has keys: --replace deletes them all, in every database");
     }
-    place_ = follows_ ? target->place().value_or("") : "";
     if (!follows_) return CopySnapshot(target, "").and_then([&] { return target->DropPlace(); });
     if (!place_.empty()) job_.console->Say("Going on from the last step that the target has.");
     Result<void> done;
@@ -65,7 +66,8 @@ class Exporting {
     if (!done && !IsInterruption(done.error())) return done;
     if (!place_.empty()) done = GoOn(target, true);
     if (place_.empty())
-      return Error(ErrorCode::kInvalid, "the target is unfinished: run this export again");
+      return Error(ErrorCode::kInvalid,
+                   "the target is unfinished: run this export again, with --replace");
     return done.and_then([&] { return Finish(target); });
   }
 
@@ -88,10 +90,19 @@ class Exporting {
     };
     const Result<Fetched> fetched = steps_->FetchSnapshot(place, restart, take);
     if (!fetched) return std::unexpected(fetched.error());
+    if (auto counted = target->CountKeys(); !counted) return counted;
+    // The ring may have lost its keys, and the target may be their last copy.
+    if ((has_followed_ || !job_.replaces) && fetched->keys < target->keys() / 10) {
+      return Error(ErrorCode::kInvalid,
+                   fmt::format("the ring has only {}, and {} has {}: they stay, unless you run the "
+                               "export again with --replace",
+                               Counted(fetched->keys, "key"), job_.source.Name(), target->keys()));
+    }
+    has_written_ = true;
     if (auto written = target->WriteSnapshot(rdb->Bytes(), [&] { steps_->StayKnown(place); });
         !written)
       return written;
-    if (!std::exchange(has_copied_, true)) job_.console->result().Add("keys", fetched->keys);
+    keys_ = fetched->keys;
     job_.console->Say(
         fmt::format("Copied {} to {}.", Counted(fetched->keys, "key"), job_.source.Name()));
     if (follows_ || fetched->partitions_behind == 0) return {};
@@ -126,6 +137,7 @@ class Exporting {
     return target->WriteStep(step->rdb->Bytes(), step->place).transform([&] {
       place_ = step->place;
       until_ms_ = step->time_ms;
+      has_followed_ = true;
       failing_ms_.reset();
       steps_->SayStored(place_);
       if (job_.console->is_terminal())
@@ -148,7 +160,9 @@ class Exporting {
   std::optional<Steps> steps_;
   std::string place_;  // empty: the target needs a snapshot
   int64_t until_ms_ = 0;
-  bool has_copied_ = false;
+  uint64_t keys_ = 0;         // of the last snapshot
+  bool has_written_ = false;  // a snapshot, or a part of one
+  bool has_followed_ = false;
   std::optional<int64_t> failing_ms_;  // since when the target fails
 };
 

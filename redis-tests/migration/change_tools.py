@@ -12,7 +12,7 @@ import time
 from cluster import Cluster, RedisServer, pairs, wait_until
 from ctl import run_ctl
 from followers import Tool, WithFollowers
-from source_writes import FAR, contents, differences
+from source_writes import FAR, SHORT_MS, Writer, contents, differences
 
 LARGE = 3000
 
@@ -68,6 +68,13 @@ class WithChanges(WithFollowers):
                 summary[3] = [row for row in summary[3] or () if row[0]]
         self.assertEqual(differences(one, other), [])
         self.assertTrue(one)
+
+    @contextlib.contextmanager
+    def writes(self, node, seed=1):
+        """Afterwards its short-lived keys and fields have expired."""
+        with Writer(node, seed):
+            yield
+        time.sleep(SHORT_MS / 1000)
 
     def kill(self, tool):
         tool.end(signal.SIGKILL)

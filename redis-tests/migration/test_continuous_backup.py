@@ -3,6 +3,7 @@
 import datetime
 import random
 import resource
+import shutil
 import signal
 import stat
 import subprocess
@@ -13,7 +14,7 @@ import reference_redis
 from change_tools import WithChanges, edit_large_keys, fill_large_keys
 from cluster import wait_until
 from ctl import CTL, ctl_json, run_ctl
-from source_writes import FAR, Writer, contents
+from source_writes import FAR, contents
 
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function(_, all) return all[1] end)"
 
@@ -100,6 +101,29 @@ class OneNode(WithChanges):
                       self.ctl("restore", self.folder, "--until", gap, status=1))
         self.assert_equal_keys(contents(self.node), self.restored(self.node, self.folder))
 
+    def test_before_flush_finds_each_kind_of_flush(self):
+        self.back_up(self.node, self.folder)
+        self.client.pipeline([("SELECT", 2), ("DYN.STRICT", 2, "ON")])
+        for value, flush in enumerate(([("FLUSHALL",)], [("FLUSHDB",)],
+                                       [("FLUSHALL",), ("DYN.LAYOUT", 3, "SPREAD")])):
+            self.client.call("SET", "key", value)
+            self.await_step(self.node)
+            for command in flush:
+                self.client.call(*command)
+            self.await_step(self.node)
+            self.ctl("restore", self.folder, "--until", "before-flush", "--db", 2)
+            self.assertEqual(self.client.call("GET", "key"), b"%d" % value)
+
+    def test_edits_outlive_the_fields_of_the_snapshot(self):
+        fields = [f"field{number}" for number in range(3000)]
+        self.client.call("HSET", "hash", *(word for field in fields for word in (field, 1)))
+        self.client.call("HPEXPIRE", "hash", 4000, "FIELDS", len(fields), *fields)
+        tool = self.back_up(self.node, self.folder)
+        self.client.call("HSET", "hash", "lasting", 2)
+        self.stop(tool)
+        wait_until(lambda: self.client.call("HLEN", "hash") == 1)
+        self.assert_equal_keys(contents(self.node), self.restored(self.node, self.folder))
+
     def test_damage_hides_only_what_follows_it(self):
         tool = self.back_up(self.node, self.folder)
         self.client.call("SET", "late", "value")
@@ -155,7 +179,7 @@ class ThreeNodes(WithChanges):
         node, folder, chance = ring.nodes[0], self.scratch() / "backup", random.Random(1)
         client = self.enterContext(node.connect())
         fill_large_keys(client)
-        with Writer(node):
+        with self.writes(node):
             tool = self.back_up(ring.nodes[1], folder)
             for turn in range(8):
                 edit_large_keys(client, chance, 100)
@@ -170,6 +194,12 @@ class ThreeNodes(WithChanges):
         wanted = contents(node)
         self.assert_equal_keys(wanted, contents(self.redis_on(folder, program)))
         self.assert_equal_keys(wanted, self.restored(node, folder))
+        new = ring.new_node(seeds="", redis_mode="standalone", appendonly="yes")
+        shutil.copytree(folder, f"{new.directory}/appendonlydir")
+        new.start()
+        self.addCleanup(new.stop)
+        wait_until(new.serves, new.log)
+        self.assert_equal_keys(wanted, contents(new))
 
     def test_it_begins_a_new_snapshot_and_drops_the_old_one(self):
         node, = self.ring().nodes

@@ -6,10 +6,11 @@ import unittest
 
 import reference_redis
 from change_tools import WithChanges, edit_large_keys, fill_large_keys
+from chaos import ProxiedCluster
 from cluster import RedisServer
 from ctl import run_ctl
 from followers import restart, url_of
-from source_writes import Writer, contents
+from source_writes import contents
 
 
 class Exports(WithChanges):
@@ -33,7 +34,7 @@ class Exports(WithChanges):
         tool = self.export(victim, target)
 
         def work():
-            with Writer(node, chance.random()):
+            with self.writes(node, chance.random()):
                 edit_large_keys(client, chance, 100)
             self.await_step(node)
         work()
@@ -65,6 +66,30 @@ class Exports(WithChanges):
             client.call("SET", "key", "value")
         self.assertEqual(tool.end(signal.SIGINT), 1)
         self.assertIn("OOM", tool.said())
+
+    def test_its_end_waits_for_the_writes_of_another_site(self):
+        target = self.target()
+        ring = self.enterContext(ProxiedCluster(2, site=["a", "b"], bootstrap=["yes", "no"],
+                                                n=1, r=1, w=1, gossip_interval=200))
+        tool = self.export(ring.nodes[0], target)
+        ring.proxy.ask("delay", "*", "*", 300)
+        with ring.nodes[1].connect() as far:
+            far.call("SET", "far", 1)
+        self.stop(tool)
+        self.assertIn((0, b"far"), contents(target))
+
+    def test_the_target_keeps_its_keys_beside_an_empty_ring(self):
+        target = self.target()
+        node, = self.ring(engine="memory", save="").nodes
+        with node.connect() as client:
+            client.call("MSET", *range(200))
+        tool = self.export(node, target)
+        node.kill()
+        node.start()
+        self.assertEqual(tool.end(), 1)
+        self.assertIn("the ring has only 0 keys", tool.said())
+        self.assertIn("has keys: --replace", self.refusal(node, url_of(target)))
+        self.assertEqual(len(contents(target)), 101)
 
     def test_it_refuses_a_target_that_does_not_fit_and_leaves_its_keys(self):
         node, = self.ring().nodes
