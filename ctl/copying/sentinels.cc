@@ -26,6 +26,7 @@ std::optional<Endpoint> NamedServer(const Endpoint& like, const Reply& host, con
 
 std::string NamesOfMasters(const Reply& masters) {
   std::vector<std::string> names;
+  names.reserve(masters.elements.size());
   for (const Reply& row : masters.elements) names.push_back(Quoted(ValueOf(row, "name").text));
   return names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", "));
 }

@@ -121,7 +121,7 @@ std::vector<std::string> ReportFailedMembers(const RingReport& ring,
     if (outcomes[index]) continue;
     const std::string& why = outcomes[index].error().message;
     const std::string& name = names.emplace_back(ring.members[index].Name());
-    console->Warn(why.contains(name) ? why : name + ": " + why);
+    console->Warn(why.contains(name) ? why : fmt::format("{}: {}", name, why));
     failures.emplace_back().Add("address", name).Add("error", why);
   }
   console->result().AddList("failed", failures);

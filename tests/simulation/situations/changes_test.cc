@@ -249,7 +249,7 @@ TEST(StreamOfChanges, HasTheDeletionsOfNineMinutesAfterARestartOfAllNodes) {
     followed.Begin();
     followed.Run(0, {"del", "key0"});
     for (const int minutes : {4, 5}) {
-      followed.ring.Run(minutes * 60'000);
+      followed.ring.Run(int64_t{minutes} * 60'000);
       for (int node = 0; node < nodes; ++node) followed.ring.world.Crash(node, Loss::kNothing);
       for (int node = 0; node < nodes; ++node) followed.ring.world.Start(node);
       followed.ring.Run(3000);
