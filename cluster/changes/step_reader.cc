@@ -204,11 +204,7 @@ void StepReader::GoOn(const NodeStep& step, Steps::iterator at) {
        part = std::ranges::find_if(one.parts, is_due)) {
     Ask(step, &one, &*part);
   }
-  if (one.failure && !one.parts.empty()) {
-    one.parts.clear();
-    one.request.phase = StepPhase::kGiveUp;
-    TellAll(step, one.request);
-  }
+  if (one.failure && !one.parts.empty()) GiveUp(step, &one);
   if (!one.client) {
     if (one.client_us + kIdleStepUs <= now_us) Forget(step, at);
     return;
@@ -344,14 +340,20 @@ void StepReader::TellAll(const NodeStep& step, const StepRequest& request) {
   }
 }
 
+// Nobody has a place in a stream that has failed to begin.
+void StepReader::GiveUp(const NodeStep& step, Step* one) {
+  one->parts.clear();
+  one->request.phase = one->request.after != 0 ? StepPhase::kGiveUp : StepPhase::kEnd;
+  TellAll(step, one->request);
+}
+
 void StepReader::Forget(const NodeStep& step, Steps::iterator at) {
   Step& one = at->second;
   if (one.client) {
     step.effects->answers.push_back(
         {*one.client, 0, Status{ErrorCode::kBusy, "another client reads this stream"}});
   }
-  one.request.phase = StepPhase::kGiveUp;
-  if (!one.parts.empty()) TellAll(step, one.request);
+  if (!one.parts.empty()) GiveUp(step, &one);
   steps_.erase(at);
 }
 

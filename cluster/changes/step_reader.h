@@ -84,6 +84,7 @@ class StepReader {
   void EndPhase(const Now& now, Step* one) const;
   void Fail(NodeId node, std::string_view reason, Step* one) const;
   void TellAll(const NodeStep& step, const StepRequest& request);
+  void GiveUp(const NodeStep& step, Step* one);
   void Forget(const NodeStep& step, Steps::iterator at);
 
   NodeContext* const context_;
