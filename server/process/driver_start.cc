@@ -254,12 +254,12 @@ void Driver::Listen() {
   };
   events.coming = [this](std::span<const FrameFields> frames) { node_->LookAhead(frames); };
   events.link_up = [this](NodeId peer) {
-    chores_->cut_off_watch()->NoteLink(peer, false);
+    chores_->cut_off_watch()->NoteLinkUp(peer);
     Step(LinkUp{peer});
   };
   events.link_lost = [this](NodeId peer) {
-    chores_->cut_off_watch()->NoteLink(peer,
-                                       node_->cluster().ready() && !node_->cluster().IsAlive(peer));
+    chores_->cut_off_watch()->NoteLinkLost(
+        peer, node_->cluster().ready() && !node_->cluster().IsAlive(peer));
     Step(LinkLost{peer});
   };
   events.activity = [this] { RefreshTime(); };

@@ -58,16 +58,13 @@ void CutOffWatch::NoteDial(const Address& address, bool is_refused, int64_t now_
   is_refused ? void(refused_us_[address] = now_us) : void(refused_us_.erase(address));
 }
 
-void CutOffWatch::NoteLink(NodeId peer, bool was_silent) {
-  was_silent ? void(silent_.insert(peer)) : void(silent_.erase(peer));
-}
-
 bool CutOffWatch::HaveAllEnded(const Server& server) const {
   const auto& cluster = server.node->cluster();
   return std::ranges::all_of(cluster.state().members, [&](const Member& member) {
+    const auto lost = was_silent_.find(member.id);
+    const bool was_silent = lost != was_silent_.end() && lost->second;
     return cluster.IsAlive(member.id) ||
-           (!silent_.contains(member.id) &&
-            refused_us_.contains(cluster.AddressOf(member.id).value_or(Address())));
+           (!was_silent && refused_us_.contains(cluster.AddressOf(member.id).value_or(Address())));
   });
 }
 

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "server/execution/server.h"
@@ -19,14 +18,15 @@ class CutOffWatch {
   std::vector<uint64_t> Look(const Server& server);
   // A dial of the bus has failed. `is_refused`: the machine says that nothing listens there.
   void NoteDial(const Address& address, bool is_refused, int64_t now_us);
-  // The bus has given up a link, or made a new one. A process that ends is not silent first.
-  void NoteLink(NodeId peer, bool was_silent);
+  void NoteLinkUp(NodeId peer) { was_silent_.erase(peer); }
+  // A process that ends is not silent first. Failed dials follow, so only the first loss counts.
+  void NoteLinkLost(NodeId peer, bool was_silent) { was_silent_.try_emplace(peer, was_silent); }
 
  private:
   bool HaveAllEnded(const Server& server) const;
 
   std::map<Address, int64_t> refused_us_;  // only the last few seconds
-  std::set<NodeId> silent_;                // as in NoteLink
+  std::map<NodeId, bool> was_silent_;      // by peer without a link
   bool has_served_ = false;                // since the start, or since it last closed clients
   std::optional<int64_t> cut_off_us_;
   int64_t looked_us_ = 0;
