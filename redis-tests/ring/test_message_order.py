@@ -39,7 +39,8 @@ class WithASlowLink(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         ports = free_ports(3)
-        ring = Cluster(3, announce_bus_port=ports)
+        # The order holds while no node stalls, so the slow link must not look like a stall.
+        ring = Cluster(3, announce_bus_port=ports, hedge_delay=1000, replica_timeout=5000)
         for port, node, kind in zip(ports, ring.nodes, (Relay, Relay, SlowRelay)):
             cls.addClassCleanup(kind(port, node.bus_port).close)
         cls.ring = cls.enterClassContext(ring)
