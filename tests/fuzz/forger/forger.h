@@ -226,6 +226,8 @@ class Forger {
   // Like Keep, but may damage a few of the bytes.
   std::string_view KeepEncoded(std::string bytes);
   std::string_view Bytes();
+  // A message with a line of other bytes reaches no handler.
+  std::string_view Line() { return Chance(3, 4) ? "line" : Bytes(); }
   Object AnyObject();
   void ChangeElements(Object* object);
   void ChangeSomeElements(Object* object, Events* events);

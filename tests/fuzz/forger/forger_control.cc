@@ -84,11 +84,11 @@ Release Forger::AnyRelease() {
 }
 
 void Forger::Fill(SeedProbe* m) {
-  m->asked = Bytes();
+  m->asked = Line();
   m->node = Node();
   m->release = AnyRelease();
   m->bus_port = static_cast<uint16_t>(Number());
-  m->host = Bytes();
+  m->host = Line();
   m->ring = Mostly(known_.state->ring_id);
   m->members = Number();
   m->has_data = Flag();
@@ -96,7 +96,7 @@ void Forger::Fill(SeedProbe* m) {
   m->replaces = Flag() ? 0 : Node();
 }
 void Forger::Fill(SeedAnswer* m) {
-  m->asked = Bytes();
+  m->asked = Line();
   m->ring = Mostly(known_.state->ring_id);
   m->epoch = Number();
   m->members = Number();
@@ -105,13 +105,13 @@ void Forger::Fill(SeedAnswer* m) {
   m->candidate = Flag();
   m->settings.partitions = static_cast<uint32_t>(Number());
   m->settings.placement = static_cast<PlacementStrategy>(Number());
-  m->refusal = Bytes();
+  m->refusal = Line();
   m->occupant = Flag() ? 0 : Node();
 }
 void Forger::Fill(JoinRequest* m) {
   *m = {Mostly(known_.state->ring_id), AnyMember(), Flag() ? 0 : Node(), AnyRelease()};
 }
-void Forger::Fill(JoinAnswer* m) { *m = {Small(JoinStatus::kOtherRing), Bytes(), EncodedState()}; }
+void Forger::Fill(JoinAnswer* m) { *m = {Small(JoinStatus::kOtherRing), Line(), EncodedState()}; }
 void Forger::Fill(HearAsk* m) {
   std::string nodes;
   for (uint64_t count = random_.Below(4); count > 0; --count) PutFixed64(&nodes, Node());
