@@ -162,8 +162,10 @@ class CutOffNodes(unittest.TestCase):
     def test_it_does_not_if_they_fell_silent_before_their_ports_refused(self):
         self.start()
         client = self.connect()
+        peers = [peer.id() for peer in self.ring.nodes[1:]]
         self.signal_peers(signal.SIGSTOP)
-        self.node.await_log("does not answer: taken", 2)
+        for peer in peers:
+            self.node.await_down(peer)
         self.signal_peers(signal.SIGKILL)
         self.outlast_the_wait()
         self.assertTrue(is_closed(client))
