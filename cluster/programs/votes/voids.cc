@@ -38,6 +38,13 @@ bool MaySilentPeerAnswer(const NodeContext& context, const Operation& op, NodeId
   });
 }
 
+// A void gives each version a new dot. A context that a client holds would then not replace it.
+bool HasPutWithContext(const Object& object) {
+  return std::ranges::any_of(object.siblings, [](const Sibling& sibling) {
+    return sibling.stands_apart && sibling.kind == Kind::kValue;
+  });
+}
+
 // COPY knows every type. Returns false if it would stop the node for long.
 bool CopyOver(const NodeContext& context, const Now& now, const Workspace::Entry& from,
               Workspace* workspace, Workspace::Entry* to) {
@@ -79,6 +86,17 @@ class Voids::Host final : public WriteHost {
   const Now now_;
   RoundBallot::Void* voiding_;
 };
+
+bool Voids::IsPossible(const Round& round) const {
+  const Unstored& doubtful = round.ballot.unstored;
+  for (size_t i = 0; i < doubtful.CountWrites(); ++i) {
+    StoredVersion own;
+    if (context_->replica.Load(doubtful.KeyOf(i), &own, {.all = true}) &&
+        HasPutWithContext(own.object))
+      return false;
+  }
+  return true;
+}
 
 Voids::Next Voids::Begin(const NodeStep& step, Operation* op) {
   RoundOf(*op).ballot.voiding = std::make_unique<RoundBallot::Void>();
@@ -184,7 +202,7 @@ bool Voids::Write(const NodeStep& step, Operation* op, size_t index) {
   RoundBallot& ballot = RoundOf(*op).ballot;
   const KeyRef key = ballot.unstored.KeyOf(index);
   StoredVersion present;
-  if (!context_->replica.Load(key, &present)) return false;
+  if (!context_->replica.Load(key, &present) || HasPutWithContext(present.object)) return false;
   ballot.voiding->unstored.NoteBase(key, present.hash, present.object.context);
   // They may still lack their root.
   const bool has_elements = present.object.elements && !present.object.elements->empty();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/messages/messages.h"
+#include "storage/shown.h"
 #include "tests/simulation/situations/home_and_witnesses.h"
 #include "tests/times.h"
 
@@ -59,6 +60,24 @@ TEST_F(VotedRounds, AnIncrSendsOneRequestToEachPeer) {
   ring_.world.set_tamper({});
   EXPECT_EQ(sent[VoteRequest::kType], 2);
   EXPECT_EQ(sent[ConfirmRequest::kType] + sent[WritesRequest::kType], 0);
+}
+
+TEST_F(VotedRounds, AContextStillReplacesItsValueAfterADoubtedRound) {
+  const auto put = [this](const CausalContext& context, const std::string& bytes) {
+    const Answer answer =
+        ring_.Ask(home_, {0, PutOperation{.key = key_, .context = context, .bytes = bytes}});
+    return std::get<PutAnswer>(answer.result).context;
+  };
+  const CausalContext first = put({}, "first");
+  ring_.Run(100);
+  PutAtOnly(asked_, "other");
+  ring_.world.network().Clog(second(), home_, ring_.world.now_us() + 200 * kMs);
+  ring_.Ask(home_,
+            {0, MakeTransaction(key_, {{"exists", "other"}, {"dyn.put", "key", "", "beside"}})});
+  ring_.Run(1000);
+  put(first, "second");
+  const Answer read = ring_.Ask(home_, {0, ReadOperation{key_}});
+  EXPECT_EQ(CountVersions(std::get<ReadAnswer>(read.result).object), 2U);
 }
 
 class LongVotedRounds : public HomeAndWitnesses {
