@@ -77,12 +77,19 @@ foreach(name
     http tls users)  # the console's server and the health paths; security
   set_tests_properties(process_${name} PROPERTIES LABELS "process;threads")
 endforeach()
+# CI has no time for these. Each has a shorter test of its subject, which CI runs.
+foreach(name old_levels conversion site_upgrades procedures strict_commands strict_long_work
+    every_command redis_benchmark console_keys console_top console_trouble console_types)
+  if(TEST process_${name})
+    set_property(TEST process_${name} APPEND PROPERTY LABELS long)
+  endif()
+endforeach()
 # These lean on sockets, so they run once more with I/O threads. `make soak` does that with all.
 foreach(name late_readers strangers queues tls)
   add_test(NAME process_${name}_with_threads COMMAND /usr/bin/python3 ${script_of_process_${name}})
   get_test_property(process_${name} ENVIRONMENT environment)
   set_tests_properties(process_${name}_with_threads PROPERTIES
-    LABELS "process;extended" TIMEOUT 600 SKIP_RETURN_CODE 77
+    LABELS "process;extended;long" TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "${environment};CARTWHEEL_IO_THREADS=4")
 endforeach()
 # These compare once more, with Redis 7.4 and without the allowances of older_replies.py.
@@ -91,7 +98,7 @@ foreach(name hashes_and_sets introspection key_commands rights sorted_set_comman
   add_test(NAME process_${name}_beside_7_4 COMMAND /usr/bin/python3 ${script_of_process_${name}})
   get_test_property(process_${name} ENVIRONMENT environment)
   set_tests_properties(process_${name}_beside_7_4 PROPERTIES
-    LABELS "process;extended" TIMEOUT 600 SKIP_RETURN_CODE 77
+    LABELS "process;extended;long" TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "${environment};REFERENCE_REDIS=7.4")
 endforeach()
 set_tests_properties(soak_bounds soak_changes soak_chart soak_cuts PROPERTIES

@@ -1,7 +1,7 @@
 # Labels: unit, script, rules, simulation, process, fuzz. In addition, "threads" marks the tests for
-# TSan, "extended" those that `make test` leaves out, and "soak" those that `make test-all` leaves
-# out too. scripts/run-tests runs two tests for each processor, because process tests mostly wait.
-# A test that computes all the time declares that it takes two places.
+# TSan, "extended" those that `make test` leaves out, "long" those that CI leaves out too, and "soak"
+# those that only `make soak` runs. scripts/run-tests runs two tests for each processor, because
+# process tests mostly wait. A test that computes all the time declares that it takes two places.
 
 set(unit_seconds 900)  # it only ends a test that hangs
 set(short_seconds 300)

@@ -32,7 +32,7 @@ function(simulation_test name labels)
   endif()
 endfunction()
 
-# Plays `all` seeds from `first` on. `make test` plays only the first `few` of them.
+# Plays `all` seeds from `first` on. `make test` and CI play only the first `few` of them.
 function(seed_range name first few all)
   if(few GREATER all)
     set(few ${all})
@@ -41,7 +41,7 @@ function(seed_range name first few all)
   math(EXPR next "${first} + ${few}")
   math(EXPR rest "${all} - ${few}")
   if(rest GREATER 0)
-    simulation_test(simulation_${name}_rest extended --seed ${next} --seeds ${rest} ${ARGN})
+    simulation_test(simulation_${name}_rest "extended;long" --seed ${next} --seeds ${rest} ${ARGN})
   endif()
 endfunction()
 
@@ -62,7 +62,7 @@ math(EXPR double "${seeds} * 2")
 
 # These halves stay whole, because only a run of 100 seeds checks that each kind of fault strikes.
 simulation_test(simulation extended --seeds ${seeds} --seconds 40)
-simulation_test(simulation_second_half extended --seed 101 --seeds ${seeds} --seconds 40)
+simulation_test(simulation_second_half "extended;long" --seed 101 --seeds ${seeds} --seconds 40)
 simulation_test(simulation_few "" --seed 201 --seeds 5 --seconds 40)
 # Every change of the ring with every fault of every role, once.
 simulation_test(simulation_ring_matrix extended --seed 200000 --matrix 1 --seconds 60)
