@@ -108,7 +108,8 @@ bool Layout(auto& frame, Is<ProgramResponse> auto& m) {
 
 bool Layout(auto& frame, Is<ConfirmRequest> auto& m) {
   frame.Slot(m.slot).Number(m.request).Number(m.epoch).Flags(m.fallback);
-  if (frame.GoesOn(m.peeks || m.has_sums)) frame.Flags(m.peeks, m.has_sums, m.wants_same_slots);
+  if (frame.GoesOn(m.peeks || m.has_sums || m.only_checks_names))
+    frame.Flags(m.peeks, m.has_sums, m.wants_same_slots, m.only_checks_names);
   return frame.End(m.keys, m.names);
 }
 

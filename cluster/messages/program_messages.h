@@ -110,7 +110,8 @@ struct ConfirmRequest {
   uint16_t slot = 0;            // the round's first slot
   bool peeks = false;           // it is no use of the keys
   bool has_sums = false;
-  bool wants_same_slots = false;  // only with has_sums
+  bool wants_same_slots = false;   // only with has_sums
+  bool only_checks_names = false;  // a vote will note them (level 5)
 };
 struct ConfirmResponse {
   static constexpr uint8_t kType = 64;

@@ -129,7 +129,9 @@ void ReplicaService::OnConfirm(const NodeStep& step, NodeId from, const ConfirmR
   }
   if (!HasValues(step, from, request, large, large_bytes)) return;
   response.floors = floors;
-  const std::string denied = context_->witness.Note(request.names, step.now.mono_us);
+  const std::string denied = request.only_checks_names
+                                 ? context_->witness.DeniedOf(request.names)
+                                 : context_->witness.Note(request.names, step.now.mono_us);
   response.denied = denied;
   response.denied_for_us = context_->witness.DeniedForUs(step.now.mono_us);
   step.RespondWith(from, response, objects, after);

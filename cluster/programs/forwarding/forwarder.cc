@@ -230,7 +230,8 @@ void Forwarder::AwaitHome(const NodeStep& step, ForwardedProgram* program, NodeI
 
 // A program that stops its home for long would stop the next one, too.
 bool Forwarder::MayFailOver(const ForwardedProgram& program) const {
-  return program.is_own && !program.has_failed_over && program.transfer_us == 0 &&
+  return program.is_own && !program.has_failed_over && !program.takes_long &&
+         program.transfer_us == 0 &&
          context_->StandInFor(program.home, program.head.slot, program.head.w) != 0;
 }
 
@@ -335,6 +336,7 @@ void Forwarder::OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& 
   ForwardedProgram* program = programs_->Find(response.request);
   if (program == nullptr || !program->IsUnderWay() || program->home != from) return;
   if (response.status == ProgramStatus::kUnderWay) {
+    program->takes_long = true;
     programs_->AllowTransfer(program, response.bytes);
     context_->long_turns.KeepLink(from, step.now, TransferUs(response.bytes));
     programs_->Prolong(step, program);

@@ -17,8 +17,8 @@ void Inquiries::Inquire(const NodeStep& step, NodeId home, Cause cause) {
   const bool is_early = cause == Cause::kStalls;
   std::vector<ForwardedProgram*> sent;
   programs_->ForEach([&](ForwardedProgram* program) {
-    if (program->home == home && !program->is_lost && (program->is_own || !is_early))
-      sent.push_back(program);
+    const bool may_leave = !is_early || (program->is_own && !program->takes_long);
+    if (program->home == home && !program->is_lost && may_leave) sent.push_back(program);
   });
   if (sent.empty()) return;
   Sort(&sent, {}, &ForwardedProgram::serial);
@@ -107,8 +107,9 @@ void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
     const Inquiry::Program* const last = last_run[asked.slot];
     const bool is_overtaken =
         !asked.may_wait() && !asked.only_reads && last != nullptr && last > &asked;
-    // It may have run without writes, and so without a receipt. Its home may still answer.
-    if (is_overtaken && verdict == Verdict::kNeverRuns && inquiry.is_early()) continue;
+    // Its home may still answer: it may have run without writes and a receipt, or run now.
+    const bool stays = is_overtaken || program->takes_long;
+    if (stays && verdict == Verdict::kNeverRuns && inquiry.is_early()) continue;
     if (asked.only_reads && held_slots.contains(asked.slot)) forwarder_->StepAside(step, program);
     CODE_PROBE_IF(context_, "programs/vote-program-leaves-stalled-home",
                   inquiry.is_early() && verdict == Verdict::kNeverRuns);

@@ -30,7 +30,7 @@ void ProgramTable::SetStage(ForwardedProgram* program, ProgramStage stage) {
   program->stage = stage;
   program->resume_us = program->doubt_us = program->inquire_us = kNoDeadline;
   program->home = 0;
-  program->is_lost = false;
+  program->is_lost = program->takes_long = false;
 }
 
 void ProgramTable::SortOldestFirst(std::vector<uint64_t>* ids) const {

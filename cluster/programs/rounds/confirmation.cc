@@ -57,7 +57,8 @@ void Confirmation::NoteVersions(const NodeStep& step, Operation* op) {
   }
   if (!round.has_copies) round.sums.clear();
   round.lacked.assign(round.places.size(), false);
-  if (op->transfer_us > 0) answers_->SayUnderWay(step, round, round.largest);
+  if (op->transfer_us > 0 || (round.is_voted && round.RunsLongScript()))
+    answers_->SayUnderWay(step, round, round.largest);
 }
 
 // Returns this node's own copy. A fallback returns the merge of all hints that it keeps of the key.

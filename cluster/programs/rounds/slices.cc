@@ -136,6 +136,8 @@ bool Slices::MustMove(const Operation& op) const {
   if (round.sliced.call->script().kind == ScriptKind::kNone) return false;
   if (hand_over_->holds() || hand_over_->BeganBeforeSwitch(round)) return true;
   if (!context_->liveness.IsAlive(round.entries.front().from)) return true;
+  // During such a pause of this node, the coordinator may have sent the script to another home.
+  if (round.is_voted && op.forgiven_us >= context_->timeouts.ReplicaUs() * 3 / 4) return true;
   const NodeId home = context_->homes.Of(op.slot());
   return home != context_->self() && (home != round.sliced.home || context_->ring->in_motion());
 }

@@ -40,6 +40,7 @@ struct ForwardedProgram {
   bool is_repeated = false;      // it goes again, although it may have run
   bool is_deletion = false;      // it stands for a DeleteOperation
   bool has_failed_over = false;  // it has left a home that stalls
+  bool takes_long = false;       // its present home has said so; it stays there during a stall
   bool is_aside = false;         // Forwarder::StepAside
   uint32_t connection = 0;       // ProgramOperation::connection
   uint64_t client = 0;

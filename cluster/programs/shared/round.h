@@ -136,6 +136,9 @@ struct Round final : RoundKeys {
   // Whether its writes wait in `ballot` when it has run.
   bool IsUnstored() const { return is_voted || transaction() != 0; }
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
+  bool RunsLongScript() const override {
+    return IsLong() && !entries.front().is_cold && entries.front().HasScript();
+  }
   // Whether one of its programs would delay the programs of other slots.
   bool IsUneven() const {
     return slots.size() > 1 && (largest > kMostSharedBytes || !has_copies || IsLong());

@@ -26,6 +26,7 @@ struct RoundKeys {
   virtual KeyName KeyAt(size_t index) const = 0;
   // Those of its programs, for witnesses (cluster/shared/witness.h).
   virtual std::string Names() const = 0;
+  virtual bool RunsLongScript() const = 0;
   virtual bool OnlyReads() const = 0;
   // Whether a program counts as no use of its keys.
   virtual bool AnyPeeks() const = 0;
@@ -38,7 +39,7 @@ struct RoundKeys {
   bool settled = true;           // all its slots have the same nodes, as when it began
   bool has_copies = true;        // this node could read its copy of every key
   bool knows_all = true;         // and has a version of each
-  bool is_voted = false;         // peers vote on it, so its question carries no names
+  bool is_voted = false;         // peers vote on it, and note its names only then
   bool stored = false;           // W nodes hold its writes
   std::vector<Position> places;  // where each key is stored
   std::vector<uint64_t> have;    // each key's hash, as told to the other replicas

@@ -209,15 +209,18 @@ void ReadQuorum::SendQuestion(const NodeStep& step, const Operation& op, NodeId 
         .Write(has_sums, &out);
   }
   out.Flush();
+  // A script may never end, so it must not begin here if it has gone to another home.
+  const bool checks_names = round.is_voted && round.RunsLongScript();
   step.Request(node, ConfirmRequest{.request = op.id,
                                     .epoch = context_->epoch(),
                                     .fallback = fallback,
                                     .keys = keys,
-                                    .names = round.is_voted ? "" : round.Names(),
+                                    .names = round.is_voted && !checks_names ? "" : round.Names(),
                                     .slot = op.round->slots[0],
                                     .peeks = op.round->AnyPeeks(),
                                     .has_sums = has_sums,
-                                    .wants_same_slots = has_sums && round.WantsSameSlots()});
+                                    .wants_same_slots = has_sums && round.WantsSameSlots(),
+                                    .only_checks_names = checks_names});
 }
 
 // If no node is left to ask, asks the silent nodes once more after replica-timeout. A lost link may

@@ -171,6 +171,34 @@ TEST_F(LongPrograms, AScriptLeavesAHomeThatStops) {
   EXPECT_EQ(ring_.Get(other_, "k"), "old+");
 }
 
+// A second run would block the slot at another home, or get -BUSY behind the first.
+TEST_F(LongPrograms, AScriptRunsAtOneHomeAfterAStall) {
+  for (const int64_t pause_us : {200'000, 900'000}) {
+    for (const int before_ms : {0, 1, 2, 50}) {
+      SCOPED_TRACE(testing::Message() << pause_us << " us after " << before_ms << " ms");
+      const uint64_t script =
+          ring_.Begin(other_, {0, MakeProgram(key_, {"eval", kEndless, "1", "k"})});
+      ring_.Run(before_ms);
+      ring_.world.Pause(home_, ring_.world.now_us() + pause_us);
+      EXPECT_EQ(Await(script, 4500), "waits");
+      int runs = 0;
+      for (int node = 0; node < 3; ++node)
+        runs += !ring_.world.node(node).services().slicer->empty();
+      EXPECT_EQ(runs, 1);
+      EXPECT_TRUE(Kill(ScriptKind::kScript).killed);
+      EXPECT_TRUE(Await(script).starts_with("Script killed"));
+      EXPECT_EQ(Await(Begin(other_, {"append", "k", ""})), "3");
+    }
+  }
+}
+
+TEST_F(LongPrograms, AScriptOutlivesItsHome) {
+  const uint64_t script = Eval(kSlowAppend, "1500");
+  ring_.world.Crash(home_, Loss::kNothing);
+  EXPECT_EQ(Await(script), "old");
+  EXPECT_EQ(ring_.Get(other_, "k"), "old+");
+}
+
 TEST_F(LongPrograms, AScriptEndsWithItsCoordinator) {
   Eval(kEndless);
   ring_.world.Crash(other_, Loss::kNothing);

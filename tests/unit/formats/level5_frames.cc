@@ -36,6 +36,8 @@ void CheckFramesOfLevel5(Frames* frames) {
                 VoteResponse{kId, Vote::kDenied, 3, 300, "lacked", "denied", "holders"});
   frames->Check("VoteRequest.lazy", VoteRequest{.stamp = kSent, .is_lazy = true});
   frames->Check("CountResponse.lazy", CountResponse{kId, kOfState, "counts", true});
+  frames->Check("ConfirmRequest.only_checks_names",
+                ConfirmRequest{.keys = "keys", .names = "names", .only_checks_names = true});
   frames->Check("HandedRound", HandedRound{kOfState, kSent, 300, kRingId, "receipts", "writes"});
   constexpr TransactionHead kHead{kFirstTransaction + 1, kRingId, {5, 6}, 300};
   frames->Check("VoteRequest.transaction", VoteRequest{.stamp = kSent, .transaction = kHead});

@@ -193,6 +193,7 @@ std::vector<DataMessage> Samples() {
       waits,
       ConfirmRequest{34, 35, true, "keys", "names", 12, true},
       ConfirmRequest{34, 35, true, "keys", "names", 12, false, true},
+      ConfirmRequest{34, 35, true, "keys", "names", 12, false, false, false, true},
       ConfirmResponse{36, true, false, true, 309, "objects", "denied", 310, 311},
       ConfirmResponse{36, false, true, false, 0, ""},
       WritesRequest{37, 38, 39, {40, 41}, "writes", "receipts", "pops", 42, true},
