@@ -47,9 +47,10 @@ Result<void> CheckImportOptions(const Invocation& given, bool is_file) {
     return {};
   };
   if (is_file) {
-    return refuse("a file", {"--follow", "--mirror", "--verify", "--verify-only", "--scan",
-                             "--detach", "--master", "--source-user", "--source-cacert",
-                             "--source-cert", "--source-key"});
+    return refuse(
+        "a file: a server's address begins with redis://",
+        {"--follow", "--mirror", "--verify", "--verify-only", "--scan", "--detach", "--master",
+         "--source-user", "--source-cacert", "--source-cert", "--source-key"});
   }
   const std::string master = given.Text("--master");
   const auto is_visible = [](char letter) { return letter > ' ' && letter <= '~'; };
