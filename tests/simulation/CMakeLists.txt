@@ -124,7 +124,7 @@ pinned_seed(damage_in_a_round quorum/own-answer-lost-in-round
             --upgrade --seed 66012 --seconds 20 --ops-per-second 48)
 # A read and a needless patch wait for the same version. The read must get that version.
 pinned_seed(read_beside_patch links/read-beside-needless-patch
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 649
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 611
             --faults loss,delay,reorder,duplicate)
 # One replica is cut off, and a write passes over the other, which only seems down.
 pinned_seed(cache_passed_over cache/write-passed-over-leased-replica
@@ -140,7 +140,7 @@ pinned_seed(partial_site strict/partial-copy-wins-by-force
             --sites --seed 10220212 --seconds 20 --ops-per-second 97)
 # New seeds reach these so seldom that `make soak` could miss them.
 pinned_seed(replaced_mint quorum/mint-already-replaced
-            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 613
+            --no-runs --cold --seed 22 --seconds 5 --ops-per-second 602
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
             --strict --seed 11828 --seconds 20 --ops-per-second 24)
