@@ -7,6 +7,9 @@
 Each count must give every number exactly once, and mixed pipelines must keep their order."""
 
 import collections
+import pathlib
+import subprocess
+import tempfile
 import threading
 import time
 import unittest
@@ -14,7 +17,7 @@ from typing import Any, Callable
 
 import make_directories
 import samples
-from cluster import BINARY, PATIENT_SECONDS, Cluster, Node, ReplyError, pairs, wait_until
+from cluster import BINARY, PATIENT_SECONDS, ROOT, Cluster, Node, ReplyError, pairs, wait_until
 from ctl import run_ctl
 from foreseen_pipelines import ForeseenPipelines
 from old_releases import LAST, ask, start_in_vain
@@ -24,6 +27,7 @@ EACH_PER_SECOND = 250
 KEYS = 5  # of each kind, in each database
 PIPELINE = 12
 STEP_SECONDS = 2
+LAST_COMMIT = "a98519c5"
 HIGHEST_LEVEL = len(list(samples.FORMATS.glob("level*"))) - 1
 APPEND_AND_COUNT = "redis.call('XADD', KEYS[1], '*', 'n', 1) return redis.call('XLEN', KEYS[1])"
 ADD_AND_COUNT = "redis.call('SADD', KEYS[1], ARGV[1]) return redis.call('SCARD', KEYS[1])"
@@ -121,6 +125,8 @@ def resting_keys(node: Node) -> dict[str, Any]:
 
 class RollingUpgrade(unittest.TestCase):
     maxDiff = None
+    is_all_strict = False
+    recipes: dict[str, pathlib.Path] = {}  # the file that comes with each binary
 
     def begin(self, *setup: str, ring: Cluster | None = None) -> None:
         """Starts a ring of the old release, sends it the commands `setup`, and starts its load."""
@@ -150,8 +156,8 @@ class RollingUpgrade(unittest.TestCase):
         is_cache = "maxmemory_policy" in self.ring.nodes[0].options
         with self.ring.nodes[0].connect() as connection:
             def call(*command: Any) -> Any:
-                """A cache refuses a sibling."""
-                if is_cache and command[0] == "DYN.PUT":
+                """A cache refuses a sibling, and so does a strict database."""
+                if (is_cache or self.is_all_strict) and command[0] == "DYN.PUT":
                     return connection.call("SET", command[1], command[3])
                 return connection.call(*command)
             for writer in writers:
@@ -176,6 +182,8 @@ class RollingUpgrade(unittest.TestCase):
 
     def start(self, node: Node, binary: str) -> None:
         node.binary = binary
+        if self.recipes:
+            node.options["include"] = self.recipes[binary]
         node.start()
         self.ring.wait_ready()
         if node.options.get("engine") == "memory":
@@ -279,6 +287,32 @@ class RollingUpgrade(unittest.TestCase):
     def test_a_cache(self) -> None:
         """It has room for all keys, so it must keep them."""
         self.upgrade(Cluster(3, engine="memory", maxmemory="256mb", maxmemory_policy="allkeys-lru"))
+
+    def upgrade_recipe(self, name: str, **own_lines: str) -> None:
+        """As in a package, a new binary brings its own file of the recipe."""
+        path = f"deploy/profiles/{name}.conf"
+        old = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "recipe.conf")
+        old.write_bytes(subprocess.check_output(["git", "show", f"{LAST_COMMIT}:{path}"], cwd=ROOT))
+        self.recipes = {LAST.binary: old, BINARY: pathlib.Path(ROOT, path)}
+        self.begin(ring=Cluster(3, include=old, **own_lines))
+        for binary in (BINARY, LAST.binary, BINARY):
+            for node in self.ring.nodes:
+                self.restart(node, binary)
+            self.check_resting_keys()
+        self.raise_level(HIGHEST_LEVEL)
+        run_ctl("-p", self.ring.nodes[0].port, "status")
+        self.finish()
+
+    def test_the_cache_recipe(self) -> None:
+        self.upgrade_recipe("cache", engine="memory", maxmemory="256mb",
+                            maxmemory_policy="allkeys-lru")
+
+    def test_the_queue_recipe(self) -> None:
+        self.is_all_strict = True
+        self.upgrade_recipe("queue")
+
+    def test_the_store_recipe(self) -> None:
+        self.upgrade_recipe("store")
 
     def write_documents(self, writer: Callable[[samples.Call], None]) -> None:
         """Runs the writer in databases 0 and 1."""
