@@ -5,7 +5,7 @@
 
 For each engine, one node stops cleanly and one is killed. Beside each archive, a JSON file has what
 that node answered before its end. parted_sites.py adds a whole ring. The script never overwrites a
-file. It needs level 4 or more, and waits 15 minutes for a checkpoint."""
+file. It needs level 5 or more, and waits 15 minutes for a checkpoint."""
 
 import json
 import pathlib
@@ -28,6 +28,9 @@ EVALUATED = "return 'of EVAL'"
 RESOLVER = """#!lua name=resolving
 redis.register_function('join', function(_, values) return table.concat(values, '+') end)"""
 LEVEL4_DB = 6
+LEVEL5_DB = 7
+FLUSHED_DB = 8
+RENEWED = "0123456789" * 100  # so long that the log gets a new expiry without the value
 
 
 def write_strings(call: Call) -> None:
@@ -271,6 +274,34 @@ def change_level4(call: Call) -> None:
     call("SELECT", 0)
 
 
+def write_level5(call: Call) -> None:
+    """Writes the forms that level 5 has added, and what they build on."""
+    call("DYN.STRICT", FLUSHED_DB, "ON", "FORCE")
+    call("SELECT", FLUSHED_DB)
+    call("SET", "flushed", "v")
+    call("SELECT", LEVEL5_DB)
+    call("MSET", "renewed", RENEWED, "persisted", RENEWED, "forgotten", "v")
+    call("PEXPIREAT", "persisted", FAR_MS + 9)
+    call("HSET", "visit:1", "page", "wheels")
+    call("FT.CREATE", "visits", "PREFIX", 1, "visit:", "TEMPORARY", 2_000_000_000,
+         "SCHEMA", "page", "TEXT")
+    call("SELECT", 0)
+
+
+def change_level5(call: Call) -> None:
+    """Changes what write_level5 wrote."""
+    call("SELECT", FLUSHED_DB)
+    call("FLUSHDB")
+    call("SET", "after the flush", "v")
+    call("SELECT", LEVEL5_DB)
+    call("SET", "renewed in the log", RENEWED)
+    for key in ("renewed", "renewed in the log"):
+        call("PEXPIREAT", key, FAR_MS + 10)
+    call("PERSIST", "persisted")
+    call("DEL", "forgotten")
+    call("SELECT", 0)
+
+
 def write_plain_row(call: Call, tree: pathlib.Path) -> None:
     """Lets the tree list a record that keeps changing. The checkpoint of a stop lists none."""
     call("SET", "changing", "the next words " * 100)
@@ -302,6 +333,7 @@ def write_second(call: Call) -> dict[str, Any]:
     change_level2(call)
     change_level3(call)
     change_level4(call)
+    change_level5(call)
     call("SET", "in parts", "abcdefghij" * 500_000)  # too large for one record of the log
     return {
         "script": samples.plain(call("SCRIPT", "LOAD", SCRIPT)),
@@ -326,6 +358,7 @@ def make(folder: pathlib.Path, engine: str, end: str) -> None:
             write_level2(connection.call)
             write_level3(connection.call)
             write_level4(connection.call)
+            write_level5(connection.call)
         ring.wait_ready()
         if engine == "lmdb":
             # The first writes are then in the tree, and the second ones in the log.

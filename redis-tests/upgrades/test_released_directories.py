@@ -15,7 +15,7 @@ import unittest
 import parted_sites
 import samples
 from cluster import Cluster, pairs, wait_until
-from make_directories import EVALUATED, LEVEL4_DB, PASSWORD
+from make_directories import EVALUATED, FLUSHED_DB, LEVEL4_DB, LEVEL5_DB, PASSWORD, RENEWED
 
 # A level gets its directories before it is sealed.
 LEVELS = sorted({archive.parent for archive in samples.FORMATS.glob("level*/*.tar.xz")})
@@ -65,6 +65,13 @@ class ReleasedDirectories(unittest.TestCase):
         "FT.SEARCH books '*=>[KNN 1 @v $p AS d]' RETURN 1 d DIALECT 2 PARAMS 2 p " + "\0" * 4:
             [1, "book:1", ["d", "5"]],
         f"EVALSHA {hashlib.sha1(EVALUATED.encode()).hexdigest()} 0": "of EVAL",
+    }
+    LEVEL5 = {
+        "MGET renewed 'renewed in the log' persisted forgotten": [RENEWED] * 3 + [None],
+        "PEXPIRETIME renewed": 32_503_680_000_010,
+        "PEXPIRETIME 'renewed in the log'": 32_503_680_000_010,
+        "PEXPIRETIME persisted": -1,
+        "FT.SEARCH visits wheel NOCONTENT": [1, "visit:1"],
     }
     CONFLICTS = [b"early:long", b"early:resolved", b"late:long", b"late:resolved", b"late:small"]
 
@@ -138,6 +145,15 @@ class ReleasedDirectories(unittest.TestCase):
             self.assertEqual(sorted(client.call("DYN.CONFLICTS", 0, "COUNT", 100)[1]),
                              self.CONFLICTS)
 
+    def check_level5(self, node):
+        with node.connect() as client:
+            client.call("SELECT", FLUSHED_DB)
+            self.assertEqual(client.call("KEYS", "*"), [b"after the flush"])
+            client.call("SELECT", LEVEL5_DB)
+            self.assertEqual(replies(client, self.LEVEL5), self.LEVEL5)
+            client.call("FT.DROPINDEX", "visits")
+            wait_until(lambda: client.call("EXISTS", "visit:1") == 0, "the index was temporary")
+
     def check_lmdb(self, end):
         for level in LEVELS:
             with self.subTest(level.name), self.opened(level, "lmdb", end) as (ring, answers):
@@ -156,6 +172,8 @@ class ReleasedDirectories(unittest.TestCase):
                         self.check_level3(connection, answers)
                     if "level4" in answers:
                         self.check_level4(node, answers)
+                    if level in LEVELS[5:]:
+                        self.check_level5(node)
                     written = samples.read_keys(connection.call)
                 node.kill()
                 node.start()
