@@ -194,11 +194,11 @@ class Selections(Machine):
         recipe = self.call(*shlex.split(make), "-snC", ROOT).stdout
         return self.listed(*shlex.split(re.search(r"run-tests .*? (-L.*)", recipe)[1]))
 
-    def test_ci_runs_each_test_of_test_all_once(self):
-        every = self.listed("-LE", "soak")
-        self.assertCountEqual(self.run_by("make test-all"), every)
+    def test_ci_runs_each_test_of_test_all_once_but_no_long_one(self):
+        self.assertCountEqual(self.run_by("make test-all"), self.listed("-LE", "soak"))
         lines = re.findall(r"^make .*", (ROOT / ".ci/run").read_text(), re.M)
-        self.assertCountEqual([name for line in lines for name in self.run_by(line)], every)
+        self.assertCountEqual([name for line in lines for name in self.run_by(line)],
+                              self.listed("-LE", "soak|long"))
 
     def test_skip_leaves_out_a_label_and_brings_no_extended_test(self):
         usual = self.run_by("make test")

@@ -209,6 +209,7 @@ class Splitting(InTree):
         self.write("scripts/build-release", "#!/bin/sh\nexit 9")  # ends the run before its parts
         (self.tree / "redis-tests").symlink_to(ROOT / "redis-tests")
         self.add("cartwheel-sim", "echo a,b", properties="LABELS pinned")
+        self.add("simulation_x", "", properties='LABELS "simulation;long"')
         self.add("unit_x", "")
         self.add("process_x", "", properties="LABELS process")
         self.add("soak_procedures", "echo retire:nodes=1 retire:nodes=2 join:nodes=1", "--all",
@@ -217,7 +218,7 @@ class Splitting(InTree):
         planned = self.call(1, "scripts/part_results.py", "soak").split()
         for name in ("arm64.unit_x", "matrix.a,b", "strict.4951-5000", "soak_procedures.join",
                      "rolling_upgrade.RollingUpgrade.test_a_plain_ring", "process_x.timed",
-                     "new_faults.10-15", "probes"):
+                     "new_faults.10-15", "probes", "simulation_x"):
             self.assertEqual(planned.count(name), 1, name)
 
 
