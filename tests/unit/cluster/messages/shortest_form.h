@@ -23,6 +23,7 @@ std::variant<Messages...> WithoutRelease(std::variant<Messages...> message) {
         if constexpr (requires { m.is_behind&& m.is_full; }) m.is_behind = m.is_full = false;
         if constexpr (requires { m.pauses; }) m.pauses = 0;
         if constexpr (requires { m.has_sums; }) m.has_sums = false;
+        if constexpr (requires { m.only_checks_names; }) m.only_checks_names = false;
         if constexpr (requires { m.is_plain; }) m.is_plain = false;
         if constexpr (requires { m.expiring; }) m.expiring = false;
         if constexpr (requires {
