@@ -77,7 +77,7 @@ foreach(name
     http tls users)  # the console's server and the health paths; security
   set_tests_properties(process_${name} PROPERTIES LABELS "process;threads")
 endforeach()
-# CI has no time for these. Each has a shorter test of its subject, which CI runs.
+# CI has no time for these.
 foreach(name old_levels conversion site_upgrades procedures strict_commands strict_long_work
     every_command redis_benchmark console_keys console_top console_trouble console_types)
   if(TEST process_${name})
