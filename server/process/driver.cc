@@ -193,7 +193,11 @@ void Driver::CarryOut() {
   if (const WriteHold hold = engine_->hold(); std::max(hold, hold_) != WriteHold::kNone)
     HoldWriters(hold);
   const Sequences reached = engine_->sequences();
-  for (const NodeId peer : std::exchange(effects_.silent_links, {})) bus_->HangUp(peer);
+  for (const NodeId peer : std::exchange(effects_.silent_links, {})) {
+    // The peer may still count as alive, if it has spoken after its last answer.
+    chores_->cut_off_watch()->NoteLinkLost(peer, true);
+    bus_->HangUp(peer);
+  }
   if (effects_.libraries_changed) {
     effects_.libraries_changed = false;
     server_.functions.EndLease(MonotonicUs());
