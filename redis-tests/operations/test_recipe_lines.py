@@ -1,6 +1,7 @@
 """The user's own lines win over a recipe's, wherever it is included. Other files count in place."""
 
 import pathlib
+import re
 import unittest
 
 from cluster import ROOT
@@ -33,6 +34,10 @@ class RecipeLines(Configured):
         client.call("CONFIG", "REWRITE")
         self.assertEqual((self.folder / "redis.conf").read_text().count("maxmemory "), 1)
         self.assertEqual(value(self.restart(), "maxmemory"), str(300 << 20))
+
+    def test_an_equal_line_overrules_nothing(self):
+        self.start(f"appendonly yes\nn 3\nw 1\ninclude {CACHE.with_stem('queue')}\n")
+        self.assertEqual(re.findall(r"overrules this recipe's `(.*)`", self.log()), ["w"])
 
     def test_each_recipe_yields_to_a_flag_and_to_an_included_line(self):
         (self.folder / "own.conf").write_text("r 1\n")

@@ -196,7 +196,9 @@ std::string ConfigReader::Apply(std::string_view spelling, Words words) {
 std::string ConfigReader::ApplyOption(const OptionRow& row, std::string_view spelling,
                                       Words words) {
   if (const auto own = sources_.Overruling(row)) {
-    notes_.push_back(fmt::format("{}{} overrules this recipe's `{}`", place_, *own, row.name));
+    Options recipes = options_;
+    if (!SetOption(&recipes, row, spelling, words) || row.print(recipes) != row.print(options_))
+      notes_.push_back(fmt::format("{}{} overrules this recipe's `{}`", place_, *own, row.name));
     return {};
   }
   std::vector<Address> seeds = row.name == "seeds" ? options_.seeds : std::vector<Address>();
