@@ -27,9 +27,10 @@ Result<void> CheckCurrent(const Standing& standing) {
 
 class Verifying {
  public:
-  Verifying(const ImportJob& job, const Source& source)
+  Verifying(const ImportJob& job, const Source& source, std::string_view role)
       : job_(job),
         source_(source),
+        role_(role),
         progress_(job.console, "comparing", {.keys = source.CountKeys(job.choice)}) {
     for (const Source::Shard& shard : source.shards) shards_.emplace_back(shard.endpoint);
   }
@@ -160,18 +161,19 @@ class Verifying {
     for (const std::string& difference : named_) job_.console->Say(difference);
     if (differences_ > 0) {
       return Error(ErrorCode::kInvalid,
-                   fmt::format("the ring is not equal to the source: {}; the first: {}",
+                   fmt::format("the ring is not equal to the {}: {}; the first: {}", role_,
                                Counted(differences_, "difference"), named_[0]));
     }
     const size_t unknown = job_.unknown->count();
     job_.console->Say(fmt::format(
-        "Compared {}: the ring is equal to the source{}.", Counted(compared_, "key"),
+        "Compared {}: the ring is equal to the {}{}.", Counted(compared_, "key"), role_,
         unknown == 0 ? "" : ", except for " + Counted(unknown, "key") + " that it cannot hold"));
     return {};
   }
 
   const ImportJob& job_;
   const Source& source_;
+  std::string_view role_;
   Progress progress_;
   std::vector<Databases> shards_;
   uint64_t compared_ = 0;
@@ -181,9 +183,9 @@ class Verifying {
 
 }  // namespace
 
-Result<void> Verify(const ImportJob& job) {
+Result<void> Verify(const ImportJob& job, std::string_view role) {
   return job.sentinels->Discover().and_then(
-      [&](const Source& source) { return Verifying(job, source).Run(); });
+      [&](const Source& source) { return Verifying(job, source, role).Run(); });
 }
 
 }  // namespace cartwheel::ctl

@@ -184,7 +184,7 @@ Result<void> Export(const Invocation& invocation, Console* console) {
         [&] { return Exporting(job, invocation.Has("--follow")).Run(); });
     if (!done || !job.verifies) return done;
     ForgetStopSignal();
-    return Verify(job);
+    return Verify(job, "target");
   };
   return RunJob(invocation, *target, console, work, Steps::kSilenceMs);
 }
