@@ -164,6 +164,10 @@ Arguments Parse(int argc, char** argv) {
   for (int i = 1; i < argc; ++i) {
     const std::string_view flag = argv[i];
     if (flag == "--cells") ListCells();
+    if (flag == "--help") {
+      fmt::print("{}", kUsage);
+      std::exit(0);
+    }
     if (flag == "--trace") {
       arguments.one.trace = [](const std::string& line) { std::puts(line.c_str()); };
       continue;
