@@ -87,7 +87,7 @@ endif()
 add_compile_options(-fno-exceptions -fno-plt)
 # g++ collects its own garbage from 1 GB on. scripts/build counts on that.
 add_compile_options(
-  "$<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=750000;--param=ggc-min-expand=40>")
+  "$<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=650000;--param=ggc-min-expand=70>")
 if(PROFILE STREQUAL generate)
   add_compile_options(-fprofile-generate)
   add_link_options(-fprofile-generate)
@@ -101,11 +101,19 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   set(idle_passes code-hoisting crossjumping devirtualize-speculatively expensive-optimizations gcse
       ipa-bit-cp ipa-icf ipa-modref ipa-vrp rerun-cse-after-loop schedule-insns2 tree-slp-vectorize
       tree-tail-merge)
+  if(NOT PROFILE)
+    # These gain little, so only the tuned build spends their time.
+    list(APPEND idle_passes cse-follow-jumps dse ext-dce fold-mem-offsets ipa-reference
+         isolate-erroneous-paths-dereference optimize-crc speculatively-call-stored-functions
+         tree-bit-ccp tree-pre tree-reassoc tree-slsr tree-vrp)
+  endif()
   list(TRANSFORM idle_passes PREPEND -fno-)
   add_compile_options(${idle_passes})
   # Cold code also does without these.
-  set(cold_passes dse forward-propagate inline-functions-called-once ipa-pure-const thread-jumps
-      tree-dominator-opts tree-dse tree-fre tree-loop-optimize tree-pta)
+  set(cold_passes cprop-registers dse forward-propagate if-conversion if-conversion2
+      inline-functions-called-once ipa-pure-const move-loop-invariants shrink-wrap thread-jumps
+      tree-bit-ccp tree-ch tree-dominator-opts tree-dse tree-fre tree-loop-optimize tree-pta
+      tree-reassoc tree-sink tree-slsr)
   list(TRANSFORM cold_passes PREPEND -fno-)
 endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
@@ -165,10 +173,9 @@ unit(indexing unwinding search)
 unit(aggregating unwinding search/aggregate)
 unit(node hot cluster)
 unit(requests hot cluster/replica cluster/leases cluster/quorum cluster/programs cluster/requests)
-unit(replication hot cluster/repair cluster/sites cluster/strict)
-unit(across hot cluster/programs/across)
+unit(replication hot cluster/backup cluster/changes cluster/programs/across cluster/repair
+     cluster/sites cluster/strict)
 unit(searching unwinding cluster/search)
-unit(changes hot cluster/backup cluster/changes)
 unit(control cold cluster/membership cluster/rebalance cluster/ring
      cluster/node/control_image.cc cluster/health/health_watch.cc cluster/strict/switch)
 # All files that code messages must share a unit (cluster/messages/message_coding.h).

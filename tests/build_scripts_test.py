@@ -60,7 +60,7 @@ class Jobs(Machine):
         return self.call(ROOT / "scripts/build", "out", "all", **environment)
 
     def test_processors_and_memory_both_limit_them(self):
-        for memory, swap, jobs in ((64000, 0, 8), (3600, 8000, 2), (1800, 0, 1), (800, 2000, 1)):
+        for memory, swap, jobs in ((64000, 0, 8), (4096, 8000, 2), (2048, 0, 1), (800, 2000, 1)):
             self.free(memory, swap)
             self.assertEqual(self.build().stdout, f"-C out -j {jobs} all\n")
 
