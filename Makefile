@@ -27,6 +27,9 @@ FUZZ_SECONDS ?= 60
 SOAK_MINUTES ?= 30
 # The parts that `make asan`, `make tsan` and `make soak` run once more: failed, skipped or all.
 AGAIN = failed
+# A regular expression for the names of the parts that they run. By default they run all.
+PARTS =
+CHOSEN_PARTS = --again '$(AGAIN)' --parts='$(value PARTS)'
 # The time that `make check` gives clang-tidy for changed older files. New files have no limit.
 TIDY_SECONDS ?= 150
 # Labels of tests that `make test` and `make test-all` leave out.
@@ -190,7 +193,7 @@ asan:
 	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++-22 \
 	  -DCMAKE_C_COMPILER=clang-22 -DCMAKE_CXX_FLAGS_RELWITHDEBINFO='-O1 -g1 -DNDEBUG' \
 	  -DSANITIZE=address,undefined > /dev/null
-	@exec scripts/run-parts --again '$(AGAIN)' asan build-asan -LE 'soak|rules'
+	@exec scripts/run-parts $(CHOSEN_PARTS) asan build-asan -LE 'soak|rules'
 
 # Tests only the code with threads: the engine with its log and checkpoints, and the processes,
 # which get I/O threads.
@@ -199,7 +202,7 @@ tsan:
 	@$(CONFIGURE_STRICT) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
 	@TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan_suppressions.txt $$TSAN_OPTIONS" \
 	  CARTWHEEL_IO_THREADS=4 \
-	  exec scripts/run-parts --again '$(AGAIN)' tsan build-tsan -L threads -LE soak
+	  exec scripts/run-parts $(CHOSEN_PARTS) tsan build-tsan -L threads -LE soak
 
 # Compiles each file by itself, so that it must include the headers that it needs.
 clang:
@@ -220,7 +223,7 @@ soak:
 	@scripts/install-deps dev
 	@scripts/install-deps arm64
 	@$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null
-	@exec scripts/soak --again '$(AGAIN)' $(BUILD) $(SOAK_MINUTES)
+	@exec scripts/soak $(CHOSEN_PARTS) $(BUILD) $(SOAK_MINUTES)
 
 # Prints which parts of those three checks have passed for this tree. `ARGS=asan` chooses one.
 passed:

@@ -89,11 +89,20 @@ class Running:
         return State.SKIPPED_IN_PART if SKIP.search(log) else State.PASSED, log
 
 
+def pattern_of(text: str) -> re.Pattern[str]:
+    try:
+        return re.compile(text)
+    except re.error as error:
+        raise argparse.ArgumentTypeError(f"'{text}' is no regular expression: {error}") from None
+
+
 def parser_of(description: str | None) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(description=description,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--again", choices=("failed", "skipped", "all"), default="failed",
                         help="the parts that run once more; `skipped` adds those skipped in part")
+    parser.add_argument("--parts", type=pattern_of, default="", metavar="PATTERN",
+                        help="runs only the parts whose names match this regular expression")
     return parser
 
 
@@ -169,11 +178,15 @@ class Check:
                 for one in running:
                     one.wait()
 
-    def run(self, parts: list[Part], again: str,
-            prepare: Callable[[], None] = lambda: None) -> None:
-        """Ends the program. It calls `prepare` only if a part has to run."""
+    def run(self, parts: list[Part], again: str, chosen: re.Pattern[str] = re.compile(""),
+            prepare: Callable[[list[Part]], None] = lambda waiting: None) -> None:
+        """Ends the program. `prepare` gets the parts that have to run, if there are any."""
         names = [part.name for part in parts]
+        sums = {part.name for part in parts if part.is_sum}
         assert len(set(names)) == len(names), "two parts have one name"
+        parts = [part for part in parts if chosen.search(part.name)]
+        if not parts:
+            sys.exit(f"{self.name}: no part's name matches '{chosen.pattern}'")
         self._require_same_tree()
         self.results.begin(names)
         for part in parts:
@@ -188,8 +201,11 @@ class Check:
         waiting = parts_in(State.OPEN, State.SKIPPED, State.FAILED)
         print(f"{self.name}: {len(waiting)} parts to run on tree {self.tree.hash}", flush=True)
         if waiting:
-            prepare()
+            prepare(waiting)
         self._run_side_by_side(waiting)
-        if not parts_in(State.FAILED):
+        others = (self.results.state_of(name) for name in names if name not in sums)
+        if not {State.FAILED, State.OPEN} & set(others):
             self._run_side_by_side([part for part in parts if part.is_sum])
-        sys.exit(0 if self.results.report(names_passed=False) else 1)
+        self.results.report(names_passed=False)
+        states = {self.results.state_of(part.name) for part in parts}
+        sys.exit(1 if states & {State.FAILED, State.OPEN} else 0)

@@ -118,6 +118,16 @@ class Resuming(InTree):
         self.assertEqual(self.take_ran(), ["first", "second", "second", "second"])
         self.assertIn("  passed: first second\n", self.passed(0))
 
+    def test_a_pattern_chooses_parts_and_the_others_stay_open(self):
+        self.add("first", "")
+        self.add("second", "exit 1")
+        for pattern, status, text in (("^f", 0, "not run: second"), ("none", 1, "no part's name"),
+                                      ("(", 2, "no regular expression"), ("d$", 1, "1 failed")):
+            self.assertIn(text, self.call(status, "scripts/run-parts", f"--parts={pattern}", "asan",
+                                          "build"))
+            self.passed(1)
+        self.assertEqual(self.take_ran(), ["first", "second"])
+
     def test_only_a_clean_end_passes(self):
         self.add("fails", "echo the cause; [ -e mended ]")
         self.add("reports", 'eval "echo overflow > ${ASAN_OPTIONS#*log_path=}.1"')
