@@ -19,7 +19,6 @@ constexpr bool kIsOneOf = (std::is_same_v<T, Types> || ...);
 
 Membership::Membership(const NodeOptions& options, Random* random, HybridClock* clock)
     : options_(options),
-      random_(random),
       ring_(options.id),
       gossip_(options, random, &ring_),
       judge_(options, random, &ring_, &other_rings_),

@@ -161,7 +161,6 @@ class Membership {
   Wish WishOfClient(Now now, Wish::Kind kind, uint64_t client_op_id) const;
 
   const NodeOptions& options_;
-  Random* const random_;
   bool dirty_ = false;
   RareWarning other_rings_{kOtherRingsLogMs};
   RareWarning unsupported_warning_{kOtherRingsLogMs};
