@@ -150,7 +150,7 @@ bool Layout(auto& frame, Is<CountRequest> auto& m) {
 
 bool Layout(auto& frame, Is<CountResponse> auto& m) {
   frame.Number(m.request).Number(m.placement);
-  if (frame.GoesOn(m.had_lazy_copies)) frame.Flags(m.had_lazy_copies);
+  if (frame.GoesOn(m.was_early)) frame.Flags(m.was_early);
   return frame.End(m.counts);
 }
 

@@ -244,7 +244,7 @@ struct CountResponse {
   // Varints, in the order of the partitions. If asked for, the counts of expiring keys follow.
   // Without partitions: how many databases are in use, and their numbers.
   std::string_view counts;
-  bool had_lazy_copies = false;  // so the other replicas may have counted too early
+  bool was_early = false;  // the other replicas may have counted before its copies arrived
 };
 
 // Asks whether the peer lives, and for its time. A ping opens every link, and probes idle ones.

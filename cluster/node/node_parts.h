@@ -25,7 +25,6 @@
 #include "cluster/node/settings_guard.h"
 #include "cluster/programs/shared/inquiry.h"
 #include "cluster/programs/votes/voter.h"
-#include "cluster/quorum/ranges/range_answers.h"
 #include "cluster/quorum/ranges/range_coordinator.h"
 #include "cluster/quorum/replica_service.h"
 #include "cluster/quorum/writes/batch_minter.h"
@@ -210,10 +209,10 @@ struct NodeParts {
     if (service.OnMerge(step, from, m)) anti_entropy.OnMerged(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const ScanRequest& m) {
-    from == context.self() ? ranges.OnOwnRequest(step, m) : AnswerScan(&context, step, from, m);
+    ranges.OnScanRequest(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const CountRequest& m) {
-    AnswerCount(&context, step, from, m);
+    ranges.answers().OnRequest(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const BatchRequest& m) {
     coordinator.OnBatchRequest(step, from, m);
@@ -345,6 +344,7 @@ struct NodeParts {
     context.users.LookSoon();
     if (is_far) return;
     coordinator.hearsay().OnPong(step, from, m);
+    ranges.answers().OnPong(step, from, m);
     // A node that has just started is about to be a home again. It should have its hints by then.
     if (m.off_duty && membership.ready()) handoff.OnAlive(from, step.now);
   }

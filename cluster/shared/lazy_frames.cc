@@ -3,8 +3,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kLongestWayUs = 1'000'000;
-
 void CopySend(const Send& send, const Outbox& from, Outbox* to) {
   to->sends.push_back(send);
   to->sends.back().begin = to->frames.size();
@@ -45,7 +43,6 @@ void LazyFrames::Sort(int64_t mono_us, Outbox* outbox) {
     if (link->leaves) continue;
     CopySend(send, *outbox, &link->kept);
     link->due_us = std::min(link->due_us, mono_us + kMostUs);
-    on_way_until_us_ = mono_us + kLongestWayUs;
   }
   std::erase_if(sends, [](const Send& send) { return send.lazy; });
   due_us_ = INT64_MAX;

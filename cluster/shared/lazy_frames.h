@@ -26,11 +26,6 @@ class LazyFrames {
     paused_until_us_ = std::max(paused_until_us_, mono_us);
     if (!empty()) due_us_ = 0;
   }
-  // Lets the waiting frames leave in this turn. Returns whether any may still be on their way.
-  bool Hurry(int64_t mono_us) {
-    PauseUntil(mono_us + kMostUs);
-    return mono_us < on_way_until_us_;
-  }
   bool empty() const { return due_us_ == INT64_MAX; }
   int64_t NextDeadline() const { return due_us_; }
 
@@ -53,7 +48,6 @@ class LazyFrames {
   std::vector<Link> links_;  // those that have had a lazy frame
   int64_t due_us_ = INT64_MAX;
   int64_t paused_until_us_ = INT64_MIN;
-  int64_t on_way_until_us_ = INT64_MIN;
 };
 
 }  // namespace cartwheel

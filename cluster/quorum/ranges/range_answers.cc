@@ -3,7 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "base/coding.h"
 #include "cluster/quorum/ranges/local_conflicts.h"
 #include "cluster/quorum/ranges/local_keys.h"
 
@@ -38,42 +37,6 @@ void AnswerScan(NodeContext* context, const NodeStep& step, NodeId from,
     response.entries.push_back({page.entries[i].key, page.entries[i].type, objects[i]});
   }
   step.Respond(from, response, context->replica.disk().sequences().applied);
-}
-
-void AnswerCount(NodeContext* context, const NodeStep& step, NodeId from,
-                 const CountRequest& request) {
-  std::vector<uint32_t> partitions;
-  Reader reader(request.partitions);
-  while (reader.ok() && !reader.done()) {
-    const uint64_t partition = reader.Varint();
-    if (partition < context->ring->partition_count()) {
-      partitions.push_back(static_cast<uint32_t>(partition));
-    }
-    // Each partition costs time, and no sound peer asks for more than exist.
-    if (partitions.size() > context->ring->partition_count()) break;
-  }
-  if (!reader.done()) {
-    ++context->counters.messages_bad;
-    return;
-  }
-  std::string counts;
-  std::string expiring;
-  for (const uint32_t partition : partitions) {
-    const KeyCount count = CountLocally(context->replica, *context->ring, request.db, partition);
-    PutVarint(&counts, count.keys);
-    if (request.expiring) PutVarint(&expiring, count.expiring);
-  }
-  counts += expiring;
-  if (request.partitions.empty()) {
-    const std::vector<uint32_t> in_use = DatabasesInUse(*context);
-    PutVarint(&counts, in_use.size());
-    for (const uint32_t db : in_use) PutVarint(&counts, db);
-  }
-  step.Respond(from,
-               CountResponse{.request = request.request,
-                             .placement = context->placement(),
-                             .counts = counts,
-                             .had_lazy_copies = context->lazy_frames.Hurry(step.now.mono_us)});
 }
 
 }  // namespace cartwheel

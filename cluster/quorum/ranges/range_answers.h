@@ -1,4 +1,4 @@
-// A replica's side of SCAN and DBSIZE. cluster/quorum/ranges/range_coordinator.h asks.
+// A replica's side of SCAN. cluster/quorum/ranges/range_coordinator.h asks.
 #pragma once
 
 #include <optional>
@@ -14,7 +14,5 @@ std::optional<LocalPage> PageFor(NodeContext* context, const NodeStep& step, Nod
                                  const ScanRequest& request);
 void AnswerScan(NodeContext* context, const NodeStep& step, NodeId from,
                 const ScanRequest& request);
-void AnswerCount(NodeContext* context, const NodeStep& step, NodeId from,
-                 const CountRequest& request);
 
 }  // namespace cartwheel

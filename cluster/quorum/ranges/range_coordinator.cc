@@ -1,7 +1,6 @@
 #include "cluster/quorum/ranges/range_coordinator.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/coding.h"
@@ -231,7 +230,9 @@ void RangeCoordinator::OnScanResponse(const NodeStep& step, NodeId from,
   AddPage(step, response.request, from, std::move(page));
 }
 
-void RangeCoordinator::OnOwnRequest(const NodeStep& step, const ScanRequest& request) {
+void RangeCoordinator::OnScanRequest(const NodeStep& step, NodeId from,
+                                     const ScanRequest& request) {
+  if (from != context_->self()) return AnswerScan(context_, step, from, request);
   if (!scans_.contains(request.request)) return;
   auto page = PageFor(context_, step, context_->self(), request);
   if (page) AddPage(step, request.request, context_->self(), *std::move(page));
@@ -355,10 +356,9 @@ void RangeCoordinator::OnCountResponse(const NodeStep& step, NodeId from,
     }
   }
   count.waits_for.erase(waiting);
-  count.is_early = count.is_early || response.had_lazy_copies;
+  count.is_early = count.is_early || response.was_early;
   if (!count.waits_for.empty()) return;
-  // INFO needs no second count: its list of databases has hurried the copies.
-  if (count.is_early && !count.is_second && !count.for_info && count.in_use.empty()) {
+  if (count.is_early && !count.is_second && count.in_use.empty()) {
     count.is_second = true;
     count.final_us = step.now.mono_us + context_->timeouts.ReplicaUs();
     return Begin(step, std::move(counts_.extract(it).mapped()));
@@ -400,6 +400,7 @@ void RangeCoordinator::Forgive(int64_t us) {
 }
 
 void RangeCoordinator::Tick(const NodeStep& step) {
+  answers_.Tick(step);
   for (auto it = counts_.begin(); it != counts_.end();) {
     if (it->second.final_us > step.now.mono_us) {
       const bool is_content = it->second.content_us <= step.now.mono_us;
@@ -439,7 +440,7 @@ void RangeCoordinator::Tick(const NodeStep& step) {
 }
 
 int64_t RangeCoordinator::NextDeadline() const {
-  int64_t next = std::numeric_limits<int64_t>::max();
+  int64_t next = answers_.NextDeadline();
   for (const auto& [id, count] : counts_) next = std::min({next, count.final_us, count.content_us});
   for (const auto& [request, scan] : scans_) {
     next = std::min({next, scan.final_us, scan.retry_us});

@@ -12,6 +12,7 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/messages/messages.h"
+#include "cluster/quorum/ranges/count_answers.h"
 #include "cluster/quorum/ranges/disputed_page.h"
 #include "cluster/quorum/ranges/local_keys.h"
 #include "cluster/shared/node_context.h"
@@ -21,7 +22,9 @@ namespace cartwheel {
 class RangeCoordinator {
  public:
   explicit RangeCoordinator(NodeContext* context)
-      : context_(context), next_id_(1 + context->random.Below(uint64_t{1} << 48)) {}
+      : context_(context),
+        answers_(context),
+        next_id_(1 + context->random.Below(uint64_t{1} << 48)) {}
 
   void Start(const NodeStep& step, uint64_t client, const ScanOperation& operation);
   void Start(const NodeStep& step, uint64_t client, const CountOperation& operation);
@@ -29,8 +32,10 @@ class RangeCoordinator {
   // Starts the new KeyQuestions, and hands them the answers of this step.
   void ServeQuestions(const NodeStep& step, StartRead start_read);
 
-  // This node's own page of a scan has waited for the disk.
-  void OnOwnRequest(const NodeStep& step, const ScanRequest& request);
+  // This node's side of its peers' counts. It gets its ticks from here.
+  CountAnswers& answers() { return answers_; }
+  // `from` is this node if its own page has waited for the disk.
+  void OnScanRequest(const NodeStep& step, NodeId from, const ScanRequest& request);
   void OnScanResponse(const NodeStep& step, NodeId from, const ScanResponse& response);
   void OnCountResponse(const NodeStep& step, NodeId from, const CountResponse& response);
   void OnPeerLost(const NodeStep& step, NodeId peer);
@@ -74,7 +79,7 @@ class RangeCoordinator {
     int64_t final_us = 0;
     bool for_info = false;
     int64_t content_us = INT64_MAX;  // at this time, one count of each partition is enough
-    bool is_early = false;           // a peer had lazy copies, which left with its answer
+    bool is_early = false;           // CountResponse::was_early, of any peer
     bool is_second = false;
     // The counts of a partition's replicas.
     struct Said {
@@ -108,6 +113,7 @@ class RangeCoordinator {
   void MergePages(const NodeStep& step, Scan* scan);
 
   NodeContext* context_;
+  CountAnswers answers_;
   // Starts at random, so that answers to an earlier run of this node match no request.
   uint64_t next_id_;
   std::map<uint64_t, Scan> scans_;      // by request id

@@ -81,8 +81,30 @@ TEST_F(LazyCopies, ACountHasEveryAcknowledgedKey) {
       const Key key = {key_.db, std::to_string(++keys)};
       ring_.Ask(node, {0, PutOperation{key, std::nullopt, Kind::kValue, "value"}});
     }
-    const Answer counted = ring_.Ask(round % 3, {0, CountOperation{key_.db}});
-    EXPECT_EQ(std::get<CountAnswer>(counted.result).keys, keys);
+    const CountOperation count{.db = key_.db, .for_info = round % 2 == 0};
+    EXPECT_EQ(std::get<CountAnswer>(ring_.Ask(round % 3, {0, count}).result).keys, keys);
+  }
+}
+
+TEST_F(LazyCopies, ACountWaitsForTheCopiesOnASlowLink) {
+  Network& network = ring_.world.network();
+  network.KeepOrder();
+  for (const int node : {1, 2}) network.Clog(node, 3 - node, ring_.world.now_us() + 80 * kMs);
+  for (const int node : {1, 2}) {
+    const Key key = {key_.db, std::to_string(node)};
+    ring_.Ask(node, {0, PutOperation{key, std::nullopt, Kind::kValue, "value"}});
+  }
+  EXPECT_EQ(std::get<CountAnswer>(ring_.Ask(0, {0, CountOperation{key_.db}}).result).keys, 2U);
+}
+
+TEST_F(LazyCopies, ALostPongDelaysACountOnlyOnce) {
+  ASSERT_EQ(Ask({"incr", "key"}), "1");
+  Lose(Pong::kType);
+  for (const int64_t most_us : {NodeOptions().replica_timeout_ms * kMs / 2, 3 * kMs}) {
+    const int64_t began_us = ring_.world.now_us();
+    const Answer counted = ring_.Ask(asked_, {0, CountOperation{key_.db}});
+    EXPECT_EQ(std::get<CountAnswer>(counted.result).keys, 1U);
+    EXPECT_LT(ring_.world.now_us() - began_us, most_us);
   }
 }
 

@@ -88,15 +88,21 @@ class FormatOfAnswers : public testing::Test {
     }
   }
 
-  // Returns the frames that answer the request.
   template <typename Request>
-  std::string Ask(const Request& request, NodeId from = kNodeB) {
+  Effects Deliver(const Request& request, NodeId from = kNodeB) {
     std::string frame;
     Encode(request, &frame);
     Effects effects;
     now_.mono_us += 1000;
     node_->Step(now_, FrameReceived{from, FrameReader(frame).fields()}, &effects);
     node_->EndTurn(now_, &effects);
+    return effects;
+  }
+
+  // Returns the frames that answer the request.
+  template <typename Request>
+  std::string Ask(const Request& request, NodeId from = kNodeB) {
+    const Effects effects = Deliver(request, from);
     std::string answers;
     for (const Send& send : effects.outbox.sends) {
       if (send.response) answers += effects.outbox.CopyFrame(send);
@@ -168,7 +174,11 @@ TEST_F(FormatOfAnswers, ToRoundsAndReadsStayAsFrozen) {
   Samples level5(5, "answers_to_requests");
   Check(&level5, "same", SameRequest{3, kSettledEpoch, keys});
   Check(&samples, "scan", ScanRequest{10, kSettledEpoch, 1, CursorOfSlot(slot_), slot_, 10});
-  Check(&samples, "count", CountRequest{11, kSettledEpoch, 1, Varints({0, 1, 2, 3, 4, 5, 6, 7})});
+  const std::string partitions = Varints({0, 1, 2, 3, 4, 5, 6, 7});
+  const CountRequest count{11, kSettledEpoch, 1, partitions};
+  Deliver(count);  // the first count after a write waits for pongs
+  Wait(1000);
+  Check(&samples, "count", count);
   Check(&samples, "tickets", TicketsRequest{kSettledEpoch, true, 0, Varints({5, 300})});
   samples.Check("ticket_sum", BytesOfNumbers({TicketSum(300)}));
 

@@ -332,7 +332,7 @@ void AddEndOfLevel5(DataMessage* message) {
   if (auto* const sync = std::get_if<SyncRequest>(message)) sync->skips_sync = true;
   if (auto* const request = std::get_if<MissesRequest>(message)) request->wants_relay = true;
   if (auto* const response = std::get_if<MissesResponse>(message)) response->is_relay = true;
-  if (auto* const count = std::get_if<CountResponse>(message)) count->had_lazy_copies = true;
+  if (auto* const count = std::get_if<CountResponse>(message)) count->was_early = true;
 }
 
 TEST(MessagesTest, TrailingFieldsAndNumbersAreIgnored) {
