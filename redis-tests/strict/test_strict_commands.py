@@ -348,7 +348,7 @@ class WithAKilledNode(CommandTest):
         late.start()
         ring.wait_ready()
         client.call("INCR", "barrier")
-        wait_until(lambda: client.call("WAIT", 2, 100) == 2, "the replica has caught up")
+        self.assertEqual(client.call("WAIT", 2, 0), 2)
         by_role(ring)
         home.kill()
         reader = self.connect(late)
