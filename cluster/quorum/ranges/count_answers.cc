@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/coding.h"
 #include "cluster/quorum/ranges/local_keys.h"
+#include "cluster/shared/ask_live_peers.h"
 
 namespace cartwheel {
 namespace {
@@ -39,15 +41,15 @@ std::optional<std::string> CountsFor(NodeContext* context, const CountRequest& r
   return counts;
 }
 
-std::vector<NodeId> LiveFellowReplicas(const NodeContext& context) {
+// The replicas of this node's partitions.
+std::vector<NodeId> FellowReplicas(const NodeContext& context) {
   const Ring& ring = *context.ring;
   std::vector<NodeId> fellows;
   for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
     const auto replicas = ring.Replicas(ring.FirstSlot(partition));
     if (!Contains(replicas, context.self())) continue;
     for (const NodeId node : replicas) {
-      if (node != context.self() && !Contains(fellows, node) && context.liveness.IsAlive(node))
-        fellows.push_back(node);
+      if (!Contains(fellows, node)) fellows.push_back(node);
     }
   }
   return fellows;
@@ -63,41 +65,37 @@ void CountAnswers::OnRequest(const NodeStep& step, NodeId from, const CountReque
   }
   const int64_t now_us = step.now.mono_us;
   const uint64_t applied = context_->replica.disk().sequences().applied;
-  std::vector<NodeId> fellows;
-  if (applied != delivered_ && !request.partitions.empty()) fellows = LiveFellowReplicas(*context_);
-  if (fellows.empty()) {
-    return step.Respond(from, CountResponse{.request = request.request,
-                                            .placement = context_->placement(),
-                                            .counts = *counts,
-                                            .was_early = now_us < recounts_until_us_});
+  if (applied != delivered_ && !request.partitions.empty()) {
+    // A peer may hang. The coordinator must still get this answer in time, and INFO's is soon.
+    const int64_t most_us = context_->timeouts.ReplicaUs() / (request.expiring ? 20 : 4);
+    Survey pings = AskLivePeers(*context_, step, FellowReplicas(*context_),
+                                context_->MakePing(step.now), most_us);
+    if (!pings.IsComplete()) {
+      return held_.Add(next_id_++, std::move(pings),
+                       {.to = from,
+                        .request = request.request,
+                        .placement = context_->placement(),
+                        .counts = *std::move(counts),
+                        .applied = applied,
+                        .pinged_us = now_us});
+    }
   }
-  for (const NodeId node : fellows) step.Request(node, context_->MakePing(step.now));
-  // A peer may hang. The coordinator must still get this answer in time, and for INFO that is soon.
-  const int64_t most_us = context_->timeouts.ReplicaUs() / (request.expiring ? 20 : 4);
-  held_.push_back({.to = from,
-                   .request = request.request,
-                   .placement = context_->placement(),
-                   .counts = *std::move(counts),
-                   .applied = applied,
-                   .pinged_us = now_us,
-                   .final_us = now_us + most_us,
-                   .waits_for = std::move(fellows)});
+  step.Respond(from, CountResponse{.request = request.request,
+                                   .placement = context_->placement(),
+                                   .counts = *counts,
+                                   .was_early = now_us < recounts_until_us_});
 }
 
 void CountAnswers::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {
   if (std::cmp_greater(pong.request, step.now.mono_us)) return;  // the ping was not of this run
-  for (Held& held : held_) {
-    if (std::cmp_greater_equal(pong.request, held.pinged_us)) std::erase(held.waits_for, from);
-  }
+  held_.StrikeOffIf(from, [&pong](const Held& held) {
+    return std::cmp_greater_equal(pong.request, held.pinged_us);
+  });
   Tick(step);
 }
 
 void CountAnswers::Tick(const NodeStep& step) {
-  const auto is_due = [&](const Held& held) {
-    return held.waits_for.empty() || held.final_us <= step.now.mono_us;
-  };
-  for (const Held& held : held_) {
-    if (!is_due(held)) continue;
+  for (const Held& held : held_.TakeEnded(step.now.mono_us)) {
     delivered_ = std::max(delivered_, held.applied);
     recounts_until_us_ = step.now.mono_us + context_->timeouts.ReplicaUs();
     step.Respond(held.to, CountResponse{.request = held.request,
@@ -105,13 +103,6 @@ void CountAnswers::Tick(const NodeStep& step) {
                                         .counts = held.counts,
                                         .was_early = true});
   }
-  std::erase_if(held_, is_due);
-}
-
-int64_t CountAnswers::NextDeadline() const {
-  int64_t next = INT64_MAX;
-  for (const Held& held : held_) next = std::min(next, held.final_us);
-  return next;
 }
 
 }  // namespace cartwheel

@@ -5,8 +5,8 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
+#include "cluster/api/survey.h"
 #include "cluster/messages/messages.h"
 #include "cluster/shared/node_context.h"
 
@@ -20,7 +20,7 @@ class CountAnswers {
   void OnPong(const NodeStep& step, NodeId from, const Pong& pong);
   // Sends the answers that wait for nobody, or have waited long enough.
   void Tick(const NodeStep& step);
-  int64_t NextDeadline() const;
+  int64_t NextDeadline() const { return held_.NextDeadline(); }
 
  private:
   struct Held {
@@ -30,12 +30,11 @@ class CountAnswers {
     std::string counts;
     uint64_t applied = 0;  // the engine's sequence when the pings left
     int64_t pinged_us = 0;
-    int64_t final_us = 0;
-    std::vector<NodeId> waits_for;
   };
 
   NodeContext* context_;
-  std::vector<Held> held_;
+  Surveys<Held> held_;
+  uint64_t next_id_ = 0;
   uint64_t delivered_ = 0;  // no copy of a write up to this sequence is on its way
   // Until then, a count under way may have begun before the last copies arrived.
   int64_t recounts_until_us_ = INT64_MIN;
