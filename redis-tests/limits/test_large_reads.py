@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import signal
 import socket
 import time
 import unittest
@@ -154,6 +155,26 @@ class SlowReaders(unittest.TestCase):
         replies = self.subscriber().pipeline([("MULTI",), ("PUBLISH", "channel", "m" * 2 * MIB),
                                               ("SET", "a", 1), ("PING",), ("EXEC",)])
         self.assertEqual(replies[-1], [1, "OK", "PONG"])
+
+
+class WaitingWrite(unittest.TestCase):
+
+    def test_it_does_not_hold_up_the_repeat_of_the_read_that_it_waits_for(self):
+        """RPUSH waits for LINDEX. The INCR of its run ends after LINDEX is deferred."""
+        with Cluster(3, engine="memory", replica_timeout=20_000, **ONE_COPY) as ring:
+            late = ring.in_order_of("count")[0]
+            key = next(key for key in range(999) if ring.in_order_of(key)[0] is not late)
+            node = next(node for node in ring.in_order_of(key)[1:] if node is not late)
+            with node.connect() as client, node.connect() as other:
+                client.call("RPUSH", key, VALUE)
+                client.pipeline([("LLEN", key)] * 100)  # so the next bound is low
+                commands = [("LINDEX", key, 0), ("PING",), ("INCR", "count"), ("RPUSH", key, "x")]
+                late.process.send_signal(signal.SIGSTOP)
+                client.send_bytes(b"".join(encoded(*command) for command in commands))
+                wait_until(lambda: b"cmd=rpush" in other.call("CLIENT", "LIST"))
+                other.call("LLEN", key)  # its answer follows the refusal
+                late.process.send_signal(signal.SIGCONT)
+                self.assertTrue([client.read()[1] for _ in commands] == [VALUE, "PONG", 1, 2])
 
 
 class Far(Ring):

@@ -103,7 +103,11 @@ void RunInFlight::AddSpread(const CommandRun::Command& whole) {
 void RunInFlight::SendWave() {
   CHECK(open_ == 0);
   is_held_ = awaited_ != 0 && !plan_.IsAtWaveZero();
-  if (is_held_) return;
+  if (is_held_) {
+    // The run that it waits for may have a deferred read, whose repeat has waited for this one.
+    if (place_ != nullptr && server_->reads.deferred != 0) place_->owner().Wake();
+    return;
+  }
   const Layouts& layouts = server_->node->cluster().whole_state().layouts;
   const bool has_slots =
       layouts.epoch == run_.layout_epoch && layouts.closed != run_.commands[0].db;
