@@ -137,6 +137,17 @@ class Both(unittest.TestCase):
                 self.assertEqual(len(client.call("CLUSTER", "GETKEYSINSLOT", 15495, 3)), 3)
                 self.assertIn(client.call("EVAL", COUNTS_IN_SLOT, 0), (0, len(keys)))
 
+    def test_the_keys_of_a_slot_follow_each_acknowledged_write(self):
+        for mode in ("both", "cluster"):
+            with self.subTest(mode), Cluster(3, engine="memory", redis_mode=mode) as ring:
+                clients = [self.enterContext(node.connect()) for node in ring.nodes]
+                for turn in range(90):
+                    writer, reader = clients[turn % 3], clients[turn // 3 % 3]
+                    writer.call("SET", "{a}", turn)
+                    self.assertEqual(reader.call("CLUSTER", "COUNTKEYSINSLOT", 15495), 1)
+                    writer.call("DEL", "{a}")
+                    self.assertEqual(reader.call("CLUSTER", "GETKEYSINSLOT", 15495, 9), [])
+
 
 class ClusterClients(unittest.TestCase):
 

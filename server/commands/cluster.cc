@@ -302,14 +302,13 @@ constexpr std::string_view kShownShards =
 
 constexpr CommandRow kClusterTable[] = {
     {"cluster|countkeysinslot", 3, kStale, kNoKeys, ClusterCountKeysInSlot, "3.0.0",
-     "How many keys a slot has.", "slot",
-     "in cluster mode and in scripts, covers only this node's copies"},
+     "How many keys a slot has.", "slot", "in scripts, covers only this node's copies"},
     {"cluster|forget", 3, kAdmin | kNoAsyncLoading | kStale, kNoKeys, ClusterForget, "3.0.0",
      "Takes a node that will not come back out of the ring.", "node-id",
      "removes the node from the whole ring for good, as DYN.REMOVE does; needs a majority; fails "
      "if a member still hears the node"},
     {"cluster|getkeysinslot", 4, kStale, kNoKeys, ClusterGetKeysInSlot, "3.0.0", "Keys of a slot.",
-     "slot count", "in cluster mode, covers only this node's copies"},
+     "slot count"},
     {"cluster|info", 2, kStale, kNoKeys, ClusterInfo, "3.0.0", "The cluster in a few numbers.", "",
      "cluster_state is fail only while fewer than W nodes are alive"},
     {"cluster|keyslot", 3, kStale, kNoKeys, ClusterKeySlot, "3.0.0", "The slot of a key.", "key"},

@@ -1,5 +1,6 @@
 #include "server/commands/slot_keys.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -58,14 +59,18 @@ void ListKeysInSlot(Call& call) {
 // A script's call has no owner, and cannot wait for other nodes.
 bool AsksReplicas(Call& call, uint16_t slot) {
   const Node& node = *call.server().node;
-  return call.server().options.ActsAsOneRedis() && !call.is_abandoned() &&
-         node.cluster().serves() && !Contains(node.cluster().ring().Replicas(slot), node.id());
+  if (call.is_abandoned() || !node.cluster().serves()) return false;
+  const auto replicas = node.cluster().ring().Replicas(slot);
+  return Contains(replicas, node.id()) ? replicas.size() > 1
+                                       : call.server().options.ActsAsOneRedis();
 }
 
 // Counts the slot's keys in the call's counter. If the state asks for keys, it lists them instead.
 void ScanSlot(Call& call, uint64_t cursor) {
-  constexpr uint32_t kPageKeys = 1000;
-  const ScanOperation next{call.db(), cursor, kPageKeys, call.r()};
+  // A page runs on into the next slots, and most slots have few keys. So the pages begin small.
+  const auto page_keys = static_cast<uint32_t>(std::clamp<int64_t>(2 * call.counter, 16, 1000));
+  const ScanOperation next{
+      .db = call.db(), .cursor = cursor, .count = page_keys, .r = call.r(), .whole = true};
   call.Start(next, [](Call& asked, Answer& answer) {
     ScanAnswer* const page = asked.Expect<ScanAnswer>(answer);
     if (page == nullptr) return;

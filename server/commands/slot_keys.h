@@ -1,6 +1,6 @@
-// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. Their rows are in server/commands/cluster.cc. A
-// replica of the slot answers from its own copies. In `both` mode, clients take one node for the
-// master of all slots, so any other node asks the replicas.
+// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. Their rows are in server/commands/cluster.cc. A node's
+// own copies may lack an acknowledged write, so it asks the slot's replicas, as SCAN does. In
+// cluster mode, a node that is no replica asks nobody, as in Redis Cluster.
 #pragma once
 
 #include "server/execution/command.h"
