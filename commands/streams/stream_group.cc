@@ -57,7 +57,10 @@ StreamGroup::StreamGroup(const Stream& stream, std::string_view name)
 
 // Writes the head, too: a node that knows how far the group is must give greater ids.
 void StreamGroup::Save() {
-  stream_.PutHead(stream_.ReadHead());
+  const StreamHead head = stream_.ReadHead();
+  stream_.PutHead(head);
+  // Only a client puts a group beyond the stream's end, and it wants those entries skipped.
+  if (last() > head.last) progress_.SkipAllToLast();
   stream_.elements().Put(names_.Itself(), progress_.Encode());
   exists_ = true;
 }

@@ -49,12 +49,18 @@ std::string StreamProgress::Encode() const {
 // An old reach stays unless the new one covers both its id and all the writes it had seen.
 void StreamProgress::Advance(Reach reach, std::optional<uint64_t> entries_read) {
   std::erase_if(reaches_, [&](const Reach& old) {
-    return old.last <= reach.last && reach.seen.Covers(old.seen);
+    return old.last <= reach.last && old.writer != Reach::kEveryone && reach.seen.Covers(old.seen);
   });
   const auto behind = std::find_if(reaches_.begin(), reaches_.end(),
                                    [&](const Reach& old) { return old.last <= reach.last; });
   reaches_.insert(behind, std::move(reach));
   entries_read_ = entries_read;
+}
+
+void StreamProgress::SkipAllToLast() {
+  Reach all{last(), Reach::kEveryone, {}};
+  std::erase_if(reaches_, [](const Reach& old) { return old.writer == Reach::kEveryone; });
+  reaches_.insert(reaches_.begin(), std::move(all));
 }
 
 std::vector<Actor> StreamProgress::Strangers(const CausalContext& seen) const {

@@ -22,14 +22,18 @@ class StreamProgress {
   // How far one node had advanced the group. The group has got an entry if its id is at most `last`
   // and the node knew it. The node's own later entries have greater ids.
   struct Reach {
+    // The writer of a reach that holds for the entries of all actors.
+    static constexpr Actor kEveryone{UINT64_MAX, UINT64_MAX};
+
     StreamId last;
     Actor writer;
     CausalContext seen;
 
-    bool Knows(const Dot& dot) const { return dot.actor == writer || seen.Contains(dot); }
+    bool IsOf(const Actor& actor) const { return writer == actor || writer == kEveryone; }
+    bool Knows(const Dot& dot) const { return IsOf(dot.actor) || seen.Contains(dot); }
     // Whether the node knew all of the actor's writes up to this dot.
     bool KnowsAllTo(const Dot& dot) const {
-      return dot.actor == writer || seen.ContainsRun({dot.actor, 1, dot.counter});
+      return IsOf(dot.actor) || seen.ContainsRun({dot.actor, 1, dot.counter});
     }
   };
 
@@ -44,6 +48,8 @@ class StreamProgress {
   const std::optional<uint64_t>& entries_read() const { return entries_read_; }
   // A node has brought the group to an id.
   void Advance(Reach reach, std::optional<uint64_t> entries_read);
+  // No entry up to last() is late, whoever adds it. This holds until Clear.
+  void SkipAllToLast();
   void Clear() { reaches_.clear(); }
 
   // The actors with writes that the furthest writers did not know. Their entries may be late.

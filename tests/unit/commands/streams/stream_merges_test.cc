@@ -188,6 +188,28 @@ TEST(StreamMerges, AnAcknowledgedEntryDoesNotComeBack) {
   EXPECT_EQ(met.Read(), Ids());
 }
 
+TEST(StreamMerges, AGroupBeyondTheEndSkipsTheEntriesOfEachNewHome) {
+  for (const bool is_renamed : {false, true}) {
+    Side first(1, Before());
+    first.Run({"xgroup|setid", "setid", "s", "g", "5-0"});
+    if (is_renamed) {
+      first.Run({"rename", "s", "t"});
+      first.Run({"rename", "t", "s"});
+    }
+    Side second(2, first.object());
+    second.Add({"3-0"});
+    EXPECT_EQ(second.Read(), Ids());
+    Side third(3, second.object());
+    third.Add({"4-0", "7-0"});
+    EXPECT_EQ(third.Read(), Ids({"7-0"}));
+    second.Add({"5-0", "6-0"});
+    Side met(4, Meet(second, third));
+    EXPECT_EQ(met.Read(), Ids({"6-0"}));
+    met.Run({"xgroup|setid", "setid", "s", "g", "4-0"});
+    EXPECT_EQ(met.Read(), Ids({"5-0", "6-0", "7-0"}));
+  }
+}
+
 TEST(StreamMerges, ANewHomeDeliversNothingTwice) {
   Object object = Before();
   Ids got;
