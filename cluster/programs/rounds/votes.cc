@@ -245,7 +245,7 @@ Tally Votes::Count(const NodeStep& step, Operation* op) {
   if (open == 0) return Lose(step, op);
   if (round.ballot.refusers.empty() && (AskOthers(step, op) || lost < open)) return Tally::kOpen;
   if (round.writes.empty()) return Lose(step, op);
-  if (lost < open && !voids_.IsPossible(round)) return Tally::kOpen;
+  if (lost < open && !voids_.IsPossible(round, step.now)) return Tally::kOpen;
   return Follow(step, op, voids_.Begin(step, op));
 }
 

@@ -40,8 +40,7 @@ bool RestoreElements(Workspace* workspace, Workspace::Entry* present, Workspace:
     Collection& old = workspace->Read(present, kind);
     if (old.Count() > kMostComparedElements) return;
     ListChanges(&old, &workspace->Read(doubted, kind), &names);
-    // The elements of streams, documents and filters name each other's events.
-    if (type > KeyType::kList && !names.replaced.empty()) return;
+    if (HasLinkedElements(type) && !names.replaced.empty()) return;
     Collection& restored = workspace->Change(doubted, kind);
     for (const std::string& name : names.replaced) {
       const int64_t deadline_ms = old.GetDeadline(name).value_or(0);

@@ -6,6 +6,12 @@
 
 namespace cartwheel {
 
+// The elements of streams, documents and filters name each other's events. So their void often
+// needs a whole copy.
+constexpr bool HasLinkedElements(KeyType type) {
+  return type == KeyType::kStream || type == KeyType::kJson || type == KeyType::kBloom;
+}
+
 // Gives `doubted` the elements of `present`, which is no string. Returns false, and changes
 // nothing, if only a whole copy would do, or if the key is too large.
 bool RestoreElements(Workspace* workspace, Workspace::Entry* present, Workspace::Entry* doubted);

@@ -87,12 +87,15 @@ class Voids::Host final : public WriteHost {
   RoundBallot::Void* voiding_;
 };
 
-bool Voids::IsPossible(const Round& round) const {
+bool Voids::IsPossible(const Round& round, const Now& now) const {
   const Unstored& doubtful = round.ballot.unstored;
   for (size_t i = 0; i < doubtful.CountWrites(); ++i) {
+    const KeyRef key = doubtful.KeyOf(i);
     StoredVersion own;
-    if (context_->replica.Load(doubtful.KeyOf(i), &own, {.all = true}) &&
-        HasPutWithContext(own.object))
+    if (!context_->replica.Load(key, &own, {.all = true})) continue;
+    if (HasPutWithContext(own.object)) return false;
+    if (MayMergeUnvoted(*context_, key.position.slot) &&
+        HasLinkedElements(TypeOf(own.object, context_->ViewOf(key.db, now))))
       return false;
   }
   return true;

@@ -22,8 +22,8 @@ class Voids {
   Voids(NodeContext* context, OperationTable* operations)
       : context_(context), operations_(operations), runner_(context) {}
 
-  // False if a void would outdate the contexts of clients.
-  bool IsPossible(const Round& round) const;
+  // False if a void would outdate the contexts of clients, or may need a whole copy that is unsafe.
+  bool IsPossible(const Round& round, const Now& now) const;
   // From now on, answers to the round's own vote do not count.
   Next Begin(const NodeStep& step, Operation* op);
   Next AskAgain(const NodeStep& step, Operation* op);

@@ -404,20 +404,27 @@ TEST_F(LateSets, ReplaceTheIncrementsBeforeThem) {
 class VotesInARingOfFive : public VotedRounds {
  protected:
   VotesInARingOfFive() : VotedRounds(5) {}
+
+  // One peer refuses, and the other answers late. Beside fallbacks a stream has no void.
+  void AddToStreamInDoubt(bool both_refuse) {
+    const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
+    const int silent = ring_.world.IndexOf(ring_.world.node(0).cluster().ring().Replicas(slot)[1]);
+    ASSERT_EQ(AskAt(home_, {"xadd", "key", "1-0", "f", "v"}), "1-0");
+    ring_.Run(100);
+    PutAtOnly(asked_, "other");
+    if (both_refuse) PutAtOnly(silent, "other");
+    ring_.world.network().Clog(silent, home_, ring_.world.now_us() + 200 * kMs);
+    const Answer answer = ring_.Ask(
+        home_, {0, MakeTransaction(key_, {{"exists", "other"}, {"xadd", "key", "2-0", "f", "v"}})});
+    EXPECT_TRUE(std::holds_alternative<ProgramAnswer>(answer.result));
+    EXPECT_EQ(AskAt(home_, {"xlen", "key"}), "2");
+  }
 };
 
-// Beside fallbacks a stream has no void.
-TEST_F(VotesInARingOfFive, ARoundThatCannotBeVoidedWaitsForItsSilentPeer) {
-  const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
-  const int silent = ring_.world.IndexOf(ring_.world.node(0).cluster().ring().Replicas(slot)[1]);
-  ASSERT_EQ(AskAt(home_, {"xadd", "key", "1-0", "f", "v"}), "1-0");
-  ring_.Run(100);
-  PutAtOnly(asked_, "other");
-  ring_.world.network().Clog(silent, home_, ring_.world.now_us() + 200 * kMs);
-  const Answer answer = ring_.Ask(
-      home_, {0, MakeTransaction(key_, {{"exists", "other"}, {"xadd", "key", "2-0", "f", "v"}})});
-  EXPECT_TRUE(std::holds_alternative<ProgramAnswer>(answer.result));
-  EXPECT_EQ(AskAt(home_, {"xlen", "key"}), "2");
+TEST_F(VotesInARingOfFive, ARoundThatCannotBeVoidedWaitsForALateYes) { AddToStreamInDoubt(false); }
+
+TEST_F(VotesInARingOfFive, ARoundThatCannotBeVoidedRunsAgainAfterALateRefusal) {
+  AddToStreamInDoubt(true);
 }
 
 // Its coordinator has the minter's copy and its own hint, and takes all other nodes for down.
