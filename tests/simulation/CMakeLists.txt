@@ -149,7 +149,7 @@ pinned_seed(dropped_slices strict/sliced-call-dropped
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 24)
 pinned_seed(paged_remnants repair/paged-key-lacks-root
-            --documents --seed 88000219 --seconds 20 --ops-per-second 8)
+            --documents --seed 88000219 --seconds 20 --ops-per-second 28)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
