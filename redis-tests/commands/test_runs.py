@@ -63,7 +63,9 @@ class Runs:
                 commands += [("GETDEL", "s%d" % i) for i in range(80)]
                 commands += [("HSET", "h", i, text) for i in range(40)] + [("HGET", "h", 1)] * 40
                 commands += [("APPEND", "s", text)] * 20 + [("GETSET", "s", "")]
-            self.assertTrue(raw_replies(ours, commands) == raw_replies(redis, commands))
+            replies = zip(commands, raw_replies(ours, commands), raw_replies(redis, commands))
+            self.assertEqual([(command[0], got[:80]) for command, got, expected in replies
+                              if got != expected][:5], [])
 
     def test_select_and_hello_hold_from_the_next_command_on(self):
         redis = self.enterContext(self.enterContext(RedisServer()).connect())
