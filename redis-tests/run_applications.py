@@ -21,7 +21,7 @@ import time
 import unittest
 
 import node_packages
-from cluster import Cluster, pairs, wait_until
+from cluster import BULK_SLOWDOWN, Cluster, pairs, wait_until
 from ctl import run_ctl
 from strict.rings import by_role, insist
 
@@ -95,14 +95,15 @@ class Applications(unittest.TestCase):
     def line_of(self, client, start):
         """Waits until the client prints a line with that start."""
         process, log = client
-        deadline = time.monotonic() + SECONDS
+        deadline = time.monotonic() + SECONDS * BULK_SLOWDOWN
         while True:
             is_over = process.poll() is not None or time.monotonic() > deadline
             for line in log.read_text().split("\n")[:-1]:
                 if line.startswith(start):
                     return line
             if is_over:
-                self.fail("\n".join(log.read_text()[-2000:] for log in self.logs))
+                self.fail(f"no line begins with {start}; exit status {process.poll()}\n" +
+                          "\n".join(log.read_text()[-2000:] for log in self.logs))
             if self.worker is not None and self.worker.poll() is not None:
                 print(self.id(), "starts its worker again")
                 self.worker = self.start_worker()
