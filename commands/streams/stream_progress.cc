@@ -8,6 +8,11 @@
 #include "storage/collection/element.h"
 
 namespace cartwheel {
+namespace {
+
+constexpr Actor kAllActors{UINT64_MAX, UINT64_MAX};
+
+}  // namespace
 
 void StreamProgress::Join(std::string_view value, const Actor& minter) {
   Reader in(value);
@@ -16,27 +21,35 @@ void StreamProgress::Join(std::string_view value, const Actor& minter) {
   if (++versions_ == 1 && read > 0) entries_read_ = read - 1;
   ActorIndex actors;
   if (!actors.Decode(&in)) return;
+  StreamId skipped;
   while (in.ok() && !in.done()) {
     Reach reach;
     reach.last.ms = in.Varint();
     reach.last.sequence = in.Varint();
     const uint64_t writer = in.Varint();
     if (writer >= actors.size() || !DecodeRuns(&in, actors, &reach.seen)) break;
+    if (actors[writer] == kAllActors) {
+      skipped = reach.last;
+      continue;
+    }
     reach.writer = actors[writer] == Actor() ? minter : actors[writer];
     reaches_.push_back(std::move(reach));
   }
+  skipped_ = versions_ == 1 ? skipped : std::min(skipped_, skipped);
   StableSort(&reaches_, [](const Reach& a, const Reach& b) { return a.last > b.last; });
 }
 
 std::string StreamProgress::Encode() const {
   ActorIndex actors;
   std::string reaches;
-  for (const Reach& reach : reaches_) {
+  const auto put = [&](const Reach& reach) {
     PutVarint(&reaches, reach.last.ms);
     PutVarint(&reaches, reach.last.sequence);
     PutVarint(&reaches, actors.Note(reach.writer));
     EncodeRuns(reach.seen, &actors, &reaches);
-  }
+  };
+  std::ranges::for_each(reaches_, put);
+  if (skipped_ != StreamId()) put({skipped_, kAllActors, {}});
   std::string value;
   PutVarint(&value, entries_read_ ? *entries_read_ + 1 : 0);
   Writer out(&value);
@@ -49,18 +62,12 @@ std::string StreamProgress::Encode() const {
 // An old reach stays unless the new one covers both its id and all the writes it had seen.
 void StreamProgress::Advance(Reach reach, std::optional<uint64_t> entries_read) {
   std::erase_if(reaches_, [&](const Reach& old) {
-    return old.last <= reach.last && old.writer != Reach::kEveryone && reach.seen.Covers(old.seen);
+    return old.last <= reach.last && reach.seen.Covers(old.seen);
   });
   const auto behind = std::find_if(reaches_.begin(), reaches_.end(),
                                    [&](const Reach& old) { return old.last <= reach.last; });
   reaches_.insert(behind, std::move(reach));
   entries_read_ = entries_read;
-}
-
-void StreamProgress::SkipAllToLast() {
-  Reach all{last(), Reach::kEveryone, {}};
-  std::erase_if(reaches_, [](const Reach& old) { return old.writer == Reach::kEveryone; });
-  reaches_.insert(reaches_.begin(), std::move(all));
 }
 
 std::vector<Actor> StreamProgress::Strangers(const CausalContext& seen) const {
@@ -80,11 +87,13 @@ std::vector<Actor> StreamProgress::Strangers(const CausalContext& seen) const {
 }
 
 bool StreamProgress::HasGot(StreamId id, const Dot& dot) const {
+  if (id <= skipped_) return true;
   return std::any_of(reaches_.begin(), reaches_.end(),
                      [&](const Reach& reach) { return id <= reach.last && reach.Knows(dot); });
 }
 
 bool StreamProgress::HasGotAllTo(StreamId id, const Dot& dot) const {
+  if (id <= skipped_) return true;
   return std::any_of(reaches_.begin(), reaches_.end(),
                      [&](const Reach& reach) { return id <= reach.last && reach.KnowsAllTo(dot); });
 }

@@ -4,6 +4,7 @@
 // Grammar of its value (elements in storage/collection/element.h):
 //   progress := read:varint actors { reach }       read: 0, or one more than the entries read
 //   reach := ms:varint sequence:varint writer:varint runs
+// A reach whose writer has all bits set holds for the entries of all actors.
 #pragma once
 
 #include <cstdint>
@@ -22,18 +23,14 @@ class StreamProgress {
   // How far one node had advanced the group. The group has got an entry if its id is at most `last`
   // and the node knew it. The node's own later entries have greater ids.
   struct Reach {
-    // The writer of a reach that holds for the entries of all actors.
-    static constexpr Actor kEveryone{UINT64_MAX, UINT64_MAX};
-
     StreamId last;
     Actor writer;
     CausalContext seen;
 
-    bool IsOf(const Actor& actor) const { return writer == actor || writer == kEveryone; }
-    bool Knows(const Dot& dot) const { return IsOf(dot.actor) || seen.Contains(dot); }
+    bool Knows(const Dot& dot) const { return dot.actor == writer || seen.Contains(dot); }
     // Whether the node knew all of the actor's writes up to this dot.
     bool KnowsAllTo(const Dot& dot) const {
-      return IsOf(dot.actor) || seen.ContainsRun({dot.actor, 1, dot.counter});
+      return dot.actor == writer || seen.ContainsRun({dot.actor, 1, dot.counter});
     }
   };
 
@@ -49,8 +46,11 @@ class StreamProgress {
   // A node has brought the group to an id.
   void Advance(Reach reach, std::optional<uint64_t> entries_read);
   // No entry up to last() is late, whoever adds it. This holds until Clear.
-  void SkipAllToLast();
-  void Clear() { reaches_.clear(); }
+  void SkipAllToLast() { skipped_ = last(); }
+  void Clear() {
+    reaches_.clear();
+    skipped_ = {};
+  }
 
   // The actors with writes that the furthest writers did not know. Their entries may be late.
   std::vector<Actor> Strangers(const CausalContext& seen) const;
@@ -59,6 +59,7 @@ class StreamProgress {
 
  private:
   std::vector<Reach> reaches_;  // the furthest one first
+  StreamId skipped_;            // of several versions the least: a client may have gone back
   std::optional<uint64_t> entries_read_;
   size_t versions_ = 0;
 };

@@ -210,6 +210,36 @@ TEST(StreamMerges, AGroupBeyondTheEndSkipsTheEntriesOfEachNewHome) {
   }
 }
 
+TEST(StreamMerges, AGroupThatOneSideHasSetBackSkipsNothing) {
+  Side first(1, Before());
+  first.Run({"xgroup|setid", "setid", "s", "g", "100-0"});
+  Side a(1, first.object());
+  Side b(2, first.object());
+  a.Add({"101-0"});
+  EXPECT_EQ(a.Read(), Ids({"101-0"}));
+  b.Run({"xgroup|setid", "setid", "s", "g", "2-0"});
+  b.Add({"50-0"});
+  EXPECT_EQ(Side(3, Meet(a, b)).Read(), Ids({"50-0"}));
+}
+
+TEST(StreamMerges, AGroupThatWasBeyondTheEndDoesNotGrowWithEachMerge) {
+  Side first(1, Before());
+  first.Run({"xgroup|setid", "setid", "s", "g", "5-0"});
+  Object object = first.object();
+  for (int round = 10; round < 22; ++round) {
+    Side a(1, object);
+    Side b(2, object);
+    for (Side* const side : {&a, &b}) {
+      side->Run({"xadd", "s", "MAXLEN", "1", std::to_string(round) + "-0", "f", "v"});
+      side->Run({"xreadgroup", "GROUP", "g", "c", "NOACK", "STREAMS", "s", ">"});
+    }
+    object = Meet(a, b);
+  }
+  std::string bytes;
+  EncodeObject(object, &bytes);
+  EXPECT_LT(bytes.size(), 2000U);
+}
+
 TEST(StreamMerges, ANewHomeDeliversNothingTwice) {
   Object object = Before();
   Ids got;
