@@ -113,6 +113,7 @@ struct ScanOperation {
   uint8_t r = 0;
   bool whole = false;      // covers all slots, whatever the mode
   bool conflicts = false;  // lists only the keys in conflict
+  uint16_t last_slot = kSlotCount - 1;
 };
 
 // How many keys of a db have a value, over the whole ring.

@@ -148,6 +148,15 @@ class Both(unittest.TestCase):
                     writer.call("DEL", "{a}")
                     self.assertEqual(reader.call("CLUSTER", "GETKEYSINSLOT", 15495, 9), [])
 
+    def test_the_keys_of_a_slot_need_only_its_replicas(self):
+        with Cluster(5, engine="memory") as ring:
+            nodes = ring.in_order_of("a")
+            client = self.enterContext(nodes[0].connect())
+            client.call("SET", "a", 1)
+            for node in nodes[3:]:
+                node.kill()
+            self.assertEqual(client.call("CLUSTER", "COUNTKEYSINSLOT", 15495), 1)
+
 
 class ClusterClients(unittest.TestCase):
 

@@ -302,7 +302,8 @@ constexpr std::string_view kShownShards =
 
 constexpr CommandRow kClusterTable[] = {
     {"cluster|countkeysinslot", 3, kStale, kNoKeys, ClusterCountKeysInSlot, "3.0.0",
-     "How many keys a slot has.", "slot", "in scripts, covers only this node's copies"},
+     "How many keys a slot has.", "slot",
+     "scans the slot's replicas, as SCAN does; in scripts, covers only this node's copies"},
     {"cluster|forget", 3, kAdmin | kNoAsyncLoading | kStale, kNoKeys, ClusterForget, "3.0.0",
      "Takes a node that will not come back out of the ring.", "node-id",
      "removes the node from the whole ring for good, as DYN.REMOVE does; needs a majority; fails "

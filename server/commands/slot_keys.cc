@@ -1,6 +1,5 @@
 #include "server/commands/slot_keys.h"
 
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -67,10 +66,13 @@ bool AsksReplicas(Call& call, uint16_t slot) {
 
 // Counts the slot's keys in the call's counter. If the state asks for keys, it lists them instead.
 void ScanSlot(Call& call, uint64_t cursor) {
-  // A page runs on into the next slots, and most slots have few keys. So the pages begin small.
-  const auto page_keys = static_cast<uint32_t>(std::clamp<int64_t>(2 * call.counter, 16, 1000));
-  const ScanOperation next{
-      .db = call.db(), .cursor = cursor, .count = page_keys, .r = call.r(), .whole = true};
+  constexpr uint32_t kPageKeys = 1000;
+  const ScanOperation next{.db = call.db(),
+                           .cursor = cursor,
+                           .count = kPageKeys,
+                           .r = call.r(),
+                           .whole = true,
+                           .last_slot = call.StateAs<SlotKeysState>().from.slot};
   call.Start(next, [](Call& asked, Answer& answer) {
     ScanAnswer* const page = asked.Expect<ScanAnswer>(answer);
     if (page == nullptr) return;

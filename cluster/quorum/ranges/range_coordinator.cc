@@ -35,7 +35,7 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   scan.db = operation.db;
   scan.whole = operation.whole;
   const std::optional<uint16_t> slot = context_->state->settings.keys.SlotOfAll(operation.db);
-  if (slot) scan.end_slot = *slot;
+  scan.end_slot = slot.value_or(operation.last_slot);
   scan.cursor = std::clamp(operation.cursor, slot ? CursorOfSlot(*slot) : 0,
                            CursorAfterSlot(scan.end_slot) - 1);
   scan.count = std::max<uint32_t>(operation.count, 1);

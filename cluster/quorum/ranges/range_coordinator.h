@@ -52,7 +52,7 @@ class RangeCoordinator {
     uint64_t client = 0;
     uint32_t db = 0;
     uint64_t cursor = 0;
-    uint16_t end_slot = kSlotCount - 1;  // the last slot that may hold keys of the db
+    uint16_t end_slot = kSlotCount - 1;  // the last slot that may hold wanted keys
     uint32_t count = 0;
     int full_pages = 0;   // pages that ended within their run of slots
     bool lean = false;    // ScanRequest::lean
