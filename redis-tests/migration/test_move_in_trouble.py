@@ -137,6 +137,7 @@ class Move:
             if "with --replace" in said:
                 self.patiently("repair")
                 flags = ["--replace"]
+        self.ring.set_replica_timeout(10_000)  # no write of the last try may end in doubt
         self.patiently("restore", file, *flags)
 
     def patiently(self, *words):
