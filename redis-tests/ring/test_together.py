@@ -74,6 +74,7 @@ class Together(unittest.TestCase):
         fill(a, ["a", "b", "c"])
         slots = {a.call("CLUSTER", "KEYSLOT", key) for key in ("a", "b", "c")}
         self.assertEqual([a.call("CLUSTER", "COUNTKEYSINSLOT", slot) for slot in slots], [3])
+        self.assertEqual(a.call("CLUSTER", "COUNTKEYSINSLOT", slots.pop() ^ 1), 0)
 
     def test_keys_that_expire_are_swept(self):
         a, b, _ = self.connections

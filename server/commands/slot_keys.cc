@@ -59,6 +59,9 @@ void ListKeysInSlot(Call& call) {
 bool AsksReplicas(Call& call, uint16_t slot) {
   const Node& node = *call.server().node;
   if (call.is_abandoned() || !node.cluster().serves()) return false;
+  // An unsharded database has no keys in its other slots.
+  if (node.cluster().state().settings.keys.SlotOfAll(call.db()).value_or(slot) != slot)
+    return false;
   const auto replicas = node.cluster().ring().Replicas(slot);
   return Contains(replicas, node.id()) ? replicas.size() > 1
                                        : call.server().options.ActsAsOneRedis();
