@@ -1,5 +1,6 @@
 """Procedures on a ring that may evict keys, and has room for all: docs/cache.md."""
 
+from cluster import PATIENT_SECONDS
 from procedures.backups import start_a_new_ring_from_a_backup
 from procedures.members import add_by_join, retire
 from procedures.procedure import procedure
@@ -13,6 +14,7 @@ def let_evict(trial: Trial) -> None:
 @procedure(let_evict, engine="memory", nodes="3 4")
 def restart_a_cache(trial: Trial) -> None:
     trial.restart_each()
+    trial.ctl("wait", "--timeout", PATIENT_SECONDS)
 
 
 @procedure(let_evict, engine="memory")
