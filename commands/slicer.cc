@@ -25,11 +25,14 @@ void Slicer::Tick(int64_t now_us) {
   });
   std::vector<SlicedCall*> scripts;
   std::vector<SlicedCall*> commands;
+  std::vector<uint64_t> transactions;
   for (const Job& job : jobs_) {
     if (!HasOwner(job)) job.call->Kill("nobody waits for the call");
     if (ends_ && IsBusy(job, now_us)) job.call->Kill("Script killed because its node stops");
+    if (job.call->done() || std::ranges::contains(transactions, job.transaction)) continue;
+    if (job.transaction != 0) transactions.push_back(job.transaction);
     auto& running = job.call->script().kind == ScriptKind::kNone ? commands : scripts;
-    if (!job.call->done() && running.size() < kMostAtOnce) running.push_back(job.call.get());
+    if (running.size() < kMostAtOnce) running.push_back(job.call.get());
   }
   next_us_ = now_us + kPauseUs;
   if (scripts.empty() && commands.empty()) return;

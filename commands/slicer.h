@@ -27,6 +27,7 @@ class Slicer {
     int64_t since_us = 0;               // when the first run of the call began
     std::optional<uint16_t> slot = {};  // if the call runs at the home of its keys
     int64_t holds_from_us = 0;          // from then on the slot's writes wait
+    uint64_t transaction = 0;  // its calls run one by one, so that their results can be bounded
   };
   // How a slot treats a write.
   struct Hold {

@@ -1,6 +1,7 @@
 """The bounds of docs/security.md that take gigabytes, on each path of a command. The nodes have a
 cap on their memory, so a bound that comes too late ends one. test_bounds.py has the light ones."""
 
+import os
 import unittest
 
 from capped_ring import MIB, CappedRing
@@ -42,8 +43,8 @@ class Values(WithValues):
         self.refused(TOGETHER, "MGET", *keys[:1] * 2 * count)
         self.refused(TOGETHER, "BITOP", "OR", "result", *keys)
         self.refused_in_exec(TOGETHER, [("MGET", *keys)])
+        self.refused_in_exec(TOGETHER, [("GET", key) for key in keys])
         if db == 1:
-            self.refused_in_exec(TOGETHER, [("GET", key) for key in keys])
             script = "for _, key in ipairs(%s) do redis.call('get', key) end"
             self.refused(TOGETHER, "EVAL", script % "KEYS", count, *keys)
             # A script runs again for each undeclared key of this size, which takes too long.
@@ -54,6 +55,7 @@ class Values(WithValues):
         self.read_whole(keys[:1000 * MIB // size], size)
         self.purge()
         self.assertEqual(self.client.call("EXISTS", *keys), count)
+        self.assertEqual(self.client.pipeline([["MULTI"], ["EXISTS", *keys], ["EXEC"]])[-1], [count])
         self.assertEqual(self.client.call("DEL", *keys), count)
 
     def test_many_values_in_many_slots(self):
@@ -72,11 +74,36 @@ class Values(WithValues):
                                         for half in halves * 2))
         self.assertEqual([self.client.read()[1] for _ in range(4)], [1000] * 4)
 
+    def test_parts_of_huge_values_leave_a_small_one_whole(self):
+        self.client.call("SELECT", 1)
+        self.bound_buffers("1gb")
+        value = os.urandom(50 * MIB)
+        for key in range(22):
+            self.client.call("SET", key, value)
+        self.client.call("SET", "small", "whole")
+        parts = [("GETRANGE", key, 0, 1) for key in range(22)]
+        replies = self.client.pipeline([("MULTI",), *parts, ("STRLEN", "small"), ("EXEC",)])
+        self.assertEqual(replies[-1], [value[:2]] * 22 + [5])
+
     def test_huge_values_in_many_slots(self):
         self.try_many(0, 64, 50 * MIB)
 
     def test_huge_values_in_one_slot(self):
         self.try_many(1, 64, 50 * MIB)
+
+
+class UnderTheBound(CappedRing):
+    cap_bytes = 5000 * MIB
+
+    def test_a_huge_value_counts_once_in_an_exec_over_slots(self):
+        value = os.urandom(400 * MIB)
+        self.client.call("SET", "a", value)
+        self.purge()
+        self.client.pipeline([("MULTI",), ("GET", "a"), ("GET", "b")])
+        self.client.send("EXEC")
+        self.assertEqual(self.client.read_line(), b"*2")
+        self.client.skip(len(b"$%d\r\n" % len(value)) + len(value) + 2)
+        self.assertIsNone(self.client.read()[1])
 
 
 class Repetitions(CappedRing):
@@ -99,6 +126,15 @@ class Repetitions(CappedRing):
     def test_an_exec_that_repeats_a_read(self):
         self.client.call("RPUSH", "l", "x" * (MIB - 100))
         self.refused_in_exec(TOGETHER, [("LRANGE", "l", 0, -1)] * 4000)
+
+    def test_an_exec_that_repeats_it_in_many_slots(self):
+        for key in range(40):
+            self.client.call("RPUSH", key, "x" * (MIB - 100))
+        self.refused_in_exec(TOGETHER, [("LRANGE", key, 0, -1) for key in range(40)] * 100)
+
+    def test_an_exec_that_makes_large_values_in_many_slots(self):
+        self.refused_in_exec(TOGETHER, [("SETRANGE", key, 50 * MIB, "x") for key in range(100)])
+        self.assertEqual(self.client.call("EXISTS", *range(100)), 0)
 
 
 class Scripts(CappedRing):

@@ -96,8 +96,10 @@ void PartRounds::AddRounds(const NodeStep& step, const PrepareRequest& request,
                            std::vector<Round::Entry> entries, Part* part) {
   const Ring& ring = *context_->ring;
   std::vector<Operation*> gathering;
+  const auto charges = std::make_shared<size_t>();
   for (Round::Entry& entry : entries) {
     const uint16_t slot = entry.slot;
+    entry.charges = charges;
     const auto takes = [&](const Operation* op) {
       return RoundOf(*op).entries.size() < Round::kMostPrograms &&
              std::ranges::equal(ring.PreferenceList(slot), ring.PreferenceList(op->slot()));
@@ -209,34 +211,36 @@ void PartRounds::TakeNews(const NodeStep& step) {
     if (found == parts_.end()) continue;
     if (news.prepared == 0) {
       OnAnswer(step, news, &found->second);
-    } else if (const Operation* const op = uses_.operations->Find(news.prepared)) {
-      SayPrepared(step, found->second, *op);
+    } else if (Operation* const op = uses_.operations->Find(news.prepared)) {
+      SayPrepared(step, found->second, op);
     }
   }
 }
 
-void PartRounds::SayPrepared(const NodeStep& step, const Part& part, const Operation& op) {
-  const Round& round = RoundOf(op);
+void PartRounds::SayPrepared(const NodeStep& step, const Part& part, Operation* op) {
+  Round& round = RoundOf(*op);
   std::string promisers;
   for (const NodeId peer : round.ballot.Agreeing()) PutFixed64(&promisers, peer);
   std::string outcomes;
   std::string one;
-  for (const Round::Entry& entry : round.entries) {
+  for (Round::Entry& entry : round.entries) {
     PutVarint(&outcomes, entry.index);
     PutVarint(&outcomes, entry.outcome.hits);
     PutVarint(&outcomes, entry.outcome.misses);
     one.clear();
     EncodeOutcome(entry.outcome, &one);
+    if (!entry.outcome.changed) std::string().swap(entry.outcome.reply);
     PutBytes(&outcomes, one);
   }
+  std::string().swap(one);
   PrepareResponse response{.transaction = round.transaction(),
                            .status = PrepareStatus::kPrepared,
                            .ran_in = round.ballot.epoch,
                            .promisers = promisers};
   if (outcomes.size() >= Bytes::kLarge && part.coordinator != context_->self())
-    return step.RespondWith(part.coordinator, response, Bytes(std::move(outcomes)), op.after);
+    return step.RespondWith(part.coordinator, response, Bytes(std::move(outcomes)), op->after);
   response.outcomes = outcomes;
-  Reply(context_, step, part.coordinator, response, op.after);
+  Reply(context_, step, part.coordinator, response, op->after);
 }
 
 // It may erase the part.

@@ -69,7 +69,7 @@ class PartRounds {
   std::optional<PrepareStatus> RefusalOf(const Round::Entry& entry) const;
   void AddRounds(const NodeStep& step, const PrepareRequest& request,
                  std::vector<Round::Entry> entries, Part* part);
-  void SayPrepared(const NodeStep& step, const Part& part, const Operation& op);
+  void SayPrepared(const NodeStep& step, const Part& part, Operation* op);
   void OnAnswer(const NodeStep& step, const PartNews& news, Part* part);
 
   NodeContext* context_;

@@ -40,9 +40,8 @@ std::vector<Round::Excerpt> PlanExcerpts(NodeContext* context, Round* round,
   uint64_t bytes = 0;
   for (const Workspace::Entry& entry : round->workspace.entries()) {
     const KeyRef key{round->places[entry.number], entry.key.db, entry.key.bytes};
-    if (context->replica.Head(key).value_or(VersionHead{}).record_bytes < kLargeObjectBytes) {
-      continue;
-    }
+    const size_t record_bytes = context->replica.Head(key).value_or(VersionHead{}).record_bytes;
+    if (record_bytes < kLargeObjectBytes) continue;
     const std::optional<LoneString> string = context->replica.FindLoneString(key);
     auto ranges = string ? RangesOf(*round, entry.key, string->length()) : std::nullopt;
     if (!string || !ranges) return {};
@@ -51,7 +50,7 @@ std::vector<Round::Excerpt> PlanExcerpts(NodeContext* context, Round* round,
     for (const size_t piece : string->PiecesOf(*ranges)) {
       wanted.push_back({.first = key.position, .last = key.position, .piece = piece});
     }
-    excerpts.push_back({entry.number, *std::move(ranges)});
+    excerpts.push_back({entry.number, *std::move(ranges), record_bytes});
   }
   if (wanted.size() > kMostPieces) return {};
   *pieces = std::move(wanted);

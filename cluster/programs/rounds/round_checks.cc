@@ -189,13 +189,11 @@ bool RoundChecks::HasExcerpts(const NodeStep& step, Operation* op) {
 RoundVerdict RoundChecks::AwaitMemory(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
   if (!HasExcerpts(step, op)) return RoundVerdict::Wait();
-  if (!round.excerpts.empty()) return RoundVerdict::GoOn();
   if (round.IsOversized()) {
+    round.Charge(&round.loaded_charge, 0);
     if (round.NeedsNoValues()) return RoundVerdict::GoOn();
-    if (round.entries.size() == 1) {
-      return RoundVerdict::Refuse(ProgramStatus::kFailed,
-                                  "the values of this command are too large together");
-    }
+    if (round.entries.size() == 1)
+      return RoundVerdict::Refuse(ProgramStatus::kFailed, kTooLargeTogether);
     if (round.transaction() != 0) return RoundVerdict::Refuse(ProgramStatus::kApart);
     // The late keys belong to the first program.
     std::vector<Key> late = std::exchange(round.late, {});
@@ -203,7 +201,9 @@ RoundVerdict RoundChecks::AwaitMemory(const NodeStep& step, Operation* op) {
     round.late = std::move(late);
     return RoundVerdict::ConfirmAgain();
   }
-  if (!context_->waits.IsLarge(round.largest)) return RoundVerdict::GoOn();
+  round.Charge(&round.loaded_charge, round.LoadedBytes());
+  if (!round.excerpts.empty() || !context_->waits.IsLarge(round.largest))
+    return RoundVerdict::GoOn();
   const Needs needs{
       .places = round.places, .value_bytes = round.largest, .copies = !round.OnlyRemoves()};
   return operations_->Ready(step, op, needs) ? RoundVerdict::GoOn() : RoundVerdict::Wait();

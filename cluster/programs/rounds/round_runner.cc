@@ -70,6 +70,7 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
       return verdict;
   }
   const size_t ran = RunPrograms(step, op, copies);
+  if (round.IsOverdrawn()) return RoundVerdict::Refuse(ProgramStatus::kFailed, kTooLargeTogether);
   if (ran < round.entries.size()) {
     // A later round would wait for this one, and so for the transaction that waits for it.
     if (round.transaction() != 0 && round.entries.size() > 1)
@@ -215,10 +216,14 @@ size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
   Runner::Equip(context_, copies, load_late, &round.workspace);
   size_t ran = 0;
   size_t written = 0;
+  size_t replied = 0;
   while (ran < round.entries.size() && written < kMostWrittenBytes) {
     Round::Entry& entry = round.entries[ran];
     if (!entry.is_long && !RunInline(step, *op, &entry)) break;
     written += round.workspace.WrittenBytes();
+    replied += entry.outcome.reply.size();
+    round.Charge(&round.made_charge, written + replied);
+    if (round.IsOverdrawn()) break;
     round.binds = round.binds || round.workspace.WroteSeveralKeys();
     if (!entry.outcome.logged.empty()) round.Log(step, &entry.outcome);
     ++ran;
@@ -242,6 +247,7 @@ bool RoundRunner::RunInline(const NodeStep& step, const Operation& op, Round::En
   entry->call.may_wait = entry->call.may_wait && entry->ticket.number != 0;
   if (RunCallAtOnce(entry->call, settings, step.now.wall_ms, workspace, &entry->outcome))
     return true;
+  std::string().swap(entry->outcome.reply);  // it may have reserved much
   entry->is_long = workspace->needs_slices();
   entry->is_cold = workspace->missed_page();
   return false;

@@ -118,7 +118,7 @@ void Slices::BeginRun(const NodeStep& step, Operation* op, const Copies& loaded)
   Runner::Equip(context_, sliced.inputs, GuessLateKeys(context_, *op, time, now),
                 sliced.call->workspace());
   const int64_t holds_from_us = sliced.since_us + (sliced.conflicts == 0 ? kOpenUs : 0);
-  context_->slicer.Add({sliced.call, sliced.since_us, slot, holds_from_us});
+  context_->slicer.Add({sliced.call, sliced.since_us, slot, holds_from_us, round.transaction()});
   operations_->AwaitSlices(step, op, Slicer::kPauseUs);
 }
 
@@ -151,7 +151,9 @@ RoundVerdict Slices::Continue(const NodeStep& step, Operation* op) {
   for (const NodeId node : context_->ring->Replicas(op->slot()))
     context_->long_turns.KeepLink(node, step.now, TransferUs(written));
   // A short program keeps its deadline while it waits for the disk, as it does for a record.
-  const bool is_short = RoundOf(*op).entries.front().is_cold && !call.has_worked_long();
+  const bool is_in_line = !call.has_begun() && RoundOf(*op).transaction() != 0;
+  const bool is_short =
+      RoundOf(*op).entries.front().is_cold && !call.has_worked_long() && !is_in_line;
   for (Operation* const other : lines_->RoundsOf(op->slot())) {
     if (other->HasNotRun() && !is_short)
       KeepAlive(step, other, std::max(written, RoundOf(*op).largest));
@@ -178,6 +180,9 @@ void Slices::KeepAlive(const NodeStep& step, Operation* op, size_t bytes) {
 RoundVerdict Slices::EndRun(Operation* op) {
   Round& round = RoundOf(*op);
   Workspace* const workspace = round.sliced.call->workspace();
+  const ProgramOutcome& outcome = *round.sliced.call->outcome();
+  round.Charge(&round.made_charge, outcome.reply.size() + workspace->WrittenBytes());
+  if (round.IsOverdrawn()) return RoundVerdict::Refuse(ProgramStatus::kFailed, kTooLargeTogether);
   for (const Workspace::Entry& entry : workspace->entries()) {
     if (entry.number >= round.sliced.confirmed) round.late.push_back(entry.key);
   }
@@ -191,7 +196,6 @@ RoundVerdict Slices::EndRun(Operation* op) {
     round.late.push_back(std::move(key));
   }
   // A program that has only read needs its copies no more. They may take a gigabyte.
-  const ProgramOutcome& outcome = *round.sliced.call->outcome();
   if (!outcome.changed && !outcome.waiting) workspace->Clear();
   op->warm = false;  // a checkpoint may have moved its values to the disk
   return RoundVerdict::ConfirmAgain();

@@ -258,6 +258,7 @@ void Round::AddReceipt(uint64_t name, bool keeps_order, const ProgramOutcome& ou
 }
 
 void Round::Clear() {
+  loaded_charge = made_charge = 0;
   if (sliced.call) sliced = {};
   ballot.Clear();
   slots.clear();

@@ -3,6 +3,7 @@
 // round if they have the same nodes. It is plain data: RoundDriver moves it through its stages.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -23,6 +24,9 @@
 #include "storage/excerpt.h"
 
 namespace cartwheel {
+
+inline constexpr const char* kTooLargeTogether =
+    "the values of this command are too large together";
 
 struct Copies;
 struct KnownRing;
@@ -48,8 +52,9 @@ struct Round final : RoundKeys {
     int64_t joined_us = 0;  // when it joined its first round
     // Of a call in a transaction across slots. Its round has only calls of that transaction.
     TransactionHead transaction = {};
-    uint32_t index = 0;     // there
-    ProgramCall call = {};  // its views point into `bytes`
+    std::shared_ptr<size_t> charges = {};  // the bytes that all its rounds hold on this node
+    uint32_t index = 0;                    // in the transaction
+    ProgramCall call = {};                 // its views point into `bytes`
     ProgramOutcome outcome = {};
 
     // Call this after `bytes` has changed or moved.
@@ -79,6 +84,7 @@ struct Round final : RoundKeys {
   struct Excerpt {
     size_t key;  // its index in `places`
     std::vector<StringRange> ranges;
+    size_t record_bytes;  // of the whole string
   };
 
   uint64_t number = 0;        // counts up; a round that RunLater splits off keeps the number
@@ -93,6 +99,8 @@ struct Round final : RoundKeys {
   std::vector<bool> lacked;   // by key: a node that answered lacks part of this node's copy
   size_t largest = 0;         // about the size of the largest value read or made
   size_t stored_bytes = 0;    // of this node's copies of all keys
+  size_t loaded_charge = 0;   // these two are its parts of Entry::charges: for its keys,
+  size_t made_charge = 0;     // and for its replies and writes
   size_t woken_clients = 0;   // only those that are not served yet
   bool ran = false;
   // One of its programs has changed several keys. Later rounds wait until W nodes hold these
@@ -158,7 +166,28 @@ struct Round final : RoundKeys {
   bool AnyPeeks() const override;
   bool WantsSameSlots() const override { return batched.same_slots != 0; }
   // Whether its keys are too large to be in memory together.
-  bool IsOversized() const { return places.size() > 1 && stored_bytes > kMostLoadedBytes; }
+  bool IsOversized() const {
+    const size_t of_others =
+        transaction() != 0 ? *entries.front().charges - loaded_charge - made_charge : 0;
+    return (places.size() > 1 || of_others > 0) && of_others + LoadedBytes() > kMostLoadedBytes;
+  }
+  // The rounds of a transaction stay in memory until it ends, so they share one bound.
+  void Charge(size_t* part, size_t bytes) {
+    if (transaction() != 0) *entries.front().charges += bytes - std::exchange(*part, bytes);
+  }
+  // Before its programs move to other rounds.
+  void Refund() {
+    Charge(&loaded_charge, 0);
+    Charge(&made_charge, 0);
+  }
+  bool IsOverdrawn() const {
+    return transaction() != 0 && *entries.front().charges > kMostLoadedBytes && !NeedsNoValues();
+  }
+  size_t LoadedBytes() const {
+    size_t bytes = stored_bytes;
+    for (const Excerpt& excerpt : excerpts) bytes -= std::min(bytes, excerpt.record_bytes);
+    return bytes;
+  }
   // Whether no command looks at the bytes of a string.
   bool NeedsNoValues() const;
   // Whether each command reads one short part of a string.

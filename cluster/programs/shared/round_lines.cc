@@ -193,6 +193,7 @@ void RoundLines::Absorb(Operation* op) {
 
 void RoundLines::Split(const NodeStep& step, Operation* op) {
   Round& round = RoundOf(*op);
+  round.Refund();
   round.Unfold();
   const auto slots = round.slots;
   for (const uint16_t slot : slots) {
@@ -224,6 +225,7 @@ void RoundLines::Split(const NodeStep& step, Operation* op) {
 void RoundLines::SplitOff(const NodeStep& step, Operation* op, size_t first,
                           std::vector<Key> late) {
   Round& round = RoundOf(*op);
+  round.Refund();
   Operation* next = AddRound(step, round.entries[first].slot, op->r, op->w);
   // The programs get the remaining time of the oldest one.
   const auto oldest =
