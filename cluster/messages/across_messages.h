@@ -83,6 +83,8 @@ enum class Saying : uint8_t {
   kReleased = 5,   // from a home: forget the promises to it
   kAskStored = 6,  // kCommitted, and it wants an answer
   kDelivered = 7,  // from the coordinator: its published messages have arrived
+  kAskEnd = 8,     // to the coordinator: repeat kCommitted or kAborted, if it has said one
+  kWarning = 9,    // from the coordinator: announce long turns until the end
 };
 struct TransactionWord {
   static constexpr uint8_t kType = 77;
@@ -91,7 +93,7 @@ struct TransactionWord {
   uint64_t transaction = 0;
   Saying word = Saying::kGoesOn;
   int64_t age_us = 0;        // with kProposeCommit
-  int64_t allowance_us = 0;  // with kGoesOn
+  int64_t allowance_us = 0;  // with kGoesOn and kWarning
 };
 // It answers a proposal, or kAskStored.
 struct TransactionVerdict {

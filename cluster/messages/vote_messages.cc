@@ -66,7 +66,7 @@ bool Layout(auto& frame, Is<TransactionWord> auto& m) {
   return frame.Number(m.epoch)
       .Sent(m.stamp)
       .Fixed(m.transaction)
-      .Number(m.word, Saying::kDelivered)
+      .Number(m.word, Saying::kWarning)
       .Micros(m.age_us)
       .Number(m.allowance_us, kLongestTransactionUs)
       .End();

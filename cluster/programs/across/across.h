@@ -50,7 +50,7 @@ class Across {
   void TakeNews(const NodeStep& step) { rounds_.TakeNews(step); }
   void OnPeerLost(const NodeStep& step, NodeId peer) {
     transactions_.OnPeerLost(step, peer);
-    participant_.OnPeerLost(step);
+    participant_.OnPeerLost(step, peer);
   }
 
   void EndTurn(const NodeStep& step) {

@@ -35,6 +35,7 @@ struct AcrossCall {
   uint8_t refusals = 0;
   NodeList full = {};
   int64_t resume_us = 0;
+  int64_t wasted_percent = 0;  // sums, for each try that got kAgain, the used share of its time
 };
 
 }  // namespace cartwheel

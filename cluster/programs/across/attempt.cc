@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_budgets.h"
 #include "base/sort.h"
 #include "cluster/api/read_lease.h"
 #include "cluster/programs/across/post.h"
@@ -37,6 +38,7 @@ Attempt::Attempt(NodeContext* context, Participant* participant, std::vector<Acr
   head_.allowance_us = std::min(TransferUs(weight), kLongestTransactionUs);
   Sort(&homes_, std::less<>(), &Home::node);
   ChooseJudges();
+  if (!Contains(nodes_, context->self())) nodes_.push_back(context->self());
 }
 
 // A judge that is a replica stores its share as it commits.
@@ -61,7 +63,26 @@ Attempt::Home* Attempt::FindHome(NodeId node) {
 }
 
 Attempt::Progress Attempt::Begin(const NodeStep& step) {
-  began_us_ = told_us_ = step.now.mono_us;
+  began_us_ = moved_us_ = told_us_ = step.now.mono_us;
+  if (head_.allowance_us < context_->options.node_timeout_ms * 1000) return AskNext(step);
+  phase_ = Phase::kWarning;
+  warns_ = true;
+  Say(context_, step, nodes_, WordOf(Saying::kWarning));
+  return Progress::kGoesOn;
+}
+
+// Once a node has its share, it may be too busy to announce its long turn.
+Attempt::Progress Attempt::AwaitNotices(const NodeStep& step) {
+  NodeList awaited;
+  for (const NodeId node : nodes_) {
+    if (node != context_->self() && context_->liveness.IsAlive(node) &&
+        !context_->long_turns.HasAnnounced(node, step.now))
+      awaited.push_back(node);
+  }
+  Say(context_, step, awaited, WordOf(Saying::kWarning));
+  if (!awaited.empty() && step.now.mono_us - moved_us_ < context_->options.node_timeout_ms * 1000)
+    return Progress::kGoesOn;
+  phase_ = Phase::kPreparing;
   return AskNext(step);
 }
 
@@ -161,6 +182,9 @@ Attempt::Progress Attempt::TakeOutcomes(const NodeStep& step, Home* home,
       ++context_->counters.messages_bad;
       return Abort(step, {});
     }
+    reply_bytes_ += part->outcome.reply.size();
+    if (reply_bytes_ > kMostMovedBytes)
+      return Abort(step, {.status = PrepareStatus::kFailed, .reason = kTooLargeTogether});
     --home->unprepared;
   }
   NodeList copies{home->node};
@@ -214,6 +238,11 @@ Attempt::Progress Attempt::OnDecided(const NodeStep& step, bool commits) {
 
 Attempt::Progress Attempt::Abort(const NodeStep& step, Failure failure) {
   failure_ = std::move(failure);
+  if (failure_.status == PrepareStatus::kAgain) {
+    const int64_t whole_us = context_->timeouts.ReplicaUs() + head_.allowance_us;
+    const int64_t percent = std::min<int64_t>(100 * (step.now.mono_us - began_us_) / whole_us, 100);
+    for (AcrossCall& call : calls_) call.wasted_percent += percent;
+  }
   Say(context_, step, nodes_, {.transaction = id(), .word = Saying::kAborted});
   return Progress::kAborted;
 }
@@ -257,7 +286,8 @@ void Attempt::AskForCopies(const NodeStep& step, bool may_doubt) {
   for (const Home& home : homes_) {
     if (home.stored_us != kNoDeadline) continue;
     if (may_doubt) DoubtFor(context_, step, head_, home.node);
-    if (!is_late && !HasLost(*context_, head_, home.node)) continue;
+    if (!is_late && !home.has_lost_link && !HasLost(*context_, step.now, head_, home.node))
+      continue;
     for (const NodeList& copies : home.copies) {
       for (const NodeId node : copies) {
         if (!Contains(storing_, node) && !Contains(asked, node)) asked.push_back(node);
@@ -268,8 +298,10 @@ void Attempt::AskForCopies(const NodeStep& step, bool may_doubt) {
 }
 
 Attempt::Progress Attempt::OnPeerLost(const NodeStep& step, NodeId peer) {
-  const Home* const home = FindHome(peer);
-  return home != nullptr && phase_ < Phase::kJudging ? Abort(step, {}) : Progress::kGoesOn;
+  Home* const home = FindHome(peer);
+  if (home == nullptr) return Progress::kGoesOn;
+  home->has_lost_link = true;
+  return phase_ < Phase::kJudging ? Abort(step, {}) : Progress::kGoesOn;
 }
 
 Attempt::Progress Attempt::Tick(const NodeStep& step, bool may_doubt) {
@@ -280,9 +312,10 @@ Attempt::Progress Attempt::Tick(const NodeStep& step, bool may_doubt) {
     return phase_ < Phase::kJudging ? Abort(step, {}) : Progress::kUnknown;
   if (phase_ < Phase::kJudging && now_us - told_us_ >= timeouts.ReplicaUs() / 4) {
     told_us_ = now_us;
-    Say(context_, step, nodes_,
-        {.transaction = id(), .word = Saying::kGoesOn, .allowance_us = head_.allowance_us});
+    Say(context_, step, nodes_, WordOf(Saying::kGoesOn));
+    if (warns_) Say(context_, step, nodes_, WordOf(Saying::kWarning));
   }
+  if (phase_ == Phase::kWarning) return AwaitNotices(step);
   if (still_us < timeouts.HedgeUs() / 2) return Progress::kGoesOn;
   if (phase_ == Phase::kStoring) {
     AskForCopies(step, may_doubt);
@@ -297,7 +330,8 @@ Attempt::Progress Attempt::Tick(const NodeStep& step, bool may_doubt) {
     if (may_doubt) DoubtFor(context_, step, head_, home.node);
     // Where no peer votes, no other replica may stand in for a home that only stalls.
     const bool is_voted = context_->WantsMajority(pieces_[0].part->slot, calls_.front().w);
-    if (is_voted ? !HasLost(*context_, head_, home.node) : context_->liveness.IsAlive(home.node))
+    if (!HasLost(*context_, step.now, head_, home.node) ||
+        (!is_voted && context_->liveness.IsAlive(home.node)))
       continue;
     CODE_PROBE(context_, "programs/across-leaves-stalled-home");
     return Abort(step, {});

@@ -3,6 +3,7 @@
 //
 //   prepare at the homes -> ask the judges -> tell all nodes -> await W copies
 //
+// A very large one first warns all nodes, so that none takes another's long turn for a fault.
 // Transactions makes it, and acts on the Progress that its methods return.
 #pragma once
 
@@ -20,7 +21,7 @@ namespace cartwheel {
 
 class Attempt {
  public:
-  enum class Phase : uint8_t { kPreparing, kHolding, kJudging, kStoring };
+  enum class Phase : uint8_t { kWarning, kPreparing, kHolding, kJudging, kStoring };
   enum class [[nodiscard]] Progress : uint8_t{
       kGoesOn,
       kHolds,    // for a call with `only_holds`
@@ -82,6 +83,7 @@ class Attempt {
     NodeId node = 0;
     bool is_contended = false;
     bool is_asked = false;
+    bool has_lost_link = false;         // so its kStored may never come
     size_t unprepared = 0;              // pieces
     std::vector<NodeList> copies = {};  // for each round: the home, and those that have promised
     int64_t stored_us = kNoDeadline;    // from then on its writes count as stored
@@ -89,6 +91,10 @@ class Attempt {
 
   void ChooseJudges();
   Home* FindHome(NodeId node);
+  TransactionWord WordOf(Saying saying) const {
+    return {.transaction = id(), .word = saying, .allowance_us = head_.allowance_us};
+  }
+  Progress AwaitNotices(const NodeStep& step);
   Progress AskNext(const NodeStep& step);
   void Ask(const NodeStep& step, Home* home, bool may_wait);
   Progress TakeOutcomes(const NodeStep& step, Home* home, const PrepareResponse& response);
@@ -108,12 +114,14 @@ class Attempt {
   Phase phase_ = Phase::kPreparing;
   std::vector<Piece> pieces_;
   std::vector<Home> homes_;  // by their ids
-  NodeList nodes_;           // the replicas of all slots, and the judges
+  NodeList nodes_;           // the replicas of all slots, the judges, and this node
   NodeList aborting_;        // judges
   NodeList storing_;         // they have answered kAskStored
   NodeList publishers_;
   bool publishes_ = false;
   Failure failure_;
+  size_t reply_bytes_ = 0;
+  bool warns_ = false;
   uint64_t after_ = 0;
   bool sloppy_ = false;
   int64_t began_us_ = 0;

@@ -7,7 +7,7 @@
 namespace cartwheel {
 
 Participant::Open& Participant::Note(const NodeStep& step, const TransactionHead& head) {
-  if (opens_.empty()) due_us_ = step.now.mono_us + context_->timeouts.HedgeUs() / 2;
+  if (NextDeadline() == kNoDeadline) due_us_ = step.now.mono_us + context_->timeouts.HedgeUs() / 2;
   Open& open = opens_.try_emplace(head.id, Open{head, step.now.mono_us}).first->second;
   context_->transaction_gate.undecided = opens_.size();
   open.heard_us = step.now.mono_us;
@@ -55,6 +55,8 @@ void Participant::On(const NodeStep& step, NodeId from, const TransactionWord& w
     case Saying::kAborted: return End(step, id, false);
     case Saying::kReleased: return Release(step, from, word);
     case Saying::kDelivered: return rounds_->EndLingering(step, id);
+    case Saying::kWarning: return Heed(step, from, word);
+    case Saying::kAskEnd: return RepeatEnd(step, from, id);
     case Saying::kAskStored: break;
   }
   // The writes of a promise are stored only at the end of this step. The coordinator asks again.
@@ -67,6 +69,20 @@ void Participant::On(const NodeStep& step, NodeId from, const TransactionWord& w
   if (!has_stored) return;
   Reply(context_, step, from, TransactionVerdict{id, true, true, true},
         context_->replica.disk().sequences().applied);
+}
+
+void Participant::Heed(const NodeStep& step, NodeId from, const TransactionWord& word) {
+  if (rulings_.Find(word.transaction) != nullptr) return;
+  warnings_[word.transaction] = {from, word.allowance_us, step.now.mono_us};
+  due_us_ = step.now.mono_us;
+}
+
+void Participant::RepeatEnd(const NodeStep& step, NodeId to, uint64_t transaction) {
+  const Rulings::Ruling* const ruling = rulings_.Find(transaction);
+  if (ruling == nullptr || !ruling->is_final) return;
+  Say(context_, step, {&to, 1},
+      {.transaction = transaction,
+       .word = ruling->commits ? Saying::kCommitted : Saying::kAborted});
 }
 
 void Participant::Judge(const NodeStep& step, NodeId from, const TransactionWord& word) {
@@ -121,6 +137,7 @@ void Participant::End(const NodeStep& step, uint64_t transaction, bool commits) 
 
 // This node stores all its shares in one step, so its log has all of them or none.
 void Participant::Close(const NodeStep& step, uint64_t transaction, PartRounds::End end) {
+  warnings_.erase(transaction);
   const auto open = opens_.extract(transaction);
   if (open.empty()) return;
   context_->transaction_gate.undecided = opens_.size();
@@ -162,10 +179,18 @@ bool Participant::IsDeserted(const NodeStep& step, const Open& open, bool may_do
   const bool is_slow = silent_us >= context_->timeouts.HedgeUs() / 2;
   const auto is_lost = [&](NodeId node) {
     if (is_slow && may_doubt) DoubtFor(context_, step, open.head, node);
-    return is_slow && HasLost(*context_, open.head, node);
+    return is_slow && HasLost(*context_, step.now, open.head, node);
   };
   return is_lost(open.head.coordinator) &&
          (open.is_home || std::ranges::any_of(open.promises, is_lost, &Promise::home));
+}
+
+// If a link has lost the decision, the keys must not wait for the whole allowance.
+void Participant::AskForEnd(const NodeStep& step, uint64_t transaction, NodeId coordinator,
+                            int64_t heard_us) {
+  if (step.now.mono_us - heard_us >= context_->timeouts.ReplicaUs() / 2 &&
+      context_->liveness.IsAlive(coordinator))
+    Say(context_, step, {&coordinator, 1}, {.transaction = transaction, .word = Saying::kAskEnd});
 }
 
 void Participant::Tick(const NodeStep& step) {
@@ -173,8 +198,17 @@ void Participant::Tick(const NodeStep& step) {
   if (NextDeadline() > now_us) return;
   const bool may_doubt = now_us - due_us_ <= kLateForDoubtUs;
   due_us_ = now_us + context_->timeouts.HedgeUs() / 2;
+  std::erase_if(warnings_, [&](const auto& one) {
+    return now_us - one.second.heard_us > one.second.allowance_us;
+  });
+  for (const auto& [id, warning] : warnings_) {
+    context_->long_turns.Announce(step, warning.allowance_us);
+    AskForEnd(step, id, warning.coordinator, warning.heard_us);
+  }
   std::vector<uint64_t> hopeless;
   for (auto& [id, open] : opens_) {
+    if (open.head.allowance_us > 0 && !warnings_.contains(id))
+      AskForEnd(step, id, open.head.coordinator, open.heard_us);
     if (open.settles_since_us == kNoDeadline && !IsDeserted(step, open, may_doubt)) continue;
     open.settles_since_us = std::min(open.settles_since_us, now_us);
     if (now_us - open.settles_since_us < context_->timeouts.ReplicaUs()) {
@@ -191,8 +225,14 @@ void Participant::Tick(const NodeStep& step) {
   }
 }
 
+void Participant::OnPeerLost(const NodeStep& step, NodeId peer) {
+  std::erase_if(warnings_, [peer](const auto& one) { return one.second.coordinator == peer; });
+  if (!opens_.empty()) due_us_ = step.now.mono_us;
+}
+
 void Participant::Forgive(int64_t us) {
   due_us_ += us;
+  for (auto& [id, warning] : warnings_) warning.heard_us += us;
   for (auto& [id, open] : opens_) Postpone({&open.heard_us, &open.settles_since_us}, us);
 }
 

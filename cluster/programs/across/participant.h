@@ -27,9 +27,11 @@ class Participant {
   // The transaction is decided.
   void End(const NodeStep& step, uint64_t transaction, bool commits);
 
-  void OnPeerLost(const NodeStep& step) { due_us_ = opens_.empty() ? due_us_ : step.now.mono_us; }
+  void OnPeerLost(const NodeStep& step, NodeId peer);
   void Tick(const NodeStep& step);
-  int64_t NextDeadline() const { return opens_.empty() ? kNoDeadline : due_us_; }
+  int64_t NextDeadline() const {
+    return opens_.empty() && warnings_.empty() ? kNoDeadline : due_us_;
+  }
   void Forgive(int64_t us);
 
  private:
@@ -51,17 +53,27 @@ class Participant {
     int64_t settles_since_us = kNoDeadline;  // when this node first asked the judges
     NodeList aborting = {};
   };
+  // An undecided transaction whose shares may hold the loop for longer than `node-timeout`.
+  struct Warning {
+    NodeId coordinator = 0;
+    int64_t allowance_us = 0;
+    int64_t heard_us = 0;
+  };
 
   Open& Note(const NodeStep& step, const TransactionHead& head);
+  void Heed(const NodeStep& step, NodeId from, const TransactionWord& word);
+  void RepeatEnd(const NodeStep& step, NodeId to, uint64_t transaction);
   void Judge(const NodeStep& step, NodeId from, const TransactionWord& word);
   void Release(const NodeStep& step, NodeId home, const TransactionWord& word);
   void Close(const NodeStep& step, uint64_t transaction, PartRounds::End end);
   bool IsDeserted(const NodeStep& step, const Open& open, bool may_doubt);
+  void AskForEnd(const NodeStep& step, uint64_t transaction, NodeId coordinator, int64_t heard_us);
 
   NodeContext* context_;
   PartRounds* rounds_;
   Rulings rulings_;
   std::map<uint64_t, Open> opens_;
+  std::map<uint64_t, Warning> warnings_;
   int64_t due_us_ = 0;
 };
 

@@ -34,9 +34,10 @@ void Reply(NodeContext* context, const NodeStep& step, NodeId to, Response respo
 }
 
 // Whether the transaction should no longer count on the node. A large one may stall a good node.
-inline bool HasLost(const NodeContext& context, const TransactionHead& head, NodeId node) {
-  return !(head.allowance_us == 0 ? context.liveness.IsPrompt(node)
-                                  : context.liveness.IsAlive(node));
+inline bool HasLost(const NodeContext& context, const Now& now, const TransactionHead& head,
+                    NodeId node) {
+  if (head.allowance_us == 0) return !context.liveness.IsPrompt(node);
+  return !context.liveness.IsAlive(node) && !context.long_turns.HasAnnounced(node, now);
 }
 
 // The transaction has waited for the node for a while.

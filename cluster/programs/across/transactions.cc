@@ -19,6 +19,8 @@ constexpr int64_t kContendedUs = 100'000;
 constexpr int64_t kLookAtGateUs = 1000;
 constexpr int64_t kLookAtLongProgramUs = 20'000;
 constexpr size_t kMostContendedSlots = 64;
+// Progress postpones a call's deadline, so tries that all fail late need a bound of their own.
+constexpr int64_t kMostWastedPercent = 400;
 
 void AddSlots(const AcrossCall& call, absl::flat_hash_set<uint16_t>* slots) {
   for (const CallParts::Part& part : call.split.parts()) slots->insert(part.slot);
@@ -119,7 +121,7 @@ void Transactions::EndTurn(const NodeStep& step) {
       call.resume_us = std::max(call.resume_us, step.now.mono_us + kLookAtGateUs);
     const bool pauses = call.resume_us > step.now.mono_us;
     if (behind_large_us > call.final_us && UsesAny(call, taken)) call.final_us = behind_large_us;
-    if (call.final_us <= step.now.mono_us) {
+    if (call.wasted_percent >= kMostWastedPercent || call.final_us <= step.now.mono_us) {
       ++context_->counters.no_quorum;
       Answer(step, call, NoQuorum{'R', call.r, 0});
     } else if (pauses ||

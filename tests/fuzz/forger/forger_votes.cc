@@ -94,7 +94,7 @@ void Forger::Fill(TransactionWord* m) {
   *m = {Epoch(),
         SentNow(),
         kFirstTransaction + Small(3),
-        static_cast<Saying>(Small(static_cast<int>(Saying::kDelivered))),
+        static_cast<Saying>(Small(static_cast<int>(Saying::kWarning))),
         Small(1000),
         Small(1000)};
 }

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world/small_world.h"
 #include "tests/times.h"
+#include "tests/unit/cluster/messages/frame_reader.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
 
 namespace cartwheel::sim {
@@ -44,6 +46,13 @@ class ThreeCounters {
     commands.reserve(keys.size());
     for (const std::string& key : keys) commands.push_back({command, key});
     return {0, MakeAcross(0, commands, hold, only_holds)};
+  }
+  // It also reads so often that its allowance is 8 seconds.
+  ClientOp LargeIncr() const {
+    std::vector<std::vector<std::string>> commands(40, {"exists", keys[0]});
+    for (auto& command : commands) command.insert(command.end(), 1000, keys[0]);
+    for (const std::string& key : keys) commands.push_back({"incr", key});
+    return {0, MakeAcross(0, commands)};
   }
   static std::string TextOf(const Answer& answer) {
     const auto* const ran = std::get_if<ProgramAnswer>(&answer.result);
@@ -279,6 +288,93 @@ TEST(TransactionsAcross, AHangingNodeDelaysOnlyOneMessage) {
     three.ring.Ask(0, {0, DeliveryOperation{}});
     EXPECT_LT(world.now_us() - began_us, most_ms * kMs);
   }
+}
+
+// Shows each delivered `Message` to `see`.
+template <typename Message>
+void Watch(World* world, auto see) {
+  world->set_tamper([see](Delivery* delivery) {
+    if (!delivery->Is(Message::kType)) return;
+    const std::string frame = delivery->frame;
+    DecodeData(FrameReader(frame).fields(), [&](const auto& message) {
+      if constexpr (std::is_same_v<decltype(message), const Message&>) see(delivery, message);
+    });
+  });
+}
+
+TEST(LargeTransactionsAcross, ATurnOfMoreThanTheNodeTimeoutCostsNoSecondTry) {
+  for (int busy = 0; busy < 3; ++busy) {
+    ThreeCounters three(3);
+    World& world = three.ring.world;
+    std::set<uint64_t> tries;
+    Watch<VoteRequest>(&world, [&](Delivery*, const VoteRequest& request) {
+      if (tries.empty()) world.Pause(busy, world.now_us() + 6000 * kMs);
+      tries.insert(request.transaction.id);
+    });
+    const Answer answer = three.ring.Ask(0, three.LargeIncr(), 7000);
+    EXPECT_TRUE(three.TextOf(answer).ends_with(" 1 1 1")) << busy;
+    EXPECT_EQ(tries.size(), 1U) << busy;
+    world.set_tamper({});
+  }
+}
+
+TEST(LargeTransactionsAcross, ItsNodesStayExcusedWhileTheirSharesTravel) {
+  ThreeCounters three(3);
+  World& world = three.ring.world;
+  std::set<uint64_t> tries;
+  Watch<PrepareRequest>(&world, [&](Delivery*, const PrepareRequest& request) {
+    tries.insert(request.transaction.id);
+  });
+  const uint64_t id = three.ring.Begin(0, three.LargeIncr());
+  three.ring.Run(5);
+  ASSERT_TRUE(tries.empty());
+  world.Pause(0, world.now_us() + 6000 * kMs);
+  three.ring.Run(1000);
+  world.Pause(1, world.now_us() + 6000 * kMs);
+  three.ring.Run(7000);
+  EXPECT_TRUE(three.TextOf(three.ring.Take().at(id)).ends_with(" 1 1 1"));
+  EXPECT_EQ(tries.size(), 1U);
+  world.set_tamper({});
+}
+
+TEST(TransactionsAcross, ALongPauseOfItsCoordinatorCostsOnlyOneTry) {
+  ThreeCounters three(3);
+  const uint64_t id = three.ring.Begin(0, three.OnAll("incr"));
+  ASSERT_TRUE(three.RunUntilMessage(2));
+  three.ring.world.Pause(0, three.ring.world.now_us() + 2500 * kMs);
+  three.ring.Run(5000);
+  EXPECT_EQ(three.TextOf(three.ring.Take().at(id)), "1 1 1");
+}
+
+TEST(LargeTransactionsAcross, ALostAbortHoldsNoKeyForTheAllowance) {
+  ThreeCounters three(3);
+  World& world = three.ring.world;
+  const int64_t mended_us = world.now_us() + 100 * kMs;
+  bool has_lost = false;
+  Watch<TransactionWord>(&world, [&](Delivery* delivery, const TransactionWord& word) {
+    if (word.word == Saying::kGoesOn || delivery->to != 1 || world.now_us() > mended_us) return;
+    has_lost = has_lost || word.word == Saying::kAborted;
+    delivery->Lose();
+  });
+  world.network().Clog(2, 1, world.now_us() + 200 * kMs);
+  const uint64_t id = three.ring.Begin(0, three.LargeIncr());
+  three.ring.Run(80);
+  world.Crash(2, Loss::kNothing);
+  three.ring.Run(3000);
+  ASSERT_TRUE(has_lost);
+  EXPECT_TRUE(three.TextOf(three.ring.Take().at(id)).ends_with(" 1 1 1"));
+  world.set_tamper({});
+}
+
+TEST(LargeTransactionsAcross, TriesThatAllFailLateEndWithAnError) {
+  ThreeCounters three(3);
+  World& world = three.ring.world;
+  Watch<PrepareResponse>(&world, [](Delivery* delivery, const PrepareResponse& response) {
+    if (response.status == PrepareStatus::kPrepared) delivery->Lose();
+  });
+  EXPECT_EQ(three.TextOf(three.ring.Ask(0, three.LargeIncr(), 60'000)), "no quorum");
+  world.set_tamper({});
+  EXPECT_EQ(three.Ask(1, "incr"), "1 1 1");
 }
 
 TEST(TransactionsAcross, AJudgeIsSilentAboutWhatItMayHaveForgotten) {

@@ -53,6 +53,10 @@ void CheckFramesOfLevel5(Frames* frames) {
   frames->Check("PrepareResponse.has_published", PrepareResponse{.has_published = true});
   frames->Check("TransactionWord.delivered",
                 TransactionWord{.stamp = kSent, .word = Saying::kDelivered});
+  frames->Check("TransactionWord.ask_end",
+                TransactionWord{.stamp = kSent, .word = Saying::kAskEnd});
+  frames->Check("TransactionWord.warning",
+                TransactionWord{.stamp = kSent, .word = Saying::kWarning});
   frames->Check("DeliveryQuery", DeliveryQuery{kId, kOfState, true});
   frames->Check("DeliveryReport", DeliveryReport{kId});
   frames->Check("StepRequest",
