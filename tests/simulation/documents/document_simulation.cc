@@ -168,8 +168,10 @@ Finding DocumentRun::WhyRestless(bool has_reaped) const {
       Comparable(world_.engine(node), world_.node(node).keys().Place(key), &object);
       if (!has_reaped && !LacksNothing(object, object)) continue;
       const View view = world_.node(node).keys().ViewOf(key.db, world_.NowOf(node));
-      if (object.elements && object.elements->HasEntries() && !IsAlive(object, view))
-        return key.bytes + ": nobody removes its elements from node " + std::to_string(node + 1);
+      if (object.elements && object.elements->HasEntries() && !IsAlive(object, view)) {
+        return key.bytes + ": nobody removes its elements from node " + std::to_string(node + 1) +
+               ": " + Describer().Of(object);
+      }
     }
   }
   return std::nullopt;
@@ -178,8 +180,9 @@ Finding DocumentRun::WhyRestless(bool has_reaped) const {
 void DocumentRun::AwaitRest() {
   constexpr int64_t kPatienceUs = 180 * kSecond;
   const int64_t until_us = world_.now_us() + kPatienceUs;
-  // Elements that await a lost root stay as long as a tombstone.
-  AwaitCalm(kPatienceUs + shape_.LeastTombstoneAgeUs(), [&] {
+  // Elements that await a lost root stay as long as a tombstone: longer with several sites.
+  const bool has_late_age = layout_ == Layout::kSites && shape_.tombstone_min_age_ms == 0;
+  AwaitCalm(kPatienceUs + (has_late_age ? 600 * kSecond : shape_.LeastTombstoneAgeUs()), [&] {
     if (world_.now_us() > until_us) FailIf(WhyRestless(false));
     return WhyRestless(true);
   });
