@@ -55,7 +55,8 @@ class Values(WithValues):
         self.read_whole(keys[:1000 * MIB // size], size)
         self.purge()
         self.assertEqual(self.client.call("EXISTS", *keys), count)
-        self.assertEqual(self.client.pipeline([["MULTI"], ["EXISTS", *keys], ["EXEC"]])[-1], [count])
+        replies = self.client.pipeline([["MULTI"], ["EXISTS", *keys], ["EXEC"]])
+        self.assertEqual(replies[-1], [count])
         self.assertEqual(self.client.call("DEL", *keys), count)
 
     def test_many_values_in_many_slots(self):
