@@ -315,6 +315,8 @@ class Crashes(unittest.TestCase):
                              for entry in connection.call("DYN.PREFLIST", "kept:%d" % i)[:3])
                 down.kill()
                 for i in range(200):
+                    if i == 150:  # with W = 2, the live replicas may always answer first
+                        connection.call("DYN.QUORUM", "W", 3)
                     self.assertEqual(connection.call("SET", "kept:%d" % i, i), "OK")
             # A live node that was slow may have hints, too. Those do not stay.
             wait_until(lambda: total("hints-pending") >= missed, "a missed write has no hint")
