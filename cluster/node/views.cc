@@ -26,6 +26,12 @@ const Ring& ClusterView::ring() const { return *parts_->context.ring; }
 
 bool ClusterView::IsAlive(NodeId id) const { return parts_->context.liveness.IsAlive(id); }
 
+bool ClusterView::HasBusyPeer(const Now& now) const {
+  return std::ranges::any_of(state().members, [&](const Member& member) {
+    return parts_->context.long_turns.HasAnnounced(member.id, now);
+  });
+}
+
 std::optional<Address> ClusterView::AddressOf(NodeId member) const {
   return parts_->membership.sightings().AddressOf(member);
 }

@@ -44,6 +44,8 @@ class ClusterView {
   const ClusterState& whole_state() const;
   const Ring& ring() const;
   bool IsAlive(NodeId id) const;  // always true for this node
+  // Whether a peer has announced work that may keep it silent (cluster/links/long_turns.h).
+  bool HasBusyPeer(const Now& now) const;
   // Where to dial a member. Nothing if it is none.
   std::optional<Address> AddressOf(NodeId member) const;
   // The release that the member last said it runs. Nothing until that member has spoken.

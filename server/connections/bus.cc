@@ -150,7 +150,12 @@ void Bus::Send(NodeId to, bool response, std::string_view frame) {
 void Bus::SendLarge(NodeId to, Rope frame) {
   SendOn(
       &large_by_node_[to], [&] { return events_.address_of(to); }, std::move(frame));
+  // A busy peer reads nothing for a while, and the core would not hear of a lost frame.
+  BusLink* const link = large_by_node_[to].link;
+  if (link != nullptr && link->up() && HasBusyPeer()) link->LiftKernelTimeout();
 }
+
+bool Bus::HasBusyPeer() const { return server_->node->cluster().HasBusyPeer(server_->now); }
 
 void Bus::SendTo(const Address& to, std::string_view frame) {
   Route& route = by_address_[to];
@@ -290,6 +295,7 @@ void Bus::OnUp(BusLink* link) {
       return link->Close(fmt::format("node {} is there now", FormatNodeId(peer)));
     }
     large.backoff_us = large.next_dial_us = 0;
+    if (HasBusyPeer()) link->LiftKernelTimeout();
     return;
   }
   for (auto& [address, route] : by_address_) {
@@ -456,6 +462,8 @@ void Bus::Sweep() {
   for (size_t i = 0; i < links_.size(); ++i) {
     BusLink* const link = links_[i].get();
     if (gap_us > kSweepGapUs) link->Forgive(gap_us - kSweepGapUs);
+    const bool may_be_large = link->role() == HelloRole::kAcceptor || CarriesLarge(link);
+    if (!link->up() && may_be_large && HasBusyPeer()) link->Forgive(gap_us);
     const int64_t age = server_->now.mono_us - link->started_at_us();
     if (link->closed() || link->awaits_ips()) continue;
     if (link->up()) {

@@ -94,6 +94,7 @@ class Bus {
   // `address_of` is asked only when the route has no link. False: the frame is dropped.
   template <typename AddressOf, typename Frame>
   bool SendOn(Route* route, AddressOf address_of, Frame frame);
+  bool HasBusyPeer() const;
   bool CarriesLarge(const BusLink* link) const;
   BusLink* Add(HelloRole role);
   void Dial(BusLink* link, const Address& address);

@@ -80,7 +80,7 @@ std::vector<uint64_t> CutOffWatch::Look(const Server& server) {
     cut_off_us_.reset();
     return {};
   }
-  if (!cut_off_us_) cut_off_us_ = now_us;
+  if (!cut_off_us_ || server.node->cluster().HasBusyPeer(server.now)) cut_off_us_ = now_us;
   const int64_t timeout_us = server.options.node_timeout_ms * 1000;
   const int64_t wait_us = (HaveAllEnded(server) ? kTimeoutsBesideEndedPeers : 1) * timeout_us;
   if (!has_served_ || now_us < std::max(*cut_off_us_ + wait_us, next_closing_us_)) return {};
