@@ -5,7 +5,7 @@ import os
 import unittest
 
 from capped_ring import MIB, CappedRing
-from cluster import encoded
+from cluster import DEFAULT_REPLICA_TIMEOUT, Cluster, encoded
 
 TOGETHER = "too large together"
 NO_MEMORY = "ERR not enough memory"
@@ -105,6 +105,21 @@ class UnderTheBound(CappedRing):
         self.assertEqual(self.client.read_line(), b"*2")
         self.client.skip(len(b"$%d\r\n" % len(value)) + len(value) + 2)
         self.assertIsNone(self.client.read()[1])
+
+
+class LongTurns(unittest.TestCase):
+    def test_an_exec_that_holds_each_node_for_longer_than_its_timeout(self):
+        count = 2_000_000
+        with Cluster(3, replica_timeout=DEFAULT_REPLICA_TIMEOUT, node_timeout=1000) as ring, \
+                ring.nodes[0].connect(600) as client:
+            client.call("MULTI")
+            for first in range(0, count, 1000):
+                client.pipeline([("INCR", key) for key in range(first, first + 1000)])
+            client.send("EXEC")
+            self.assertEqual(client.read_line(), b"*%d" % count)
+            client.skip(len(b":1\r\n") * count)
+            ring.wait_ready()
+            self.assertEqual(client.call("MGET", 0, count - 1), [b"1", b"1"])
 
 
 class Repetitions(CappedRing):

@@ -43,7 +43,10 @@ RoundVerdict RoundChecks::Admit(const NodeStep& step, Operation* op) {
   round.Unfold();
   if (!round.ballot.has_versions) return RoundVerdict::ConfirmAgain();
   // Confirming very many keys is itself a long turn, and would be one each time.
-  if (round.IsLong() && op->forgiven_us <= TurnWork{round.places.size()}.AllowanceUs())
+  const int64_t own_us = round.IsLong() ? TurnWork{round.places.size()}.AllowanceUs() : 0;
+  const int64_t shared_us =
+      round.transaction() != 0 ? round.entries[0].transaction.allowance_us : 0;
+  if (op->forgiven_us <= std::max(own_us, shared_us))
     op->started_us += std::exchange(op->forgiven_us, 0);
   if (op->forgiven_us > 0) return AfterPause(step, op);
   if (op->hint_for != 0 && !context_->Replicates(slot, op->hint_for)) {

@@ -366,6 +366,24 @@ TEST(LargeTransactionsAcross, ALostAbortHoldsNoKeyForTheAllowance) {
   world.set_tamper({});
 }
 
+TEST(LargeTransactionsAcross, ItEndsAlthoughEachConfirmationIsALongTurn) {
+  ThreeCounters three(3);
+  World& world = three.ring.world;
+  world.network().Clog(2, 1, world.now_us() + 200 * kMs);
+  const uint64_t id = three.ring.Begin(0, three.LargeIncr());
+  three.ring.Run(80);
+  world.Crash(2, Loss::kNothing);  // the second try confirms its keys
+  int confirmations = 0;
+  Watch<ConfirmRequest>(&world, [&](Delivery* delivery, const ConfirmRequest&) {
+    ++confirmations;
+    world.Pause(delivery->from, world.now_us() + 400 * kMs);
+  });
+  three.ring.Run(5000);
+  EXPECT_GT(confirmations, 0);
+  EXPECT_TRUE(three.TextOf(three.ring.Take().at(id)).ends_with(" 1 1 1"));
+  world.set_tamper({});
+}
+
 TEST(LargeTransactionsAcross, TriesThatAllFailLateEndWithAnError) {
   ThreeCounters three(3);
   World& world = three.ring.world;
