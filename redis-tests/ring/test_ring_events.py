@@ -22,8 +22,8 @@ def with_key(command, key):
 def meet_expired_keys(client):
     for key, (making, _) in enumerate(MEETINGS):
         client.call(*with_key(making, key))
-        client.call("PEXPIRE", key, 100)
-    time.sleep(0.11)
+        client.call("PEXPIRE", key, 1000)  # each replica must get it before that time
+    time.sleep(1.01)
     for key, (_, meeting) in enumerate(MEETINGS):
         client.call(*with_key(meeting, key))
 
