@@ -24,7 +24,7 @@ void ExpiredEvents::OnRead(const NodeStep& step, const KeyName& key, const Objec
 
 void ExpiredEvents::Meet(const NodeStep& step, const KeyName& key, int64_t at_ms,
                          NodeId coordinator) {
-  if (at_ms < step.now.wall_ms - kRecentMs) return;
+  if (at_ms < step.now.wall_ms - kRecentExpiryMs) return;
   const bool is_news = Announce(step, key, at_ms);
   if (coordinator == context_->self()) {
     if (is_news) TellListeners(step, key, at_ms);
@@ -52,7 +52,8 @@ void ExpiredEvents::PublishOwn(const NodeStep& step, const KeyName& key, std::st
 }
 
 bool ExpiredEvents::Announce(const NodeStep& step, const KeyName& key, int64_t at_ms) {
-  if (newer_.size() == kMostRemembered || step.now.mono_us - newer_since_us_ > 2000 * kRecentMs) {
+  if (newer_.size() == kMostRemembered ||
+      step.now.mono_us - newer_since_us_ > 2000 * kRecentExpiryMs) {
     older_ = std::exchange(newer_, {});
     newer_since_us_ = step.now.mono_us;
   }

@@ -43,8 +43,7 @@ class ExpiredEvents {
                   uint32_t event_class) const;
 
  private:
-  // Commands announce no older expiry. A node remembers one for longer, unless there are too many.
-  static constexpr int64_t kRecentMs = 30'000;
+  // With more than this, a node forgets even recent expiries.
   static constexpr size_t kMostRemembered = 400'000;
 
   void Meet(const NodeStep& step, const KeyName& key, int64_t at_ms, NodeId coordinator);

@@ -198,7 +198,7 @@ void Replica::Observe(uint64_t time, const View& view) {
 
 Result<VersionHead> Replica::Merge(const KeyRef& key, const Cell& incoming, const View& view,
                                    PutCheck* check) {
-  // Merge empties a dead value, and notices amnesia.
+  // Merge may empty a dead value, and notices amnesia.
   const bool stays =
       incoming.has_value() ? incoming.LiveAt(view) : incoming.hybrid_time() >= view.flushed_before;
   const auto knows_own = [&](const Actor& own) {

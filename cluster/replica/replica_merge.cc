@@ -114,7 +114,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   if (merged.elements && !IsStrict(key.db) &&
       !DropFlushed(view.flushed_before, notes_removals_, &merged))
     return LostPage();
-  if (EmptyDead(&merged, view) || !is_all || IsOffer(encoded)) encoded = {};
+  const View dead_by = key.hint_for == 0 ? BeforeRecentExpiry(merged, view) : view;
+  if (EmptyDead(&merged, dead_by) || !is_all || IsOffer(encoded)) encoded = {};
   const uint64_t hash = VersionHash(key.position, merged);
   if (hash == current.hash && mark == current.mark) {
     return VersionHead{hash, current.sequence, current.record_bytes};

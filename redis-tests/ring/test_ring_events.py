@@ -1,5 +1,6 @@
 """Subscribers and keyspace events on a ring of five, in each redis-mode."""
 
+import signal
 import time
 import unittest
 
@@ -22,8 +23,8 @@ def with_key(command, key):
 def meet_expired_keys(client):
     for key, (making, _) in enumerate(MEETINGS):
         client.call(*with_key(making, key))
-        client.call("PEXPIRE", key, 1000)  # each replica must get it before that time
-    time.sleep(1.01)
+        client.call("PEXPIRE", key, 100)
+    time.sleep(0.11)
     for key, (_, meeting) in enumerate(MEETINGS):
         client.call(*with_key(meeting, key))
 
@@ -103,6 +104,24 @@ class RingEvents(unittest.TestCase):
         self.start("cluster", notify_keyspace_events="KA")
         expected, lists = self.write_through_all()
         self.assertEqual(sorted(sum(lists, [])), expected)
+
+    def test_a_stalled_replica_announces_the_keys_that_reach_it_too_late(self):
+        self.start("both", notify_keyspace_events="Kx")
+        stalled, client = self.ring.nodes[4], self.clients[0]
+        keys = [key for key in range(100) if self.ring.in_order_of(key)[0] is stalled]
+        self.assertTrue(keys)
+        subscribers = [self.subscriber(node) for node in self.ring.nodes]
+        stalled.process.send_signal(signal.SIGSTOP)
+        try:
+            for key in keys:
+                client.send("SET", key, 1, "PX", 100)
+            time.sleep(0.3)
+        finally:
+            stalled.process.send_signal(signal.SIGCONT)
+        self.assertEqual([client.read()[1] for _ in keys], ["OK"] * len(keys))
+        self.wait_for_sweeps(0)
+        self.assertEqual([sorted(events) for events in heard(subscribers, self.clients)],
+                         [sorted((b"%d" % key, b"expired") for key in keys)] * 5)
 
     def test_a_setting_holds_on_all_nodes_also_on_one_that_was_away(self):
         self.start("both")

@@ -121,6 +121,29 @@ TEST_F(ExpirySweepTest, ReturnsForAKeyThatArrivesAfterItsExpiry) {
   EXPECT_EQ(gone_, (std::vector<Key>{{0, "first"}, {0, "late"}}));
 }
 
+TEST_F(ExpirySweepTest, ReportsAPeersWriteThatArrivesSoonAfterItsExpiry) {
+  RunUntil(60'000);
+  const View now{kWall + 60'000, 0};
+  const auto merge = [&](const std::string& key, int64_t ago_ms) {
+    Object object;
+    object.siblings.push_back({.dot = {{1, 1}, 1},
+                               .time = 1,
+                               .operation = ++operation_,
+                               .expires_at_ms = now.wall_ms - ago_ms,
+                               .bytes = "bytes"});
+    object.context.Add(object.siblings[0].dot);
+    const KeyRef ref{PositionOf(0, key, Partitioner::kSlot), 0, key};
+    ASSERT_TRUE(replica_.Merge(ref, std::move(object), now));
+  };
+  merge("just now", 1);
+  merge("recently", kRecentExpiryMs);
+  merge("long ago", kRecentExpiryMs + 1);
+  EXPECT_EQ(Values(), 2U);
+  RunUntil(62'000);
+  EXPECT_EQ(Values(), 0U);
+  EXPECT_EQ(gone_, (std::vector<Key>{{0, "recently"}, {0, "just now"}}));
+}
+
 TEST_F(ExpirySweepTest, ForgetsAnExpiryThatWasReplaced) {
   Set("k", kWall + 1000);
   Set("k", 0);
