@@ -129,12 +129,31 @@ def shape_of(reply, path=""):
         yield "%s:%s" % (path, type(reply).__name__)
 
 
+def end_of_step(client, words):
+    """The last reply to DYN.BACKUP STEP. After -BUSY it asks again, as a follower does."""
+    reply = None
+
+    def has_ended():
+        nonlocal reply
+        reply = client.ask(*words)
+        while not isinstance(reply, ReplyError) and reply[2] is None and reply[4] is None:
+            reply = client.ask("DYN.BACKUP", "MORE", reply[0])
+        return not isinstance(reply, ReplyError)
+    wait_until(has_ended, lambda: str(reply))
+    return reply
+
+
 def replies(ring, client):
     meant = {"NODE": client.call("CLUSTER", "MYID"), "LIBRARY": LIBRARY}
     for line in lines_of("calls.txt"):
         if line.startswith("DYN.PLAN"):
             ring.wait_ready()  # an earlier call may have set the ring in motion
-        reply = client.ask(*[meant.get(word, word) for word in shlex.split(line)])
+        words = [meant.get(word, word) for word in shlex.split(line)]
+        if line.startswith("DYN.BACKUP STEP"):
+            reply = end_of_step(client, words)
+            meant["PLACE"] = reply[2]
+        else:
+            reply = client.ask(*words)
         if isinstance(reply, ReplyError):
             continue
         # Only the last reply of a backup has its signature, and a busy node needs several.
