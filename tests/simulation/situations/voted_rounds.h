@@ -11,8 +11,8 @@ namespace cartwheel::sim {
 
 class VotedRounds : public HomeAndWitnesses {
  protected:
-  explicit VotedRounds(int nodes = 3)
-      : HomeAndWitnesses({.nodes = nodes, .settings = {}, .programs = {}}) {
+  explicit VotedRounds(int nodes = 3, const ClusterSettings& settings = {})
+      : HomeAndWitnesses({.nodes = nodes, .settings = settings, .programs = {}}) {
     ring_.Run(5000);  // the first rounds after a start confirm their keys
   }
 
