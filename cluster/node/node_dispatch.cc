@@ -284,6 +284,7 @@ void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
   std::vector<EndedKey> gone;
   // To a long program an erasure would be a change of its key.
   if (!context.slicer.empty()) context.replica.erasing()->PauseUntil(step.now.mono_us + kPauseUs);
+  if (context.expired_events.HoldsSweep(step.now)) expiry.PutOff(step.now);
   expiry.Tick(step.now, &gone, &ended);
   step.effects->swept_keys += gone.size();
   for (const EndedKey& key : gone) context.expired_events.OnSwept(step, key);
@@ -359,6 +360,7 @@ void NodeParts::NoticePause(const NodeStep& step) {
   if (late_us <= kPauseUs) return;
   context.liveness.Forgive(gap);
   context.users.OnPause(step, gap);
+  context.expired_events.OnPause(step.now);
   // Add a little time to read the answers that peers have sent meanwhile.
   const int64_t paused_us = std::min(gap, late_us + kReadingUs);
   coordinator.Forgive(paused_us);

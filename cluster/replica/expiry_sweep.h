@@ -34,6 +34,8 @@ class ExpirySweep {
 
   // DEBUG SET-ACTIVE-EXPIRE.
   void set_active(bool active) { active_ = active; }
+  // Skips the turn that is due.
+  void PutOff(const Now& now) { next_us_ = now.mono_us + kPauseUs; }
   // Adds the keys whose last value has expired to *gone. Adds the collections that still need
   // deleting to *ended, each time that it meets them.
   void Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<EndedKey>* ended);
