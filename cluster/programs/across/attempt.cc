@@ -6,6 +6,7 @@
 #include "base/memory_budgets.h"
 #include "base/sort.h"
 #include "cluster/api/read_lease.h"
+#include "cluster/links/long_turns.h"
 #include "cluster/programs/across/post.h"
 
 namespace cartwheel {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/links/long_turns.h"
 #include "cluster/programs/across/post.h"
 
 namespace cartwheel {

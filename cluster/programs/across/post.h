@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <span>
 
+#include "cluster/links/long_turns.h"
 #include "cluster/messages/across_messages.h"
 #include "cluster/quorum/operations/candidates.h"
 #include "cluster/shared/node_context.h"
