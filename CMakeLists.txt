@@ -107,6 +107,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
          isolate-erroneous-paths-dereference optimize-crc speculatively-call-stored-functions
          tree-bit-ccp tree-pre tree-reassoc tree-slsr tree-vrp)
   endif()
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)  # the cross compiler for arm64
+    list(REMOVE_ITEM idle_passes speculatively-call-stored-functions)
+  endif()
   list(TRANSFORM idle_passes PREPEND -fno-)
   add_compile_options(${idle_passes})
   # Cold code also does without these.
