@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/leases/grants.h"
+#include "cluster/links/link_gauge.h"
 #include "cluster/messages/written.h"
 #include "cluster/programs/votes/renewed_writes.h"
 #include "storage/collection/patch.h"
@@ -120,10 +121,23 @@ Vote Voter::Judge(const NodeStep& step, NodeId from, const VoteRequest& request,
     if (context_->holds.IsHeld(place)) return Vote::kHeld;
     if (context_->holds.IsClaimedAgainst(from, place)) return Vote::kHeld;
   }
-  return Compare(step, from, request);
+  return Compare(step, from, request, has_claimed);
 }
 
-Vote Voter::Compare(const NodeStep& step, NodeId from, const VoteRequest& request) {
+// No claim keeps off the writes of other sites. A refusal would leave the round on too few nodes.
+bool Voter::MergesWith(const VoteRequest& request, CausalContext own,
+                       const CausalContext& seen) const {
+  bool has_patch = false;
+  ForEachWritten(request.writes,
+                 [&](const Written& write) { has_patch |= IsPatch(write.encoded); });
+  own.Subtract(seen);
+  const auto is_far = [this](const auto& dots) { return context_->links.IsFar(dots.actor.node); };
+  return !request.writes.empty() && !has_patch && request.transaction.id == 0 &&
+         std::ranges::all_of(own.vector(), is_far) && std::ranges::all_of(own.cloud(), is_far);
+}
+
+Vote Voter::Compare(const NodeStep& step, NodeId from, const VoteRequest& request,
+                    bool has_claimed) {
   constexpr size_t kMostSentCopies = 16;
   size_t unseen = 0;
   for (const Base& base : bases_) {
@@ -135,7 +149,8 @@ Vote Voter::Compare(const NodeStep& step, NodeId from, const VoteRequest& reques
     StoredVersion own;
     Result<CausalContext> seen = DecodeContext(base.context);
     if (!seen || !context_->replica.Load(base.key, &own, {.all = true})) return Vote::kUnable;
-    if (seen->Covers(own.object.context)) {
+    if (seen->Covers(own.object.context) ||
+        (has_claimed && MergesWith(request, own.object.context, *seen))) {
       lacked_.push_back({base.key, *std::move(seen)});
     } else if (++unseen <= kMostSentCopies && head->record_bytes < kLargeObjectBytes) {
       // If the other peer says yes, the home would never ask for this write.
