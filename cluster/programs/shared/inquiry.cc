@@ -61,9 +61,12 @@ Inquiry::Verdict Inquiry::Testimony(const Program& program) const {
     return Verdict::kStored;
   if (!program.holders.empty()) return Verdict::kOpen;
   const size_t others = ring.PreferenceList(program.slot).size() - program.deniers.size();
-  // A round needs R answers to its question, or else the home and one voter. That voter stores the
-  // round even if it is no majority, and the next home builds on it.
-  const size_t needed = context_->WantsMajority(program.slot, program.w) ? 2 : replicas;
+  // A voter stores the round even if it is no majority, and the next home builds on it.
+  const bool is_voted = context_->WantsMajority(program.slot, program.w);
+  const auto denies = [&](NodeId node) { return node == home_ || Contains(program.deniers, node); };
+  if (is_voted && !std::ranges::all_of(ring.Replicas(program.slot), denies)) return Verdict::kOpen;
+  // A round needs R answers to its question, or a majority of votes.
+  const size_t needed = is_voted ? context_->MajorityOf(program.slot) : replicas;
   return others < std::min<size_t>(program.r, needed) ? Verdict::kNeverRuns : Verdict::kOpen;
 }
 

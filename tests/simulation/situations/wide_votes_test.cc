@@ -10,7 +10,7 @@ namespace {
 
 class WideVotes : public VotedRounds {
  protected:
-  WideVotes() : VotedRounds(5, {.n = 5, .r = 3, .w = 3}) {}
+  explicit WideVotes(int nodes = 5) : VotedRounds(nodes, {.n = 5, .r = 3, .w = 3}) {}
 
   // All peers get the claim of an INCR, and only `voter` gets its writes.
   void KillHomeAfterVoteOf(int voter) {
@@ -25,6 +25,20 @@ class WideVotes : public VotedRounds {
 };
 
 TEST_F(WideVotes, AProgramThatNoPeerHasStoredRunsAtTheNextHome) {
+  KillHomeAfterVoteOf(-1);
+  EXPECT_EQ(Answers(), "1");
+}
+
+class WideVotesBesideFallbacks : public WideVotes {
+ protected:
+  WideVotesBesideFallbacks() : WideVotes(7) {}
+};
+
+TEST_F(WideVotesBesideFallbacks, AFallbackThatIsDownNeedNotDenyTheProgram) {
+  const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
+  const NodeId fallback = ring_.world.node(0).cluster().ring().PreferenceList(slot).back();
+  ring_.world.Crash(ring_.world.IndexOf(fallback), Loss::kNothing);
+  ring_.Run(5000);
   KillHomeAfterVoteOf(-1);
   EXPECT_EQ(Answers(), "1");
 }
