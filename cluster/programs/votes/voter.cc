@@ -125,11 +125,12 @@ Vote Voter::Judge(const NodeStep& step, NodeId from, const VoteRequest& request,
 }
 
 // No claim keeps off the writes of other sites. A refusal would leave the round on too few nodes.
-bool Voter::MergesWith(const VoteRequest& request, CausalContext own,
+bool Voter::MergesWith(const VoteRequest& request, const KeyRef& key, CausalContext own,
                        const CausalContext& seen) const {
   bool has_patch = false;
-  ForEachWritten(request.writes,
-                 [&](const Written& write) { has_patch |= IsPatch(write.encoded); });
+  ForEachWritten(request.writes, [&](const Written& write) {
+    has_patch = has_patch || (IsPatch(write.encoded) && write.key == KeyName(key.db, key.bytes));
+  });
   own.Subtract(seen);
   const auto is_far = [this](const auto& dots) { return context_->links.IsFar(dots.actor.node); };
   return !request.writes.empty() && !has_patch && request.transaction.id == 0 &&
@@ -150,7 +151,7 @@ Vote Voter::Compare(const NodeStep& step, NodeId from, const VoteRequest& reques
     Result<CausalContext> seen = DecodeContext(base.context);
     if (!seen || !context_->replica.Load(base.key, &own, {.all = true})) return Vote::kUnable;
     if (seen->Covers(own.object.context) ||
-        (has_claimed && MergesWith(request, own.object.context, *seen))) {
+        (has_claimed && MergesWith(request, base.key, own.object.context, *seen))) {
       lacked_.push_back({base.key, *std::move(seen)});
     } else if (++unseen <= kMostSentCopies && head->record_bytes < kLargeObjectBytes) {
       // If the other peer says yes, the home would never ask for this write.

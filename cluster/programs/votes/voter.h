@@ -50,7 +50,8 @@ class Voter {
   Vote Judge(const NodeStep& step, NodeId from, const VoteRequest& request, std::string* denied);
   Vote Compare(const NodeStep& step, NodeId from, const VoteRequest& request, bool has_claimed);
   // Whether a claimed round may stand beside the writes in `own` that it has not seen.
-  bool MergesWith(const VoteRequest& request, CausalContext own, const CausalContext& seen) const;
+  bool MergesWith(const VoteRequest& request, const KeyRef& key, CausalContext own,
+                  const CausalContext& seen) const;
   bool RestoreRenewals(const VoteRequest& request);
   std::string StillLacked();
   void Remember(const RequestName& name);
