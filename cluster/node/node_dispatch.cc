@@ -284,7 +284,7 @@ void NodeParts::Dispatch(const NodeStep& step, const Tick&) {
   std::vector<EndedKey> gone;
   // To a long program an erasure would be a change of its key.
   if (!context.slicer.empty()) context.replica.erasing()->PauseUntil(step.now.mono_us + kPauseUs);
-  if (context.expired_events.HoldsSweep(step.now)) expiry.PutOff(step.now);
+  expiry.set_doubts(context.expired_events.MayBeFalse(step.now));
   expiry.Tick(step.now, &gone, &ended);
   step.effects->swept_keys += gone.size();
   for (const EndedKey& key : gone) context.expired_events.OnSwept(step, key);

@@ -10,14 +10,12 @@
 
 namespace cartwheel {
 
-bool ExpiredEvents::HoldsSweep(const Now& now) {
+bool ExpiredEvents::MayBeFalse(const Now& now) const {
   const auto may_be_ahead = [&](const Member& member) {
     return member.id != context_->self() && context_->liveness.IsAlive(member.id) &&
            (now.mono_us < reads_until_us_ || !context_->catch_up.IsLevelWith(member.id));
   };
-  const bool may_lack = AreWanted() && std::ranges::any_of(context_->state->members, may_be_ahead);
-  lacks_since_us_ = may_lack ? std::min(lacks_since_us_, now.mono_us) : INT64_MAX;
-  return may_lack && now.mono_us - lacks_since_us_ < kMostHeldUs;
+  return AreWanted() && std::ranges::any_of(context_->state->members, may_be_ahead);
 }
 
 void ExpiredEvents::OnSwept(const NodeStep& step, const EndedKey& ended) {

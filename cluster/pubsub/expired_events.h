@@ -32,8 +32,8 @@ class ExpiredEvents {
 
   // The node has stood still, so its peers' writes may wait in its sockets.
   void OnPause(const Now& now) { reads_until_us_ = now.mono_us + context_->timeouts.ReplicaUs(); }
-  // Whether the sweep must wait. While this node lacks writes, it might announce a renewed key.
-  bool HoldsSweep(const Now& now);
+  // Whether the sweep might announce a key that a write has renewed, which this node still lacks.
+  bool MayBeFalse(const Now& now) const;
 
   void OnSwept(const NodeStep& step, const EndedKey& ended);
   // A command of that coordinator has met the key. `at_ms` is the key's ExpiredAt, and may be 0.
@@ -48,8 +48,6 @@ class ExpiredEvents {
                   uint32_t event_class) const;
 
  private:
-  // The sweep also frees memory, so it waits no longer.
-  static constexpr int64_t kMostHeldUs = 5'000'000;
   // With more than this, a node forgets even recent expiries.
   static constexpr size_t kMostRemembered = 400'000;
 
@@ -61,7 +59,6 @@ class ExpiredEvents {
   NodeContext* context_;
   int64_t started_ms_ = 0;
   int64_t reads_until_us_ = 0;
-  int64_t lacks_since_us_ = INT64_MAX;
   absl::flat_hash_set<uint64_t> newer_;  // hashes of expiries
   absl::flat_hash_set<uint64_t> older_;
   int64_t newer_since_us_ = 0;

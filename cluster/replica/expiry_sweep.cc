@@ -27,9 +27,18 @@ int64_t ExpirySweep::NextDeadline() const {
   return is_idle ? INT64_MAX : next_us_;
 }
 
+// The time in which the node stood still does not count.
+bool ExpirySweep::WaitsInDoubt(const Now& now) {
+  const int64_t passed_us = std::min(now.mono_us - std::exchange(last_us_, now.mono_us), kPauseUs);
+  patience_us_ =
+      std::clamp<int64_t>(patience_us_ + (doubts_ ? -passed_us : passed_us), 0, kPatienceUs);
+  return doubts_ && patience_us_ > 0;
+}
+
 void ExpirySweep::Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<EndedKey>* ended) {
   if (now.mono_us < NextDeadline()) return;
   next_us_ = now.mono_us + kPauseUs;
+  if (WaitsInDoubt(now)) return;
   if (replica_->disk().TakesNothing() || replica_->disk().hold() >= WriteHold::kPeers) return;
   const int64_t new_ms = replica_->TakeNewDue(DueKind::kExpiry);
   telling_.NoteNew(new_ms);

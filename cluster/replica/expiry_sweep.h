@@ -24,6 +24,7 @@ namespace cartwheel {
 class ExpirySweep {
  public:
   static constexpr int64_t kGraceMs = 1000;
+  static constexpr int64_t kPatienceUs = 5'000'000;
 
   explicit ExpirySweep(Replica* replica, Stopwatch stopwatch = nullptr, ProbeListener on_probe = {})
       : replica_(replica),
@@ -34,8 +35,9 @@ class ExpirySweep {
 
   // DEBUG SET-ACTIVE-EXPIRE.
   void set_active(bool active) { active_ = active; }
-  // Skips the turn that is due.
-  void PutOff(const Now& now) { next_us_ = now.mono_us + kPauseUs; }
+  // The sweep waits while its copies are in doubt. But it also frees memory. So it waits for
+  // kPatienceUs at most, and earns that time back only while there is no doubt.
+  void set_doubts(bool doubts) { doubts_ = doubts; }
   // Adds the keys whose last value has expired to *gone. Adds the collections that still need
   // deleting to *ended, each time that it meets them.
   void Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<EndedKey>* ended);
@@ -48,6 +50,7 @@ class ExpirySweep {
   static constexpr size_t kMostTold = 100'000;
 
   const ProbeListener& on_probe() const { return on_probe_; }
+  bool WaitsInDoubt(const Now& now);
   void Tell(const Due& due, std::vector<EndedKey>* gone);
   void Empty(const Due& due, const Now& now, std::vector<EndedKey>* gone,
              std::vector<EndedKey>* ended);
@@ -59,6 +62,9 @@ class ExpirySweep {
   DueWalk emptying_;
   absl::btree_set<Due> told_;  // between the two walks
   bool active_ = true;
+  bool doubts_ = false;
+  int64_t patience_us_ = kPatienceUs;
+  int64_t last_us_ = 0;
   int64_t next_us_ = 0;
   int64_t next_pass_us_ = 0;
 };

@@ -144,6 +144,33 @@ TEST_F(ExpirySweepTest, ReportsAPeersWriteThatArrivesSoonAfterItsExpiry) {
   EXPECT_EQ(gone_, (std::vector<Key>{{0, "recently"}, {0, "just now"}}));
 }
 
+TEST_F(ExpirySweepTest, WaitsInDoubtOnlyForSomeSecondsInWhichItRuns) {
+  Set("k", kWall + 500);
+  sweep_.set_doubts(true);
+  RunUntil(1000);
+  now_us_ = 61'000'000;  // it stands still
+  RunUntil(64'500);
+  EXPECT_TRUE(gone_.empty());
+  RunUntil(65'500);
+  EXPECT_EQ(gone_.size(), 1U);
+}
+
+TEST_F(ExpirySweepTest, FrequentDoubtsTakeAtMostHalfOfItsTime) {
+  Set("later", kWall + 100'000);
+  size_t prompt = 0;
+  for (int64_t ms = 0; ms < 20'000; ms += 1000) {
+    Set(std::to_string(ms), kWall + ms + 500);
+    sweep_.set_doubts(true);
+    const size_t before = gone_.size();
+    RunUntil(ms + 800);
+    prompt += gone_.size() - before;
+    sweep_.set_doubts(false);
+    RunUntil(ms + 1000);
+  }
+  EXPECT_GE(prompt, 10U);
+  EXPECT_LE(prompt, 15U);
+}
+
 TEST_F(ExpirySweepTest, ForgetsAnExpiryThatWasReplaced) {
   Set("k", kWall + 1000);
   Set("k", 0);
