@@ -65,13 +65,13 @@ void LostPops::OnPutBack(uint64_t name, const decltype(Answer::result)& result) 
   if (found == pops_.end()) return;
   Pop& pop = found->second;
   pop.goes_back = false;
-  if (std::holds_alternative<Unknown>(result))
-    pop.pause_us = std::min(2 * pop.pause_us + kAskEveryUs, kLongestPauseUs);
-  // A write spreads even if too few nodes have stored it.
   const auto* const no_quorum = std::get_if<NoQuorum>(&result);
-  const bool has_run = std::holds_alternative<ProgramAnswer>(result) ||
-                       (no_quorum != nullptr && no_quorum->which == 'W');
-  if (has_run) pops_.erase(found);
+  const bool lacks_copies = no_quorum != nullptr && no_quorum->which == 'W';
+  if (lacks_copies || std::holds_alternative<Unknown>(result))
+    pop.pause_us = std::min(2 * pop.pause_us + kAskEveryUs, kLongestPauseUs);
+  // A write spreads even if too few nodes have stored it. After a vote that was given up, none may.
+  if (std::holds_alternative<ProgramAnswer>(result) || (lacks_copies && no_quorum->answered > 0))
+    pops_.erase(found);
 }
 
 }  // namespace cartwheel

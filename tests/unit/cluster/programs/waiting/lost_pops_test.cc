@@ -26,6 +26,21 @@ TEST(LostPopsTest, AnElementGoesBackHoweverOftenTheOutcomeIsUnknown) {
   }
 }
 
+TEST(LostPopsTest, AnElementGoesBackUntilSomeNodeHasStoredIt) {
+  LostPops pops(nullptr);
+  const Key key{0, "q"};
+  Effects effects;
+  NodeStep step{{}, &effects};
+  pops.Add(1, key, sim::MakeProgram(key, {"blpop", "q", "0"}).call, step.now);
+  pops.Found(1, kReply, step.now);
+  for (const NoQuorum result : {NoQuorum{'R', 2, 1}, NoQuorum{'W', 2, 0}, NoQuorum{'W', 2, 1}}) {
+    ASSERT_EQ(pops.Tick(step).size(), 1U);
+    pops.OnPutBack(1, result);
+    step.now.mono_us += 10'000'000;
+  }
+  EXPECT_TRUE(pops.Tick(step).empty());
+}
+
 class PopKeeperTest : public LoneCoordinator {
  protected:
   PopKeeperTest() : LoneCoordinator(1) { Know(RingOf(2)); }
