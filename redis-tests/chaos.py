@@ -323,8 +323,8 @@ class Chaos:
             row["times"] += 1
             refused = during["refused"] + during["refused-reads"]
             if kind in ONE_GONE and refused > 0 and not self.may_time_out:
-                self.violation("violation refused with one node of %d gone, %s: %s" % (
-                    NODES, kind, dict(during)))
+                self.violation("violation refused with one node of %d gone, %s: %s; %s" % (
+                    NODES, kind, dict(during), self.client.ask("refusal")[-1].removeprefix("ok ")))
             time.sleep(self.chance.random() * 0.5)
         self.calm(kind)
         lines = self.client.ask("finish", AGREE_SECONDS)

@@ -4,6 +4,7 @@
 //
 //   begin PREFIX SEED  Starts the clients on keys with this prefix. -> "ok"
 //   counts             -> "ok acknowledged=N unknown=N refused=N unreachable=N reads=N ..."
+//   refusal            -> "ok", and the last command that got -NOQUORUM
 //   drain SECONDS      Waits at most SECONDS until every node has shown that it keeps no hint of
 //                      an earlier write. The clients go on.         -> "ok drained-ms=N"
 //                      N is -1 if hints are left.
@@ -79,6 +80,11 @@ class Run {
          << " reads=" << counters_.reads << " failed-reads=" << counters_.failed_reads
          << " refused-reads=" << counters_.refused_reads;
     return text.str();
+  }
+
+  std::string LastRefusal() const {
+    const std::scoped_lock lock(counters_.mutex);
+    return counters_.last_refusal;
   }
 
   // Returns how many milliseconds the hints took to drain, or -1.
@@ -245,6 +251,8 @@ int Main(int argc, char** argv) {
       words >> prefix >> seed;
       run.Begin(prefix, seed);
       std::cout << "ok" << std::endl;
+    } else if (command == "refusal") {
+      std::cout << "ok " << run.LastRefusal() << std::endl;
     } else if (command == "counts") {
       std::cout << "ok " << run.Counts() << std::endl;
     } else if (command == "drain") {

@@ -212,6 +212,7 @@ Reply ChaosWorker::Send(size_t key, const Words& words, Write* write) {
     ++counters_->unreachable;
   } else {
     if (!StartsWith(text, "NOQUORUM")) Unexpected(key, words, text);
+    NoteRefusal(words, write->ended_us - write->began_us, text);
     ++counters_->refused;
   }
   return nullptr;
@@ -231,11 +232,18 @@ Reply ChaosWorker::Ask(size_t key, const Words& words, Read* read) {
   if (reply == nullptr) return nullptr;
   const std::string text = TextOf(*reply);
   if (StartsWith(text, "NOQUORUM")) {
+    NoteRefusal(words, read->ended_us - read->began_us, text);
     ++counters_->refused_reads;
   } else if (!StartsWith(text, "LOADING")) {
     Unexpected(key, words, text);
   }
   return nullptr;
+}
+
+void ChaosWorker::NoteRefusal(const Words& words, int64_t took_us, const std::string& reply) {
+  const std::scoped_lock lock(counters_->mutex);
+  counters_->last_refusal = words[0] + " " + words[1] + " through node " + std::to_string(node_) +
+                            ", after " + std::to_string(took_us / 1000) + " ms: " + reply;
 }
 
 void ChaosWorker::Unexpected(size_t key, const Words& words, const std::string& reply) {

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -40,6 +41,8 @@ struct Counters {
   std::atomic<uint64_t> reads{0};
   std::atomic<uint64_t> failed_reads{0};   // no answer, or an error
   std::atomic<uint64_t> refused_reads{0};  // of those, -NOQUORUM
+  mutable std::mutex mutex;
+  std::string last_refusal;  // under `mutex`
 };
 
 class ChaosWorker {
@@ -77,6 +80,7 @@ class ChaosWorker {
   Reply Send(size_t key, const Words& words, Write* write);
   void TakeAnswer(size_t key, Write* write, const redisReply& reply);
   Reply Ask(size_t key, const Words& words, Read* read);
+  void NoteRefusal(const Words& words, int64_t took_us, const std::string& reply);
   void Unexpected(size_t key, const Words& words, const std::string& reply);
 
   // The answer to this worker's last put of a key.
