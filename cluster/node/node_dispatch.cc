@@ -360,7 +360,7 @@ void NodeParts::NoticePause(const NodeStep& step) {
   if (late_us <= kPauseUs) return;
   context.liveness.Forgive(gap);
   context.users.OnPause(step, gap);
-  context.expired_events.OnPause(step.now);
+  context.expired_events.OnPause(step.now, gap);
   // Add a little time to read the answers that peers have sent meanwhile.
   const int64_t paused_us = std::min(gap, late_us + kReadingUs);
   coordinator.Forgive(paused_us);

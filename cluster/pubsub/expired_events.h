@@ -11,6 +11,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -30,8 +31,11 @@ class ExpiredEvents {
     return (flags & kNotifyExpired) != 0 && (flags & (kNotifyKeyspace | kNotifyKeyevent)) != 0;
   }
 
-  // The node has stood still, so its peers' writes may wait in its sockets.
-  void OnPause(const Now& now) { reads_until_us_ = now.mono_us + context_->timeouts.ReplicaUs(); }
+  // The node has stood still, so its peers' writes may wait in its sockets. It reads them faster
+  // than they came.
+  void OnPause(const Now& now, int64_t paused_us) {
+    reads_until_us_ = now.mono_us + std::min(paused_us, kMostReadingUs);
+  }
   // Whether the sweep might announce a key that a write has renewed, which this node still lacks.
   bool MayBeFalse(const Now& now) const;
 
@@ -48,6 +52,7 @@ class ExpiredEvents {
                   uint32_t event_class) const;
 
  private:
+  static constexpr int64_t kMostReadingUs = 1'000'000;
   // With more than this, a node forgets even recent expiries.
   static constexpr size_t kMostRemembered = 400'000;
 

@@ -1,6 +1,5 @@
 """Subscribers and keyspace events on a ring of five, in each redis-mode."""
 
-import signal
 import time
 import unittest
 
@@ -88,8 +87,9 @@ class RingEvents(unittest.TestCase):
         self.start("standalone", notify_keyspace_events="KA")
         self.check_meetings()
 
-    def write_through_all(self):
-        """Returns the events to expect, and those that a subscriber at each node has heard."""
+    def write_through_all(self, hearers):
+        """Returns the events to expect, and those that a subscriber at each node has heard. So many
+        subscribers must hear each. A node that may lack writes holds its events back a while."""
         subscribers = [self.subscriber(node) for node in self.ring.nodes]
         for key in range(20):
             self.clients[key % 5].call("SET", key, 1, "PX", 300)
@@ -98,30 +98,19 @@ class RingEvents(unittest.TestCase):
         self.wait_for_sweeps(0)
         expected = [(b"%d" % key, event) for key in range(20)
                     for event in (b"set", b"expire", b"expired")]
-        return sorted(expected), heard(subscribers, self.clients)
+        lists = [[] for _ in subscribers]
+
+        def have_all_come():
+            for events, more in zip(lists, heard(subscribers, self.clients)):
+                events += more
+            return sum(map(len, lists)) >= hearers * len(expected)
+        wait_until(have_all_come, lambda: str(lists))
+        return sorted(expected), lists
 
     def test_in_a_cluster_each_event_comes_from_one_node(self):
         self.start("cluster", notify_keyspace_events="KA")
-        expected, lists = self.write_through_all()
+        expected, lists = self.write_through_all(hearers=1)
         self.assertEqual(sorted(sum(lists, [])), expected)
-
-    def test_a_stalled_replica_announces_the_keys_that_reach_it_too_late(self):
-        self.start("both", notify_keyspace_events="Kx")
-        stalled, client = self.ring.nodes[4], self.clients[0]
-        keys = [key for key in range(100) if self.ring.in_order_of(key)[0] is stalled]
-        self.assertTrue(keys)
-        subscribers = [self.subscriber(node) for node in self.ring.nodes]
-        stalled.process.send_signal(signal.SIGSTOP)
-        try:
-            for key in keys:
-                client.send("SET", key, 1, "PX", 100)
-            time.sleep(0.3)
-        finally:
-            stalled.process.send_signal(signal.SIGCONT)
-        self.assertEqual([client.read()[1] for _ in keys], ["OK"] * len(keys))
-        self.wait_for_sweeps(0)
-        self.assertEqual([sorted(events) for events in heard(subscribers, self.clients)],
-                         [sorted((b"%d" % key, b"expired") for key in keys)] * 5)
 
     def test_a_setting_holds_on_all_nodes_also_on_one_that_was_away(self):
         self.start("both")
@@ -133,7 +122,7 @@ class RingEvents(unittest.TestCase):
         self.ring.wait_ready()
         self.clients[4] = self.enterContext(away.connect())
         wait_until(lambda: self.clients[4].call("CONFIG", "GET", EVENTS)[1] == b"AK")
-        expected, lists = self.write_through_all()
+        expected, lists = self.write_through_all(hearers=5)
         self.assertEqual([sorted(events) for events in lists], [expected] * 5)
 
     def test_counts_are_those_of_one_redis(self):

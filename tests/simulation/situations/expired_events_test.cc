@@ -1,5 +1,7 @@
-// The first replica of a key misses the write that renews it.
+// The first replica of a key gets a write late, or misses the one that renews the key.
 #include <gtest/gtest.h>
+
+#include <variant>
 
 #include "cluster/messages/messages.h"
 #include "cluster/pubsub/ring_subscriptions.h"
@@ -37,6 +39,16 @@ class SweptEvents : public VotedRounds {
 
   int notices_ = 0;
 };
+
+TEST_F(SweptEvents, AReplicaAnnouncesAKeyThatReachesItAfterItsExpiry) {
+  ring_.world.Pause(home_, ring_.world.now_us() + 300 * kMs);
+  const int64_t at_ms = ring_.world.NowOf(asked_).wall_ms + 150;
+  const Answer set = ring_.Ask(
+      asked_, {0, PutOperation{.key = key_, .context = {}, .bytes = "v", .expires_at_ms = at_ms}});
+  ASSERT_TRUE(std::holds_alternative<PutAnswer>(set.result));
+  ring_.Run(5000);
+  EXPECT_EQ(notices_, 1);
+}
 
 TEST_F(SweptEvents, AReplicaThatStoodStillAnnouncesNoRenewedKey) {
   ring_.world.network().Swallow(asked_, home_, true);
