@@ -252,7 +252,7 @@ int Main(int argc, char** argv) {
       run.Begin(prefix, seed);
       std::cout << "ok" << std::endl;
     } else if (command == "refusal") {
-      std::cout << "ok " << run.LastRefusal() << std::endl;
+      std::cout << "ok " << run.LastRefusal() << '\n' << std::flush;
     } else if (command == "counts") {
       std::cout << "ok " << run.Counts() << std::endl;
     } else if (command == "drain") {
