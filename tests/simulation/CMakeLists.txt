@@ -151,6 +151,9 @@ pinned_seed(copied_hole strict/hole-copied
 pinned_seed(paged_remnants repair/paged-key-lacks-root
             --documents --seed 88000219 --seconds 20 --ops-per-second 28)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
+# The void is an offer, and its second try has other contents.
+pinned_seed(void_of_a_filter_refused programs/vote-void-refused --seed 96261899000352 --documents
+            --seconds 20)
 
 # Mutants are broken on purpose. A run fails if none of its seeds finds anything.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten

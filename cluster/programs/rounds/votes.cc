@@ -282,6 +282,7 @@ void Votes::Abandon(const NodeStep& step) {
 // If a program has made its client wait, an earlier one may have taken that client's element.
 void Votes::Release(const Round& round, bool is_stored) {
   context_->holds.Release(round.slots);
+  if (!is_stored && round.ballot.has_offer) context_->replica.births()->Renew();
   if (is_stored || !round.HasTickets()) return;
   round.ballot.unstored.ForEachUsed([this](const KeyName& key, const Position&) {
     context_->local_writes.AddChanged(key.Copy());
@@ -374,7 +375,6 @@ Tally Votes::Lose(const NodeStep& step, Operation* op) {
   Release(round, false);
   if (std::ranges::all_of(round.entries, &Round::Entry::answered) && !round.is_batched())
     return Tally::kUndone;
-  if (ballot.has_offer) context_->replica.births()->Renew();
   const bool pauses = ballot.met_hold || ballot.losses > 1;
   ballot.losses = static_cast<uint8_t>(std::min(ballot.losses + 1, UINT8_MAX));
   round.ForgetRun();

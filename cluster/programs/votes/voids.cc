@@ -75,7 +75,11 @@ class Voids::Host final : public WriteHost {
   void OnWrite(const KeyRef&, uint64_t) override {}
   // The whole object has the doubtful dots, too.
   std::string StandIn(const KeyRef& key, Events* events, const Object& object) override {
-    if (context_->offers.Takes(object)) return std::string(context_->offers.Add(key, object, now_));
+    if (context_->offers.Takes(object)) {
+      // A peer may keep an offer under its version's hash, so a second try needs other dots.
+      context_->replica.births()->Renew();
+      return std::string(context_->offers.Add(key, object, now_));
+    }
     Object whole = object;
     if (!whole.elements || RunInterruptible([&whole] { whole.elements->Unpage(); }))
       events->delta = std::move(whole);
