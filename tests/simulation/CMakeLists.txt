@@ -143,13 +143,13 @@ pinned_seed(replaced_mint quorum/mint-already-replaced
             --no-runs --cold --seed 22 --seconds 5 --ops-per-second 602
             --faults loss,delay,reorder,duplicate)
 pinned_seed(replaced_fetch repair/fetch-replaced
-            --strict --seed 11828 --seconds 20 --ops-per-second 24)
+            --strict --seed 11828 --seconds 20 --ops-per-second 35)
 pinned_seed(dropped_slices strict/sliced-call-dropped
             --strict --seed 11828 --seconds 20 --ops-per-second 33)
 pinned_seed(copied_hole strict/hole-copied
             --strict --seed 1101 --seconds 20 --ops-per-second 24)
 pinned_seed(paged_remnants repair/paged-key-lacks-root
-            --documents --seed 88000219 --seconds 20 --ops-per-second 28)
+            --documents --seed 88000219 --seconds 20 --ops-per-second 10)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
 # The void is an offer, and its second try has other contents.
 pinned_seed(void_of_a_filter_refused programs/vote-void-refused --seed 96261899000352 --documents
