@@ -151,7 +151,7 @@ pinned_seed(copied_hole strict/hole-copied
 pinned_seed(paged_remnants repair/paged-key-lacks-root
             --documents --seed 88000219 --seconds 20 --ops-per-second 10)
 pinned_seed(damaged_note strict/damaged-note-rewritten --strict --seed 1 --seconds 20)
-# The void is an offer, and its second try has other contents.
+# If offers may share their dots, this seed loses the items of a filter.
 pinned_seed(void_of_a_filter_refused programs/vote-void-refused --seed 96261899000352 --documents
             --seconds 20)
 
